@@ -29,7 +29,8 @@ enum Feature : uint64_t {
   kHasPrimaries = 512,   // Knows the level DC_PRIMARY, and sends kPrimaryTag.
   kKeepsCatalog = 1024,  // Has ring.scope = "ring", and exchanges kCatalog.
 
-  kTellsFigures = 8192,  // Exchanges the messages of figure_messages.h.
+  kTellsFigures = 8192,     // Exchanges the messages of figure_messages.h.
+  kChangesMembers = 16384,  // Knows the messages of change_messages.h.
 };
 
 // The dialer's first message on a link. The acceptor answers with the same struct as a kWelcome, or

@@ -39,6 +39,10 @@ class BodyWriter {
     write(static_cast<uint32_t>(bytes.size()));
     out_->append(bytes);
   }
+  void write(std::string& bytes) { write(std::string_view(bytes)); }
+  template <class Enum>
+  requires std::is_enum_v<Enum>
+  void write(Enum value) { write(static_cast<std::underlying_type_t<Enum>>(value)); }
   template <class Item>
   void write(std::vector<Item>& items) {
     write(static_cast<uint32_t>(items.size()));
@@ -101,6 +105,19 @@ class BodyReader {
     bytes = rest_.substr(0, size);
     rest_.remove_prefix(size);
   }
+  void read(std::string& bytes) {
+    std::string_view view;
+    read(view);
+    bytes = view;
+  }
+  // The body's visit() checks the value.
+  template <class Enum>
+  requires std::is_enum_v<Enum>
+  void read(Enum& value) {
+    std::underlying_type_t<Enum> number = 0;
+    read(number);
+    value = static_cast<Enum>(number);
+  }
   template <class Item>
   void read(std::vector<Item>& items) {
     uint32_t count = 0;
@@ -141,6 +158,14 @@ void write_message(MessageKind kind, uint64_t id, Body& body, std::string* out, 
 
 template <class Body>
 std::string body_of(Body& body) {
+  std::string bytes;
+  BodyWriter writer(&bytes);
+  body.visit(writer);
+  return bytes;
+}
+
+template <class Body>
+[[nodiscard]] std::string body_bytes(Body body) {
   std::string bytes;
   BodyWriter writer(&bytes);
   body.visit(writer);

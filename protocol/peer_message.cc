@@ -81,6 +81,12 @@ std::string_view kind_name(MessageKind kind) {
   if (kind == MessageKind::kCatalog) return "catalog";
   if (kind >= MessageKind::kBacklog && kind <= MessageKind::kDiagnosis) return "figures";
   auto index = static_cast<size_t>(kind);
+  if (kind >= MessageKind::kEpoch && kind <= MessageKind::kJoinAnswer) {
+    static constexpr std::string_view kOfChanges[] = {
+        "epoch",   "fetch",  "document", "poll",     "progress", "prepare",
+        "promise", "accept", "accepted", "petition", "join",     "join-answer"};
+    return kOfChanges[index - static_cast<size_t>(MessageKind::kEpoch)];
+  }
   return index < std::size(kNames) ? kNames[index] : "unknown";
 }
 

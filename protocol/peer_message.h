@@ -81,6 +81,19 @@ enum class MessageKind : uint8_t {
   kReportWanted = 76,
   kReport = 77,
   kDiagnosis = 78,
+  // See change_messages.h for these.
+  kEpoch = 80,
+  kFetch = 81,
+  kDocument = 82,
+  kPoll = 83,
+  kProgress = 84,
+  kPrepare = 85,
+  kPromise = 86,
+  kAccept = 87,
+  kAccepted = 88,
+  kPetition = 89,
+  kJoin = 90,
+  kJoinAnswer = 91,
 };
 [[nodiscard]] std::string_view kind_name(MessageKind kind);
 

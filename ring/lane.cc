@@ -37,38 +37,34 @@ Lane::Lane(const Topology& topology, const Identity& identity, uint16_t number,
       store_(store),
       leases_(leases),
       steward_(steward),
-      streams_(topology, identity.self, options.stream, options.hint_disk),
-      coordinator_(topology, identity.self, number, options.coordinator, store, leases, board,
+      streams_(topology_, identity.self, options.stream, options.hint_disk),
+      coordinator_(topology_, identity.self, number, options.coordinator, store, leases, board,
                    streams_, options.log_disk, outbox_),
-      gateways_(topology, identity.self, number, identity.lanes, options.stream, streams_),
-      budgets_(topology.dcs().size(), WanBudget(options.wan_bytes_per_second)),
-      parcels_(topology.dcs().size()) {
+      gateways_(topology_, identity.self, number, identity.lanes, options.stream, streams_) {
   DYNO_CHECK((steward != nullptr) == (number == 0) && identity.incarnation > 0);
-  for (NodeIndex node = 0; node < topology.nodes().size(); ++node) {
-    if (node == identity.self || topology.is_retired(node)) continue;
-    own_links_[node].pause_us = options.dial_again_first_us;
-  }
+  add_links();
   auto view = std::make_shared<View>();
   view->nodes.resize(topology.nodes().size());
   view_ = std::move(view);
-  const auto& [draw, listens, listed, clients] = identity_.claim;
-  Claim claim{draw, listens.host, listens.port, listed.host, listed.port};
-  if (draw != 0) append_extension(kClaimTag, claim, &extensions_);
-  Serves serves{clients.host, clients.port, clients.tls_port};
-  if (clients.port != 0) append_extension(kServesTag, serves, &extensions_);
-  ShorterLists lists{topology.fingerprints()};
-  lists.topologies.pop_back();
-  if (!lists.topologies.empty()) append_extension(kShorterListsTag, lists, &extensions_);
+  make_extensions();
 }
 
 Lane::~Lane() = default;
 
 void Lane::dialed(Now now, NodeIndex node) {
   OwnLink& link = own_links_.at(node);
+  if (topology_.is_gone(node)) return hang_up(now, node, "it is no member any more");
   link.state = LinkState::kGreeting;
   link.again_us = now.mono_us + options_.handshake_us;
   link.decoder = std::make_unique<PeerDecoder>();
   Hello hello = own_hello(number_, 0);
+  std::string extensions = extensions_;
+  if (std::exchange(link.is_behind, false)) {
+    const std::string bytes = topology_.document().bytes();
+    DocumentBytes document{bytes};
+    append_extension(kDocumentTag, document, &extensions);
+  }
+  hello.extensions = extensions;
   outbox_.to_nodes[node].clear();
   write_message(MessageKind::kHello, 0, hello, &outbox_.to_nodes[node]);
 }
@@ -95,6 +91,7 @@ void Lane::link_closed(Now now, NodeIndex node) {
   } else {
     link.again_us = now.mono_us + options_.dial_again_first_us;
   }
+  if (topology_.is_gone(node)) link.again_us = kNever;
   link.compresses = false;
   link.held.clear();
   if (!was_up) return;
@@ -285,7 +282,7 @@ void Lane::tell_reads(std::span<const KeyRead> keys,
     if (!is_told || !is_linked(node) || unsent(node) > kUnsentBytesMax) continue;
     Reads reads;
     for (size_t i = 0; i < keys.size(); ++i) {
-      if (topology_.owns(node, tokens[i])) reads.keys.push_back(keys[i]);
+      if (topology_.holds(node, tokens[i])) reads.keys.push_back(keys[i]);
     }
     if (reads.keys.empty()) continue;
     write_message(MessageKind::kReads, 0, reads, &outbox_.to_nodes[node], kSkip);
@@ -295,12 +292,16 @@ void Lane::tell_reads(std::span<const KeyRead> keys,
 void Lane::handle_note(Now now, const Note& note) {
   if (const auto* changed = std::get_if<ViewChanged>(&note)) {
     SharedView before = std::exchange(view_, changed->view);
+    if (view_->epoch && view_->epoch->epoch() != topology_.epoch()) {
+      install(now, view_->epoch);
+    }
     follow_addresses(now, *before);
     coordinator_.set_view(now, view_);
     gateways_.set_view(view_);
     if (view_->wants_marks) next_mark_us_ = now.mono_us;
     for (auto& [node, sender] : streams_.all()) {
-      if (view_->nodes[node].is_awaited && !before->nodes[node].is_awaited) sender.begin_anew();
+      const bool was_awaited = node >= before->nodes.size() || before->nodes[node].is_awaited;
+      if (view_->nodes[node].is_awaited && !was_awaited) sender.begin_anew();
       // These writes would be dropped when the node returns.
       if (view_->nodes[node].is_given_up && sender.last() != sender.acked()) sender.begin_anew();
     }
@@ -369,7 +370,9 @@ void Lane::handle_timeout(Now now) {
     next_mark_us_ = now.mono_us + options_.mark_us;
     Stamp watermark = store_.watermark();
     outbox_.notes.push_back(MarkSeen{identity_.self, identity_.incarnation, number_, watermark, 0});
-    for (auto& [node, sender] : streams_.all()) sender.set_mark(watermark, view_->published);
+    for (const NodeIndex node : topology_.node(identity_.self).sharers) {
+      streams_.to(node)->set_mark(watermark, view_->published);
+    }
   }
   for (WanBudget& budget : budgets_) budget.refill(now);
   coordinator_.handle_timeout(now);

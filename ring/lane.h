@@ -8,7 +8,7 @@
 //
 //   a lane, on its thread      links, streams, coordinator
 //   the steward, with lane 0   node states, clocks, frontier, anti-entropy, filling an empty node
-//   shared and constant        topology; views, which the steward makes and sends to every lane
+//   shared and constant        views with their topology, which the steward makes and sends to every lane
 //   shared, locked by slot     the store
 //   shared, atomic             the leases, the write board
 //
@@ -24,6 +24,10 @@
 // (held_message.h): the driver calls received() or accepted() again when the disk has made
 // progress, even without new bytes. A message with more writes than one turn may merge does the
 // same: accepted() is called again in the next turn.
+//
+// Epochs. A link begins between nodes with the same document; the one that is behind gets it in the
+// handshake. The lane announces each later epoch on its own links before it does anything in it,
+// and the other side holds the link up in the same way until it has installed that epoch, too.
 //
 // How to drive it: pass in events as they happen, then call drain() at the end of each wake-up of
 // the loop, and do what the outbox says. drain() makes the batches and acknowledgements, one for
@@ -160,6 +164,8 @@ class Lane {
   // Completes the outbox. The caller takes the contents and clears it.
   [[nodiscard]] Outbox& drain();
 
+  // Changes with a view of another epoch. Held links must then be passed in again.
+  [[nodiscard]] const Topology& topology() const { return topology_; }
   [[nodiscard]] uint16_t number() const { return number_; }
   [[nodiscard]] const Coordinator& coordinator() const { return coordinator_; }
   // The lane's own link to the node is up.
@@ -203,6 +209,11 @@ class Lane {
   static constexpr std::string_view kIsSuperseded =
       "the process that was dialed has lost its place to another one";
 
+  static constexpr std::string_view kOtherTopology = "another topology";
+  // Who is behind gets the document with the refusal, or with the next hello.
+  static constexpr std::string_view kHasEarlierEpoch = "an earlier epoch";
+  static constexpr std::string_view kHasLaterEpoch = "a later epoch, whose document is needed";
+
   enum class LinkState : uint8_t { kIdle, kDialing, kGreeting, kUp };
   struct OwnLink {
     LinkState state = LinkState::kIdle;
@@ -213,7 +224,10 @@ class Lane {
     bool has_failed = false;   // The last attempt did: the node may be elsewhere.
     bool has_to_wait = false;  // The node is up, and may accept this one later.
     ProcessId process;         // Of the peer.
-    bool compresses = false;   // The peer is far away, and can read it.
+    uint64_t features = 0;
+    uint16_t lanes = 0;
+    bool is_behind = false;           // The next hello brings it the document.
+    bool compresses = false;          // The peer is far away, and can read it.
     std::optional<WanWindow> window;  // Of the stream, if the peer is far away.
     std::unique_ptr<PeerDecoder> decoder;
     size_t unread_bytes = 0;  // What received() has left, and will be given again.
@@ -238,6 +252,17 @@ class Lane {
     uint64_t unmerged = 0;     // The last frame of which a key has to be pulled.
   };
 
+  // These are in lane_epochs.cc.
+  void install(Now now, const SharedTopology& topology);
+  void add_links();
+  [[nodiscard]] std::string check_epoch(const Hello& hello, NodeIndex* node) const;
+  // False: the bytes are no document that follows this lane's.
+  [[nodiscard]] bool offer_document(std::string_view extensions);
+  std::string handle_epoch(const AcceptedLink& link, std::string_view body);
+  std::string handle_join(LinkId id, const AcceptedLink& link, const PeerMessage& message);
+
+  void make_extensions();
+  void begin_stream(Now now, NodeIndex node, OwnLink& link);
   [[nodiscard]] Hello own_hello(uint16_t lane, uint64_t next) const;
   [[nodiscard]] std::string check_hello(const Hello& hello, std::string_view from, NodeIndex* node,
                                         PlaceClaim* claim) const;
@@ -283,7 +308,7 @@ class Lane {
   [[nodiscard]] bool is_of_other_rack(const AcceptedLink& link) const;
   [[nodiscard]] Inbound* inbound_of(const AcceptedLink& link);
 
-  const Topology& topology_;
+  Topology topology_;
   const Identity identity_;
   std::string extensions_;  // Of every hello.
   const uint16_t number_;

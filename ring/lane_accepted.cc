@@ -146,6 +146,9 @@ Lane::Inbound* Lane::inbound_of(const AcceptedLink& link) {
 // Returns why the link must be closed; empty: it need not be.
 std::string Lane::handle_accepted(Now now, LinkId id, AcceptedLink& link,
                                   const PeerMessage& message, int64_t waited_us) {
+  if (link.node == kNoNode && message.kind == MessageKind::kJoin) {
+    return handle_join(id, link, message);
+  }
   if (link.node == kNoNode) return handle_hello(id, link, message);
   link.compresses = link.can_restore;
   auto bad = [&] { return "a broken " + std::string(kind_name(message.kind)); };
@@ -164,6 +167,8 @@ std::string Lane::handle_accepted(Now now, LinkId id, AcceptedLink& link,
       return handle_relay(now, id, link, message.body);
     case MessageKind::kRelayed:
       return handle_relayed(now, link, message.body);
+    case MessageKind::kEpoch:
+      return handle_epoch(link, message.body);
     case MessageKind::kReset:
       return handle_reset(link, message.body);
     case MessageKind::kForward: {

@@ -19,8 +19,6 @@ namespace dyno {
 namespace {
 
 constexpr uint16_t kLanesMax = 1024;
-// Part of the protocol.
-constexpr std::string_view kOtherTopology = "another topology";
 
 // `from` is the host at the other end. Returns what is wrong with the claim; empty: nothing.
 std::string read_claim(const Hello& hello, std::string_view from, PlaceClaim* claim) {
@@ -76,6 +74,7 @@ bool Lane::is_last_address(NodeIndex node, const OwnLink& link) const {
 void Lane::follow_addresses(Now now, const View& before) {
   if (!before.addresses || view_->addresses == before.addresses) return;
   for (auto& [node, link] : own_links_) {
+    if (node >= before.addresses->size() || topology_.is_gone(node)) continue;
     bool has_moved = (*view_->addresses)[node].dialed != (*before.addresses)[node].dialed;
     if (!has_moved || link.state != LinkState::kIdle) continue;
     link.again_us = now.mono_us;
@@ -85,6 +84,22 @@ void Lane::follow_addresses(Now now, const View& before) {
 
 // --- What is said first -------------------------------------------------------------------------
 
+void Lane::make_extensions() {
+  extensions_.clear();
+  const auto& [draw, listens, listed, clients] = identity_.claim;
+  Claim claim{draw, listens.host, listens.port, listed.host, listed.port};
+  if (draw != 0) append_extension(kClaimTag, claim, &extensions_);
+  Serves serves{clients.host, clients.port, clients.tls_port};
+  if (clients.port != 0) append_extension(kServesTag, serves, &extensions_);
+  ShorterLists lists{topology_.fingerprints()};
+  lists.topologies.pop_back();
+  if (!lists.topologies.empty()) append_extension(kShorterListsTag, lists, &extensions_);
+  const RingDocument& document = topology_.document();
+  MemberOf member{document.ring_id, document.founding, document.epoch, topology_.hash(),
+                  identity_.self};
+  if (document.epoch != 0) append_extension(kMemberTag, member, &extensions_);
+}
+
 Hello Lane::own_hello(uint16_t lane, uint64_t next) const {
   const Topology::Node& own = topology_.node(identity_.self);
   Hello hello;
@@ -93,7 +108,7 @@ Hello Lane::own_hello(uint16_t lane, uint64_t next) const {
   hello.hash_seed = announced_seed(identity_.hash);
   hello.dc = own.dc;
   hello.rack = own.rack;
-  hello.tokens = own.tokens;
+  hello.tokens = topology_.member(identity_.self).founded_with;
   hello.incarnation = identity_.incarnation;
   hello.lane = lane;
   hello.lanes = identity_.lanes;
@@ -101,6 +116,7 @@ Hello Lane::own_hello(uint16_t lane, uint64_t next) const {
   hello.features = kRelays | kSumsRanges | kRestores | kTellsAddresses | kDropsOld | kTellsDamage;
   hello.features |= store_.may_have_streams() ? kKnowsStreams | kHasStreams : kKnowsStreams;
   hello.features |= kHasPrimaries | kTellsFigures;
+  hello.features |= kChangesMembers;
   if (view_->takes_hints) hello.features |= kTakesHints;
   if (identity_.keeps_catalog) hello.features |= kKeepsCatalog;
   hello.next = next;
@@ -124,7 +140,7 @@ std::string Lane::check_hello(const Hello& hello, std::string_view from, NodeInd
     return std::string("another hash, hash_seed or redis_cluster") +
            (identity_.hash.groups.empty() ? "" : ", or other key_groups");
   }
-  if (std::string why = check_list(hello, node); !why.empty()) return why;
+  if (std::string why = check_epoch(hello, node); !why.empty()) return why;
   if (hello.lanes == 0 || hello.lanes > kLanesMax) return "a number of lanes that cannot be";
   if (std::string why = read_claim(hello, from, claim); !why.empty()) return why;
   return check_place(*node, {hello.incarnation, claim->draw}, *claim);
@@ -171,6 +187,15 @@ bool Lane::handle_welcome(Now now, NodeIndex node, OwnLink& link, const PeerMess
     HasData there;
     bool good = read_body(message.body, &refusal) &&
                 read_extension(refusal.extensions, kHasDataTag, &there);
+    const bool is_ahead = good && refusal.reason == kHasLaterEpoch;
+    if (is_ahead ||
+        (good && refusal.reason == kHasEarlierEpoch && offer_document(refusal.extensions))) {
+      link.is_behind = is_ahead;
+      link.has_to_wait = true;
+      link.pause_us = options_.dial_again_first_us;
+      hang_up(now, node, "it has another epoch");
+      return true;
+    }
     if (steward_ != nullptr && refusal.reason != kIsSuperseded) {
       steward_->turned_away(now, there.has_data);
       steward_->set_contradicts(node, there.has_data && refusal.reason.starts_with(kOtherTopology));
@@ -205,21 +230,26 @@ bool Lane::handle_welcome(Now now, NodeIndex node, OwnLink& link, const PeerMess
     hang_up(now, node, std::move(why));
     return true;
   }
-  if (sender != nullptr && is_far(node)) {
-    link.window.emplace(now, options_.stream.window_bytes_max);
-    pace(now, node, link, 0, false);
-  }
+  link.features = hello.features;
+  link.lanes = hello.lanes;
+  if (sender != nullptr) begin_stream(now, node, link);
   link.state = LinkState::kUp;
   link.pause_us = options_.dial_again_first_us;
   link.process = {hello.incarnation, claim.draw};
   outbox_.notes.push_back(PeerSeen{node, hello.incarnation, hello.lanes, std::move(claim),
                                    link.address, lacks_dcs(topology_, hello), hello.features});
   coordinator_.link_up(now, node, hello.incarnation);
-  gateways_.link_up(node, hello);
+  gateways_.link_up(node, link.features, link.lanes);
   link.compresses = options_.compresses_wan && is_far(node) && (hello.features & kRestores) != 0;
   link.decoder->allow_compressed();
   if (steward_ != nullptr) steward_->link_up(now, node, hello.features);
   return true;
+}
+
+void Lane::begin_stream(Now now, NodeIndex node, OwnLink& link) {
+  if (!is_far(node)) return;
+  link.window.emplace(now, options_.stream.window_bytes_max);
+  pace(now, node, link, 0, false);
 }
 
 std::string Lane::handle_hello(LinkId id, AcceptedLink& link, const PeerMessage& message) {
@@ -228,6 +258,11 @@ std::string Lane::handle_hello(LinkId id, AcceptedLink& link, const PeerMessage&
   NodeIndex node = kNoNode;
   PlaceClaim claim;
   std::string why = check_hello(hello, link.from, &node, &claim);
+  // The hello is handled again when that document is installed.
+  if (why == kHasLaterEpoch && (again_ || offer_document(hello.extensions))) {
+    not_yet_ = no_time_ = true;
+    return "";
+  }
   ProcessId process{hello.incarnation, claim.draw};
   if (why.empty() && hello.lane >= hello.lanes) why = "a lane that it does not have";
   if (why.empty() && view_->is_superseded) why = kIsSuperseded;
@@ -238,12 +273,17 @@ std::string Lane::handle_hello(LinkId id, AcceptedLink& link, const PeerMessage&
   if (!why.empty()) {
     std::string extensions;
     NodeIndex listed = kNoNode;
+    const bool is_of_epochs = why == kHasEarlierEpoch || why == kHasLaterEpoch;
     HasData here{view_->nodes[identity_.self].holds_its_place() &&
-                 hello.cluster == identity_.cluster && !check_list(hello, &listed).empty()};
+                 hello.cluster == identity_.cluster && !check_epoch(hello, &listed).empty() &&
+                 !is_of_epochs};
+    const std::string bytes = why == kHasEarlierEpoch ? topology_.document().bytes() : "";
+    DocumentBytes document{bytes};
+    if (!bytes.empty()) append_extension(kDocumentTag, document, &extensions);
     if (here.has_data) append_extension(kHasDataTag, here, &extensions);
     Refusal refusal{why, extensions};
     write_message(MessageKind::kRefusal, message.id, refusal, &outbox_.to_links[id]);
-    return "refused: " + why;
+    return is_of_epochs ? "it has another epoch" : "refused: " + why;
   }
   Inbound& inbound = inbound_[{node, hello.lane}];
   if (inbound.link != 0) close(inbound.link, "replaced by a newer link");

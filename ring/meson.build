@@ -3,10 +3,12 @@ subdir('core')
 subdir('replication')
 subdir('membership')
 subdir('repair')
+subdir('change')
 subdir('coordinator')
 ring_sources += files(
   'lane.cc',
   'lane_accepted.cc',
+  'lane_epochs.cc',
   'lane_greeting.cc',
   'steward.cc',
 )

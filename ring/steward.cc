@@ -16,20 +16,31 @@ namespace dyno {
 Steward::Steward(const Topology& topology, NodeIndex self, uint32_t incarnation,
                  const StewardOptions& options, Store& store, Leases& leases)
     : topology_(topology),
+      shared_topology_(std::make_shared<const Topology>(topology)),
+      settings_(options.settings),
+      make_topology_(options.make_topology),
       self_(self),
       store_(store),
       leases_(leases),
       levels_(options.levels),
-      members_(topology, self, {incarnation, options.claim.draw}, options.absence),
-      addresses_(topology, self, {incarnation, options.claim.draw}, options.claim),
-      clocks_(topology, self, options.may_leave_dc, members_),
-      data_(topology, self, options.anti_entropy.age, store.clock(), members_),
-      claims_(topology, self, options.lanes, store, members_, data_),
-      purge_(topology, self, store, members_, data_, claims_),
-      repairs_(topology, self, options.anti_entropy, store, outbox_, members_, data_, purge_),
-      own_state_(topology, self, options.may_leave_dc,
+      members_(topology_, self, {incarnation, options.claim.draw}, options.absence),
+      addresses_(topology_, self, {incarnation, options.claim.draw}, options.claim),
+      clocks_(topology_, self, options.may_leave_dc, members_),
+      data_(topology_, self, options.anti_entropy.age, store.clock(), members_),
+      claims_(topology_, self, options.lanes, store, members_, data_),
+      purge_(topology_, self, store, members_, data_, claims_),
+      repairs_(topology_, self, options.anti_entropy, store, outbox_, members_, data_, purge_),
+      own_state_(topology_, self, options.may_leave_dc,
                  [&data = data_](NodeIndex node) { return data.state_of(node); }),
-      primacy_(topology, self, options.lanes, options.is_preferred) {
+      primacy_(topology_, self, options.lanes, options.is_preferred),
+      handoff_(topology_, self, members_,
+               [&primacy = primacy_](NodeIndex node, Stamp stamp) {
+                 return primacy.has_applied(node, stamp);
+               }),
+      progress_(topology_, self, options.lanes, store),
+      changes_(topology_, self, {incarnation, options.claim.draw}, options.changes, members_,
+               addresses_, progress_, outbox_) {
+  if (topology_.is_gone(self)) admission_.place_taken(/*for_good=*/true);
   make_view();
 }
 
@@ -38,6 +49,43 @@ void Steward::begin(Stamp known, Stamp horizon, const Lineage& lineage) {
   repairs_.anti_entropy.take_hints(true);
   outbox_.notes.clear();  // The first view, which no lane has got yet.
   make_view();
+}
+
+void Steward::install(Now now, SharedDocument document) {
+  const SharedTopology before = shared_topology_;
+  shared_topology_ = make_topology_ ? make_topology_(std::move(document))
+                                    : std::make_shared<const Topology>(std::move(document));
+  topology_ = *shared_topology_;
+  progress_.follow(*before);
+  members_.follow(now);
+  addresses_.follow();
+  const bool gains = !without(topology_.node(self_).ranges, before->node(self_).ranges).empty() &&
+                     !is_planted(PlantedFault::kKeepsActor);
+  if (gains) actor_lease_.begin_anew(store_.clock());
+  store_.follow(shared_topology_);
+  store_.adapt(gains);
+  leases_.follow(now, topology_, self_);
+  data_.follow(now, *before, store_.clock());
+  repairs_.follow(now, *before);
+  primacy_.follow();
+  handoff_.follow();
+  handoff_.set_time(now);
+  changes_.follow();
+  if (topology_.is_gone(self_)) admission_.place_taken(/*for_good=*/true);
+  publish();
+  make_view();
+}
+
+bool Steward::is_of_known_epoch(NodeIndex from, const Standing& standing) {
+  if (standing.epoch <= topology_.epoch()) return true;
+  changes_.fetch_from(from);
+  return false;
+}
+
+JoinAnswer Steward::answer_join(const Join& join) {
+  JoinAnswer answer = changes_.petitions().answer(join);
+  if (answer.result == JoinAnswer::Result::kJoined && settings_) answer.settings = settings_();
+  return answer;
 }
 
 void Steward::link_up(Now now, NodeIndex node, uint64_t features) {
@@ -54,6 +102,7 @@ void Steward::link_down(Now now, NodeIndex node) {
   members_.detector.link_down(now, node);
   members_.reports.link_down(node);
   repairs_.anti_entropy.link_down(node);
+  changes_.link_down(now, node);
 }
 
 void Steward::dial_failed(NodeIndex node) {
@@ -80,6 +129,10 @@ void Steward::handle_note(const Note& note) {
     make_view();
   } else if (const auto* yielded = std::get_if<LaneYielded>(&note)) {
     primacy_.lane_yielded(yielded->lane, yielded->handover, store_.clock());
+  } else if (const auto* drained = std::get_if<LaneDrained>(&note)) {
+    progress_.lane_drained(drained->lane, drained->epoch);
+  } else if (const auto* epoch = std::get_if<EpochSeen>(&note)) {
+    epoch->document ? changes_.offer(epoch->document) : changes_.fetch_from(epoch->node);
   } else if (std::holds_alternative<PrimaryWanted>(note)) {
     primacy_.hurry(Primacy::Hurry::kForRequests);
   }
@@ -88,7 +141,8 @@ void Steward::handle_note(const Note& note) {
 void Steward::peer_seen(const PeerSeen& seen) {
   const ProcessId process{seen.incarnation, seen.claim.draw};
   const ProcessId known = members_.reports.of(seen.node).process;
-  if (process < known) return;
+  if (process < known || topology_.is_gone(seen.node)) return;
+  members_.reports.greeted(seen.node, seen.lanes, seen.features);
   members_.reports.set_lacks_dcs(seen.node, seen.lacks_dcs);
   primacy_.greeted(seen.node, (seen.features & kHasPrimaries) != 0);
   members_.absence.came_back(seen.node);
@@ -117,12 +171,13 @@ bool Steward::is_answer(MessageKind kind) {
   return kind == MessageKind::kHeartbeatAnswer || kind == MessageKind::kRangesAnswer ||
          kind == MessageKind::kDigestsAnswer || kind == MessageKind::kListAnswer ||
          kind == MessageKind::kPullAnswer || kind == MessageKind::kLease ||
-         kind == MessageKind::kAddresses;
+         kind == MessageKind::kAddresses || ChangeControl::is_answer(kind);
 }
 
 Handled Steward::handle_answer(Now now, NodeIndex from, const PeerMessage& message) {
   members_.detector.heard(now, from);
   note_presence(now, from);
+  if (ChangeControl::is_answer(message.kind)) return changes_.handle_answer(now, from, message);
   switch (message.kind) {
     case MessageKind::kHeartbeatAnswer:
       return take_heartbeat_answer(now, from, message);
@@ -143,12 +198,14 @@ Handled Steward::handle_answer(Now now, NodeIndex from, const PeerMessage& messa
 
 bool Steward::is_question(MessageKind kind) {
   return kind == MessageKind::kHeartbeat || kind == MessageKind::kRanges ||
-         kind == MessageKind::kDigests || kind == MessageKind::kList || kind == MessageKind::kPull;
+         kind == MessageKind::kDigests || kind == MessageKind::kList ||
+         kind == MessageKind::kPull || ChangeControl::is_question(kind);
 }
 
 Handled Steward::handle_question(Now now, LinkId link, NodeIndex from, const PeerMessage& message) {
   std::string* out = &outbox_.to_links[link];
   if (message.kind == MessageKind::kHeartbeat) return answer_heartbeat(now, from, message, out);
+  if (ChangeControl::is_question(message.kind)) return changes_.handle_question(message, out);
   return answer_repair_question(now, from, message, repairs_.anti_entropy, store_, members_.reports,
                                 out);
 }
@@ -180,6 +237,8 @@ Handled Steward::take_heartbeat_answer(Now now, NodeIndex from, const PeerMessag
   primacy_.heard(from, head, answer.primary);
   // A clock that is too far ahead is not followed; the detector measures by how much.
   (void)store_.observe(head.stamp);
+  members_.reports.heard(from, answer.standing);
+  if (!is_of_known_epoch(from, answer.standing)) return Handled::kDone;
   if (!data_.heard(now, from, answer, store_.clock())) return Handled::kDone;
   repairs_.allow_pulls_from(from);
   data_.rate_donor(from);
@@ -194,7 +253,8 @@ Handled Steward::answer_heartbeat(Now now, NodeIndex from, const PeerMessage& me
   note_presence(now, from);
   members_.detector.asked(now, from);
   if (heartbeat.primary.is_urgent) primacy_.hurry(Primacy::Hurry::kForPeer);
-  data_.called(now, from, heartbeat, store_.clock());
+  if (is_of_known_epoch(from, heartbeat.standing))
+    data_.called(now, from, heartbeat, store_.clock());
   Heartbeat& head = heartbeat.head;
   (void)store_.observe(head.stamp);
   head.unix_ms = now.unix_ms;
@@ -225,7 +285,8 @@ void Steward::write_heartbeat(MessageKind kind, uint64_t id, NodeIndex to, const
       .known = {claims_.known_near()},
       .gaps = view_->gaps,
       .levels = {},
-      .primary = primacy_.report_for(to)};
+      .primary = primacy_.report_for(to),
+      .standing = progress_.standing()};
   own.primary.is_urgent = is_urgent;
   if (levels_ != nullptr) {
     const auto change =
@@ -261,11 +322,13 @@ void Steward::hurry(Now now) {
 
 void Steward::handle_timeout(Now now) {
   if (now.mono_us >= members_.detector.next_timeout()) look_at_all(now);
+  if (changes_.has_news()) install(now, changes_.take_news());
   hurry(now);
   repairs_.anti_entropy.handle_timeout(now);
 }
 
 int64_t Steward::next_timeout() const {
+  if (changes_.has_news()) return 0;
   return std::min({members_.detector.next_timeout(), repairs_.anti_entropy.next_timeout(),
                    primacy_.next_hurry_us()});
 }
@@ -273,6 +336,7 @@ int64_t Steward::next_timeout() const {
 void Steward::look_at_all(Now now) {
   members_.detector.handle_timeout(now);
   primacy_.set_time(now);
+  handoff_.set_time(now);
   // Watermarks advance with time even when nothing is written.
   (void)store_.observe(first_stamp_of(now.unix_ms));
   look_at_clocks(now);
@@ -292,6 +356,10 @@ void Steward::look_at_all(Now now) {
   data_.completeness.set_horizon(data_.frontier.horizon(), data_.frontier.known_by_all());
   renew_actor_lease();
   repairs_.demand_pulls(now);
+  progress_.look({.has_data = data_.bootstrap.is_filled() && repairs_.fill.is_done(),
+                  .published = claims_.published(),
+                  .copied = repairs_.fill.counts()});
+  changes_.look(now);
   make_view();
 }
 
@@ -367,9 +435,11 @@ void Steward::publish() {
 void Steward::make_view(bool wants_marks) {
   Completeness& completeness = data_.completeness;
   if (data_.bootstrap.is_filled()) completeness.serves(store_.clock());
-  if (view_ != nullptr) members_.reports.note_survivals(*view_, members_.absence);
+  if (view_ != nullptr && view_->epoch == shared_topology_)
+    members_.reports.note_survivals(*view_, members_.absence);
   claims_.keep_horizon();
   auto view = std::make_shared<View>();
+  view->epoch = shared_topology_;
   for (NodeIndex node = 0; node < topology_.nodes().size(); ++node) {
     View::NodeView& seen = view->nodes.emplace_back(members_.view_of(node));
     if (completeness.trusts(node)) continue;
@@ -384,7 +454,7 @@ void Steward::make_view(bool wants_marks) {
   view->passed_over = claims_.passed_over();
   view->known = claims_.known_near();
   for (const NodeIndex node : topology_.node(self_).sharers) {
-    if (!leases_.is_near(node) || is_planted(PlantedFault::kSettlesAlone)) continue;
+    if (!leases_.is_partner(node) || is_planted(PlantedFault::kSettlesAlone)) continue;
     view->known = std::min(view->known, members_.reports.of(node).known_near);
   }
   view->born = completeness.born();
@@ -397,6 +467,8 @@ void Steward::make_view(bool wants_marks) {
   view->would_flush_others = admission_.would_flush_others();
   view->takes_hints = repairs_.anti_entropy.takes_hints();
   view->wants_marks = wants_marks;
+  handoff_.decide(view.get());
+  if (view->awaits_handoff && !view->is_handoff_late) primacy_.hurry(Primacy::Hurry::kForRequests);
   primacy_.decide(view.get());
   view_ = std::move(view);
   outbox_.notes.emplace_back(ViewChanged{view_});
@@ -404,11 +476,14 @@ void Steward::make_view(bool wants_marks) {
 
 std::string Steward::describe() const {
   const bool waits = purge_.awaits_absent();
+  const std::string epoch = "epoch " + std::to_string(topology_.epoch()) + " " +
+                            std::string(phase_name(topology_.phase())) + "\n";
   return "state " + std::string(node_state_name(own_state())) +
          (admission_.is_superseded() ? ", another process has taken its place\n" : "\n") +
          (waits ? "stale, keeps its data until absent nodes are back or forgotten\n" : "") +
          members_.detector.describe() + data_.completeness.describe() + data_.gaps.describe() +
-         data_.frontier.describe() + repairs_.anti_entropy.describe() + data_.bootstrap.describe();
+         data_.frontier.describe() + repairs_.anti_entropy.describe() + data_.bootstrap.describe() +
+         epoch;
 }
 
 }  // namespace dyno

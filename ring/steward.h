@@ -16,11 +16,21 @@
 //   OwnState          the state that it reports
 //   ActorLease        when it counts as its rack's actor
 //   Primacy           for which keys it is the primary
+//   Handoff           when it may run commands on keys that have moved here
+//   OwnProgress       what it has to do in each epoch
+//   ChangeControl     how the ring gets its next epoch
+//
+// It installs an epoch first, and the lanes get it with the next view.
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <string>
+#include <vector>
 
+#include "ring/change/change_control.h"
+#include "ring/change/handoff.h"
+#include "ring/change/own_progress.h"
 #include "ring/coordinator/leases.h"
 #include "ring/core/address_book.h"
 #include "ring/core/held_message.h"
@@ -53,6 +63,11 @@ struct StewardOptions {
   AbsenceOptions absence;
   AntiEntropyOptions anti_entropy;
   SharedLevels* levels = nullptr;  // Kept equal on all nodes; must outlive the steward. Null: none.
+  ChangeOptions changes;
+  // What a node that joins must have as this one does. May be empty.
+  std::function<std::vector<RingSetting>()> settings;
+  // Simulated nodes share the result. May be empty.
+  std::function<SharedTopology(SharedDocument)> make_topology;
 };
 
 class Steward {
@@ -111,9 +126,24 @@ class Steward {
   // kWritesOnly or kLeaving. It takes effect as far as possible: a node that fills its memory
   // continues with that.
   void wish(NodeState state);
+  // Asks the ring to agree to the edit. Ends with the note EditEnded, which has the ticket.
+  void submit(Now now, uint64_t ticket, MemberEdit edit) {
+    changes_.petitions().submit(now, ticket, std::move(edit));
+  }
+  // For lane 0. REQUIRES: the applicant has a host.
+  [[nodiscard]] JoinAnswer answer_join(const Join& join);
+  void set_move_rate(int64_t bytes_per_second) {
+    repairs_.anti_entropy.set_move_rate(bytes_per_second);
+  }
   // The disk of this node takes no writes, or takes them again.
   void refuse_writes(bool refuses);
 
+  [[nodiscard]] const Topology& topology() const { return topology_; }
+  // For previews of edits (member_edit.h).
+  [[nodiscard]] MemberFacts member_facts() const { return changes_.facts(); }
+  [[nodiscard]] const ChangeSummary& change_summary() const { return changes_.summary(); }
+  // It still erases keys that it does not hold.
+  [[nodiscard]] bool is_cleaning() const { return progress_.is_cleaning(); }
   [[nodiscard]] NodeState own_state() const;
   [[nodiscard]] const Bootstrap& bootstrap() const { return data_.bootstrap; }
   [[nodiscard]] const SharedView& view() const { return view_; }
@@ -130,6 +160,9 @@ class Steward {
   [[nodiscard]] Outbox& outbox() { return outbox_; }
 
  private:
+  void install(Now now, SharedDocument document);
+  // False if the peer has a later epoch: what it says of its data may not concern this node then.
+  [[nodiscard]] bool is_of_known_epoch(NodeIndex from, const Standing& standing);
   void peer_seen(const PeerSeen& seen);
   void note_presence(Now now, NodeIndex node);
   [[nodiscard]] Handled take_heartbeat_answer(Now now, NodeIndex from, const PeerMessage& message);
@@ -154,7 +187,10 @@ class Steward {
   void publish();
   void make_view(bool wants_marks = false);
 
-  const Topology& topology_;
+  Topology topology_;
+  SharedTopology shared_topology_;  // The same, for views.
+  const std::function<std::vector<RingSetting>()> settings_;
+  const std::function<SharedTopology(SharedDocument)> make_topology_;
   const NodeIndex self_;
   Store& store_;
   Leases& leases_;
@@ -171,6 +207,9 @@ class Steward {
   OwnState own_state_;
   ActorLease actor_lease_;
   Primacy primacy_;
+  Handoff handoff_;
+  OwnProgress progress_;
+  ChangeControl changes_;
   SharedView view_;
 };
 

@@ -470,6 +470,8 @@ bool Origin::observe_flushed(const NamedKey& key, Stamp stamp, bool is_before) {
 }
 
 void Origin::flush(const Effect& effect) {
+  // A flush that named no ranges would be one of all tokens.
+  if (replica_.ranges().empty()) return;
   Pending& p = pending();
   p.close();
   seal();

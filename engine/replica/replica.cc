@@ -141,6 +141,13 @@ void Replica::note_flush(Stamp stamp) {
   if (is_near(stamp)) raise_to(latest_near_flush_, stamp);
 }
 
+void Replica::take_over(int64_t unix_ms) {
+  constexpr int64_t kIncarnationMs = 100;
+  leased_until_.store(0);
+  const auto now = static_cast<uint32_t>((unix_ms - kStampEpochMs) / kIncarnationMs);
+  actor_.store(make_actor(actor_rack(actor()), now), std::memory_order_relaxed);
+}
+
 void Replica::lease_actor(Stamp born, Stamp until) {
   const uint64_t name = (born * kGoldenRatio ^ directory_) * kGoldenRatio;
   rack_actor_.store(make_actor(clock_.rack(), static_cast<uint32_t>(name >> 40)));

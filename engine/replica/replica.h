@@ -66,6 +66,8 @@ class FrameLog {
                            std::string_view frame) = 0;
   // The tombstones of the key's elements up to `horizon` are forgotten. The slot is locked.
   virtual void forget(SlotIndex slot, int db, std::string_view name, Stamp horizon) = 0;
+  // The flushes of all other tokens are forgotten. None of their keys is left.
+  virtual void keep_flushes(std::span<const TokenRange> /*ranges*/) {}
   // Every write up to `known` has been appended, and tombstones up to `horizon` may have
   // been dropped. Returns the stamp up to which a restarted node would know every write.
   virtual Stamp keep_known(Stamp known, Stamp horizon) = 0;
@@ -176,10 +178,10 @@ class Replica {
   [[nodiscard]] Counts& counts() { return counts_; }
 
   // The tokens that this node speaks for when it flushes, or passes flushes on. They include those
-  // that it owns, and are all unless set before it has any state.
+  // that it owns, and are all unless set. Once it has state, all slots must be locked.
   void set_ranges(std::vector<TokenRange> ranges) { ranges_ = std::move(ranges); }
   [[nodiscard]] const std::vector<TokenRange>& ranges() const { return ranges_; }
-  // The racks of this node's data center. Set before it has any state.
+  // The racks of this node's data center. Likewise.
   void set_near_racks(std::span<const uint8_t> racks) {
     for (const uint8_t rack : racks) near_racks_.set(rack);
   }
@@ -233,6 +235,9 @@ class Replica {
   // peers may know only smaller ones. The next process cannot get the same one: incarnations count
   // tenths of a second, and it starts later than that. It never counts as its rack again.
   void become_new_actor();
+  // This node takes over keys from another node of its rack, which may have been the same actor.
+  // It ends the lease, and takes an incarnation that no earlier process has had.
+  void take_over(int64_t unix_ms);
   // Up to this stamp no other process counts as the rack's actor for data of this birth, and this
   // one has all its totals (ring/membership/actor_lease.h).
   void lease_actor(Stamp born, Stamp until);
@@ -273,6 +278,9 @@ class Replica {
   void forget_flushed(int db, Stamp stamp);
   // Takes the flushes that an earlier process knew. REQUIRES: there are no keys yet.
   void restore_flushes(FlushMap flushes);
+  // Forgets those of other tokens than ranges(), also in the log. Returns whether there were any.
+  // All slots are locked.
+  bool clip_flushes();
   // Whether the flush would change nothing. Locks a slot.
   [[nodiscard]] bool has_flushed(const Flush& flush);
   // What it says of tokens that this node does not own means nothing.

@@ -169,9 +169,16 @@ void Replica::forget_flushed(int db, Stamp stamp) {
 // With one stamp for all tokens, no key has to be hashed to find its own.
 void Replica::restore_flushes(FlushMap flushes) {
   flushes_ = std::move(flushes);
+  if (ranges_.empty()) return;
   for (int db = 0; db < kDatabaseCount; ++db) {
     if (flushes_.was_flushed(db)) flushes_.raise({.db = db, .stamp = flushes_.least(db, ranges_)});
   }
+}
+
+bool Replica::clip_flushes() {
+  if (!flushes_.keep_only(ranges_)) return false;
+  if (log_ != nullptr) log_->keep_flushes(ranges_);
+  return true;
 }
 
 bool Replica::has_flushed(const Flush& flush) {

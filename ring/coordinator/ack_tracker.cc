@@ -23,12 +23,22 @@ void AckTracker::send(Operation& op) {
   op.tally.begin(replicas_, op.request.level);
   op.tally.note_all_asked();
   acks.outrun.clear();
+  const Topology& topology = op.tally.rules(replicas_).topology;
   for (const SharedFrame& frame : op.frames) {
+    const auto votes = [&](NodeIndex node) {
+      if (topology.phase() == ChangePhase::kStable && &topology == &replicas_.rules().topology) {
+        return true;
+      }
+      if (node >= topology.nodes().size()) return false;
+      if (frame->tokens.empty()) return topology.vote_together(node, replicas_.self());
+      return std::ranges::any_of(frame->tokens,
+                                 [&](Token each) { return topology.votes(node, each); });
+    };
     queued_.clear();
     streams_.publish(frame, &queued_);
     for (const auto& [node, number] : queued_) {
       const RackNumber rack = replicas_.rack_of(node);
-      if (!op.tally.quorum().counts(rack)) continue;
+      if (!op.tally.quorum().counts(rack) || !votes(node)) continue;
       op.tally.expect(rack, node);
       const auto sent = std::ranges::find(acks.sent, node, &WriteState::Acks::Sent::node);
       if (sent != acks.sent.end()) {

@@ -45,6 +45,9 @@ class AckTracker {
   // Gives the frames stamps above this one; send() must follow. False: that is not possible.
   [[nodiscard]] bool restamp(Operation& op, Stamp stamp);
 
+  // The topology may have further nodes.
+  void follow() { awaited_.resize(replicas_.topology().nodes().size()); }
+
  private:
   struct Awaited {
     uint64_t number = 0;  // In the stream.

@@ -87,6 +87,12 @@ void Differences::postpone(Store& store, const RequestKey& key, size_t index, bo
 
 }  // namespace
 
+bool CompareResponder::lacks(const RequestKey& key) const {
+  const Topology& topology = replicas_.topology();
+  const bool has_moved = topology.epoch() != 0 && !topology.holds(replicas_.self(), key.token);
+  return has_moved || store_.is_lost(key.name);
+}
+
 bool CompareResponder::covers_all_here(NodeIndex from, const Received& received) const {
   const auto is_passed_over = [this](NodeIndex node) {
     return node < replicas_.view().nodes.size() && !replicas_.view().nodes[node].is_awaited;
@@ -125,7 +131,7 @@ Handled CompareResponder::handle_compare(Now now, LinkId link, NodeIndex from, u
     std::vector<RequestKey> keys;
     keys.reserve(compare.keys.size());
     for (const KeyVersion& asked : compare.keys) keys.push_back(replicas_.key_of(asked.name));
-    const auto is_lost = [this](const RequestKey& key) { return store_.is_lost(key.name); };
+    const auto is_lost = [this](const RequestKey& key) { return lacks(key); };
     // Looks twice, since another thread may lose a key or get one back meanwhile.
     const Store::Exported exported = std::ranges::any_of(keys, is_lost)
                                          ? Store::Exported::kUnreadable
@@ -164,7 +170,7 @@ void CompareResponder::answer_latest(LinkId link, NodeIndex from, uint64_t id,
   for (size_t i = 0; confirms && i < std::min(compare.keys.size(), latest.stamps.size()); ++i) {
     const KeyVersion& asked = compare.keys[i];
     const RequestKey key = replicas_.key_of(asked.name);
-    const bool lacks = board_.lacks(key.token, from) || store_.is_lost(key.name);
+    const bool lacks = board_.lacks(key.token, from) || this->lacks(key);
     // A state that was pulled may be equal without having a stamp as late.
     const Version version = store_.latest(key) >= latest.stamps[i] && !lacks
                                 ? Version{asked.low, asked.high}

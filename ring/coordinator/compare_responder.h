@@ -39,6 +39,8 @@ class CompareResponder {
                                        const Compare& compare, int64_t waited_us);
 
  private:
+  // Its state here tells nothing.
+  [[nodiscard]] bool lacks(const RequestKey& key) const;
   // A node that runs no commands still has its data, and may alone have what it wrote last.
   [[nodiscard]] bool has_data() const {
     const View& view = replicas_.view();

@@ -22,6 +22,7 @@ Coordinator::Coordinator(const Topology& topology, NodeIndex self, uint16_t lane
       replies_(operations_, log, outbox),
       forwarder_(replicas_, outbox, counts_),
       primaries_(lane, replicas_, operations_, store, outbox),
+      drain_(lane, replicas_, operations_, store, outbox),
       throttle_(options.writes, replicas_, operations_, counts_),
       arbiter_(replicas_, store, leases, outbox, counts_),
       acks_(replicas_, operations_, store, streams),
@@ -44,6 +45,7 @@ void Coordinator::begin(Now now, Request request) {
   request.level = replicas_.level_of(request);
   const Requester client{.id = request.id};
   Operation& op = operations_.add(now, std::move(request), client);
+  op.switched = replicas_.topology().document().switched;
   // The other node would take a larger message for a broken link.
   constexpr size_t kFramingBytes = 64;
   if (op.bytes + (op.tokens.size() + 1) * kFramingBytes > kBodyBytesMax) {
@@ -59,7 +61,7 @@ void Coordinator::handle_forward(Now now, LinkId link, uint64_t id, const Forwar
   std::string refusal = operations_.is_full() ? std::string(kFullReply)
                                               : Forwarder::check_arrival(now, forward, &request);
   Operation& op = operations_.add(now, std::move(request), {false, link, id});
-  if (refusal.empty() &&
+  if (refusal.empty() && replicas_.topology().epoch() == 0 &&
       replicas_.owner_of_all(replicas_.own().rack_number, op.tokens) != replicas_.self()) {
     refusal = resp_error("TRYAGAIN this node does not own the keys");
   }
@@ -89,6 +91,10 @@ void Coordinator::proceed(Now now, Operation& op, NextStep step) {
 
 NextStep Coordinator::route(Now now, Operation& op) {
   if (op.is_withdrawn) return op.conclude_withdrawn();
+  op.tally.pin(nullptr);
+  if (has_come_apart(op)) return op.conclude(Outcome::kNotApplied, std::string(kMovedError));
+  // It may have been parked while there was a choice of racks.
+  op.request.level = replicas_.level_of(op.request);
   if (op.request.level == Level::kDcPrimary) return route_to_primary(now, op);
   if (!op.requester.is_client) {
     if (replicas_.accepts(replicas_.self(), op.request)) return dispatch(now, op, replicas_.self());
@@ -109,6 +115,7 @@ NextStep Coordinator::route_to_primary(Now now, Operation& op) {
 NextStep Coordinator::try_elsewhere(Now now, Operation& op) {
   if (op.is_withdrawn) return op.conclude_withdrawn();
   if (now.mono_us < op.request.deadline_us) {
+    if (op.reply == kMovedError || has_come_apart(op)) return wait_for_move(now, op);
     if (op.request.level == Level::kDcPrimary) {
       throttle_.leave(op);
       return primaries_.park(now, op);
@@ -121,11 +128,44 @@ NextStep Coordinator::try_elsewhere(Now now, Operation& op) {
   return op.conclude(Outcome::kNotApplied);
 }
 
+bool Coordinator::has_come_apart(const Operation& op) const {
+  return op.switched != replicas_.topology().document().switched && op.requester.is_client &&
+         op.request.only_node == kNoNode && !replicas_.belong_together(op.tokens);
+}
+
+NextStep Coordinator::wait_for_move(Now now, Operation& op) {
+  if (!op.requester.is_client) return op.conclude(Outcome::kElsewhere, std::string(kMovedError));
+  if (is_planted(PlantedFault::kNoRerouting)) {
+    return op.conclude(Outcome::kNotApplied, std::string(kMovedError));
+  }
+  op.reply.clear();
+  throttle_.leave(op);
+  return primaries_.park(now, op);
+}
+
+NextStep Coordinator::pass_on(Now now, Operation& op) {
+  const NodeIndex self = replicas_.self();
+  const bool is_late = replicas_.view().is_handoff_late &&
+                       replicas_.owner_of_all(replicas_.own().rack_number, op.tokens) == self;
+  if (!is_late || replicas_.next_node(op.request, op.tokens, {&self, 1}) == kNoNode) {
+    return wait_for_move(now, op);
+  }
+  op.reply = resp_error("TRYAGAIN the former owner of the keys has not handed them over");
+  if (!op.requester.is_client) return op.conclude(Outcome::kElsewhere);
+  op.forward.tried.push_back(self);
+  return NextStep::kTryElsewhere;
+}
+
 NextStep Coordinator::dispatch(Now now, Operation& op, NodeIndex node) {
   DYNO_CHECK(!op.write.permit.has_asked);
+  const bool is_here = node == replicas_.self();
+  if (is_here && op.request.only_node == kNoNode && !replicas_.runs_here(op.tokens)) {
+    return pass_on(now, op);
+  }
   if (!throttle_.admit(now, op, node)) return NextStep::kWait;
-  if (node == replicas_.self()) {
-    return is_quorum(op.request.level) ? quorums_.begin(now, op) : NextStep::kRun;
+  if (is_here) {
+    op.tally.pin(&replicas_.rules());
+    return op.is_quorum(replicas_) ? quorums_.begin(now, op) : NextStep::kRun;
   }
   forwarder_.send(now, op, node);
   return NextStep::kWait;
@@ -137,7 +177,7 @@ void Coordinator::run(Operation& op) {
   run.run = op.id;
   run.link = op.requester.link;
   run.write = op.request.write;
-  run.is_quorum = is_quorum(op.request.level);
+  run.is_quorum = op.is_quorum(replicas_);
   if (!op.requester.is_client) run.begins_by_us = op.request.deadline_us;
   run.keeps_frames = is_safe(op.request.level);
   run.keys = op.request.keys;
@@ -154,7 +194,9 @@ void Coordinator::run(Operation& op) {
 // It takes only what another write adds here, and must not keep other racks from writing meanwhile.
 void Coordinator::blocked(uint64_t run) {
   paused(run);
-  arbiter_.let_go(*operations_.find(run));
+  Operation& op = *operations_.find(run);
+  op.is_blocked = true;
+  arbiter_.let_go(op);
 }
 
 void Coordinator::ran(Now now, uint64_t run, std::string reply, std::vector<Frame> frames,
@@ -162,6 +204,7 @@ void Coordinator::ran(Now now, uint64_t run, std::string reply, std::vector<Fram
   Operation* found = operations_.find(run);
   DYNO_CHECK(found != nullptr && found->phase() == Operation::Phase::kRunning);
   Operation& op = *found;
+  op.is_blocked = false;
   arbiter_.ran(now, op);
   op.reply = std::move(reply);
   op.logged = is_planted(PlantedFault::kRepliesBeforeSync) ? 0 : logged;
@@ -178,7 +221,7 @@ void Coordinator::ran(Now now, uint64_t run, std::string reply, std::vector<Fram
   dependencies_.find_basis(op);
   // It was admitted before this node began to drop its data, and may have found only a part.
   const bool is_void = replicas_.view().nodes[replicas_.self()].state == NodeState::kLoading;
-  const bool has_quorum = is_quorum(op.request.level);
+  const bool has_quorum = op.is_quorum(replicas_);
   // Even a command that only reads may have removed expired keys.
   if (is_void || !has_quorum || !op.request.write) {
     for (const SharedFrame& frame : op.frames) streams_.publish(frame, nullptr);
@@ -271,6 +314,17 @@ void Coordinator::handle_acknowledged(Now now, NodeIndex from,
   }
 }
 
+void Coordinator::follow() {
+  std::unique_ptr<const QuorumRules> former = replicas_.follow();
+  acks_.follow();
+  repair_.follow();
+  fetcher_.follow();
+  // Pops that wait here go on at the next owner.
+  for (const uint64_t id : drain_.begin(std::move(former))) {
+    pass_on_withdrawal(operations_.withdraw(operations_.find(id)->requester));
+  }
+}
+
 void Coordinator::set_view(Now now, SharedView view) {
   replicas_.set_view(std::move(view));
   fetcher_.pull_lacking(now);
@@ -359,7 +413,11 @@ NextStep Coordinator::hedge(Now now, Operation& op) {
 
 NextStep Coordinator::expire(Operation& op) {
   if (op.phase() == Operation::Phase::kParked) {
-    return op.conclude(Outcome::kNotApplied, std::string(kNoPrimaryError));
+    const bool is_for_primary = op.request.level == Level::kDcPrimary;
+    return op.conclude(Outcome::kNotApplied,
+                       is_for_primary
+                           ? std::string(kNoPrimaryError)
+                           : resp_error("TRYAGAIN the keys were not handed over in time"));
   }
   if (op.phase() == Operation::Phase::kQueued) {
     return op.conclude(Outcome::kNotApplied,

@@ -11,6 +11,7 @@
 //   ReplySender         answers, and their wait for the log
 //   Forwarder           requests that run at another node
 //   PrimaryRouter       requests that meet the change of a primary
+//   EpochDrain          requests that outlast an epoch
 //   WriteThrottle       large writes that wait for each other
 //   WriteArbiter        which node may write: leases and reservations
 //   AckTracker          the frames of a write, and their acknowledgements
@@ -37,6 +38,7 @@
 #include "ring/coordinator/ack_tracker.h"
 #include "ring/coordinator/compare_responder.h"
 #include "ring/coordinator/dependency_tracker.h"
+#include "ring/coordinator/epoch_drain.h"
 #include "ring/coordinator/error_replies.h"
 #include "ring/coordinator/forwarder.h"
 #include "ring/coordinator/key_fetcher.h"
@@ -80,9 +82,11 @@ class Coordinator {
   [[nodiscard]] Level in_force(Level level) const { return replicas_.in_force(level); }
   [[nodiscard]] NodeIndex sole_primary() const { return replicas_.sole_primary(); }
   [[nodiscard]] bool is_primary_of_own() const { return replicas_.view().is_primary_of_own; }
-  // This node is giving up keys as their primary. Before the next drain(), commands that ran under
+  // This node may be giving up keys, as their primary or their owner. Before the next drain(), commands that ran under
   // a local plan and wait for an element must stop waiting here, unless their plan still is local.
-  [[nodiscard]] bool is_yielding() const { return primaries_.is_yielding(); }
+  [[nodiscard]] bool is_yielding() const {
+    return primaries_.is_yielding() || drain_.is_draining();
+  }
 
   void begin(Now now, Request request);
   void handle_forward(Now now, LinkId link, uint64_t id, const Forward& forward);
@@ -134,7 +138,10 @@ class Coordinator {
   [[nodiscard]] const LackingKeys& lacking() const { return fetcher_.lacking(); }
   void answer_logged() { replies_.send_logged(); }
   void tell_lanes() { dependencies_.tell_lanes(); }
-  void tell_steward() { primaries_.tell_steward(); }
+  void tell_steward() {
+    primaries_.tell_steward();
+    drain_.tell_steward();
+  }
   void lane_moved() { dependencies_.lane_moved(); }
 
   void link_up(Now now, NodeIndex node, uint32_t incarnation);
@@ -142,6 +149,8 @@ class Coordinator {
   // The node has been down for a while, although its link is up. Requests without a deadline, such
   // as KEYS, stop waiting for it.
   void node_silent(Now now, NodeIndex node);
+  // The topology has another epoch. set_view() follows at once.
+  void follow();
   void set_view(Now now, SharedView view);
 
   void handle_timeout(Now now);
@@ -160,6 +169,11 @@ class Coordinator {
   NextStep route(Now now, Operation& op);
   NextStep route_to_primary(Now now, Operation& op);
   NextStep try_elsewhere(Now now, Operation& op);
+  // This node does not run its keys: not yet, or no longer.
+  NextStep pass_on(Now now, Operation& op);
+  NextStep wait_for_move(Now now, Operation& op);
+  // Its keys have moved, and may have to go to several nodes.
+  [[nodiscard]] bool has_come_apart(const Operation& op) const;
   // Sends it to that node, which may be this one.
   NextStep dispatch(Now now, Operation& op, NodeIndex node);
   void run(Operation& op);
@@ -179,6 +193,7 @@ class Coordinator {
   ReplySender replies_;
   Forwarder forwarder_;
   PrimaryRouter primaries_;
+  EpochDrain drain_;
   WriteThrottle throttle_;
   WriteArbiter arbiter_;
   AckTracker acks_;

@@ -23,12 +23,13 @@ DependencyTracker::DependencyTracker(uint16_t lane, const ReplicaSelector& repli
 
 // --- Before and while the write runs ------------------------------------------------------------
 
-std::vector<Receipt> DependencyTracker::receipts_of(std::span<const RequestKey> keys,
+std::vector<Receipt> DependencyTracker::receipts_of(const Topology& topology,
+                                                    std::span<const RequestKey> keys,
                                                     NodeIndex node) const {
   std::vector<Receipt> receipts;
   receipts.reserve(keys.size());
   for (const RequestKey& key : keys) {
-    if (!replicas_.topology().owns(node, key.token)) continue;
+    if (!topology.votes(node, key.token)) continue;
     const uint32_t merges = store_.merges(slot_of(key.token));
     receipts.push_back(Receipts::make(key, merges, node, replicas_.link(node).incarnation));
   }
@@ -46,8 +47,9 @@ void DependencyTracker::take_receipts(Operation& op, NodeIndex node,
   store_.expect_keys(op.request.keys);
   // They come before the versions, so that a merge in between outdates them.
   const uint32_t merges = merges_of(op);
-  const std::vector<Receipt> receipts = receipts_of(op.request.keys, node);
-  const std::vector<size_t> indexes = replicas_.owned_by(node, op.tokens);
+  const std::vector<Receipt> receipts =
+      receipts_of(op.tally.rules(replicas_).topology, op.request.keys, node);
+  const std::vector<size_t> indexes = op.keys_at(replicas_, node);
   for (size_t i = 0; i < indexes.size(); ++i) {
     const bool is_busy =
         reported[i] != store_.version(op.request.keys[indexes[i]], op.compares_tombstones());
@@ -58,7 +60,7 @@ void DependencyTracker::take_receipts(Operation& op, NodeIndex node,
 }
 
 bool DependencyTracker::enter_board(Operation& op) {
-  if (!op.request.write || !replicas_.is_quorum(op.request.level) || op.request.is_flush()) {
+  if (!op.request.write || !op.is_quorum(replicas_) || op.request.is_flush()) {
     return false;
   }
   Basis& basis = op.write.basis;
@@ -87,7 +89,7 @@ void DependencyTracker::find_behind(Operation& op) {
   if (is_planted(PlantedFault::kBehindCounts)) return;
   const uint32_t merges = merges_of(op);
   const auto is_kept = [this](Receipt receipt) { return receipts_.contains(receipt); };
-  for (const NodeIndex node : replicas_.own().sharers) {
+  for (const NodeIndex node : op.tally.rules(replicas_).topology.node(replicas_.self()).sharers) {
     if (!op.tally.quorum().counts(replicas_.rack_of(node))) continue;
     if (!replicas_.link(node).is_up) {
       op.write.basis.set_behind(node);
@@ -95,7 +97,8 @@ void DependencyTracker::find_behind(Operation& op) {
     }
     const Basis::Replica* replica = op.write.basis.find(node);
     if (replica != nullptr && replica->merges == merges) continue;
-    if (!std::ranges::all_of(receipts_of(op.request.keys, node), is_kept))
+    if (!std::ranges::all_of(receipts_of(op.tally.rules(replicas_).topology, op.request.keys, node),
+                             is_kept))
       op.write.basis.set_behind(node);
   }
 }
@@ -107,9 +110,10 @@ void DependencyTracker::find_doubted(Operation& op) const {
     written.insert(written.end(), frame->tokens.begin(), frame->tokens.end());
   }
   std::ranges::sort(written);
-  const Quorum& quorum = replicas_.quorum(op.request.level);
+  const QuorumRules& rules = op.tally.rules(replicas_);
+  const Quorum& quorum = rules.quorum(op.request.level);
   Stamp everywhere = std::numeric_limits<Stamp>::max();
-  for (NodeIndex node : replicas_.own().sharers) {
+  for (NodeIndex node : rules.topology.node(replicas_.self()).sharers) {
     if (!quorum.counts(replicas_.rack_of(node))) continue;
     everywhere = std::min(everywhere, replicas_.view().nodes[node].complete);
   }
@@ -123,7 +127,9 @@ void DependencyTracker::find_doubted(Operation& op) const {
 
 Arrival DependencyTracker::basis_at(Operation& op, NodeIndex node) {
   // A script may write a key that it has not named, which cannot be pulled for it.
-  const auto is_its = [&](Token token) { return replicas_.topology().owns(node, token); };
+  const auto is_its = [&](Token token) {
+    return op.tally.rules(replicas_).topology.votes(node, token);
+  };
   if (std::ranges::none_of(op.tokens, is_its)) return Arrival::kArrived;
   const Basis::Replica* replica = op.write.basis.find(node);
   if (replica != nullptr && replica->state != Basis::State::kLevel) {
@@ -203,13 +209,12 @@ void DependencyTracker::send_pull(NodeIndex node, Token token) {
     replica->pull = Basis::Pull::kSent;
     pulls.sent.push_back(id);
     const Operation& op = *operations_.find(id);
-    for (const size_t index : replicas_.owned_by(node, op.tokens))
-      keys.push_back(op.request.keys[index]);
+    for (const size_t index : op.keys_at(replicas_, node)) keys.push_back(op.request.keys[index]);
   }
   if (keys.empty()) return (void)pulls_.erase({node, token});
   name_once(&keys);
   ++counts_.bases_pulled;
-  pulls.receipts = receipts_of(keys, node);
+  pulls.receipts = receipts_of(replicas_.topology(), keys, node);
   std::string extensions;
   ForWrite for_write{true};
   append_extension(kForWriteTag, for_write, &extensions);

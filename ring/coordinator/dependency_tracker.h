@@ -78,7 +78,8 @@ class DependencyTracker {
   static constexpr uint64_t kForBasis = uint64_t{1} << 63;
 
   // Those that the node would get now, for its keys.
-  [[nodiscard]] std::vector<Receipt> receipts_of(std::span<const RequestKey> keys,
+  [[nodiscard]] std::vector<Receipt> receipts_of(const Topology& topology,
+                                                 std::span<const RequestKey> keys,
                                                  NodeIndex node) const;
   [[nodiscard]] uint32_t merges_of(const Operation& op) const;
   [[nodiscard]] Arrival basis_at(Operation& op, NodeIndex node);

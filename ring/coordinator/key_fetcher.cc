@@ -43,13 +43,18 @@ KeyFetcher::KeyFetcher(const ReplicaSelector& replicas, OperationTable& operatio
       lacking_(board, replicas.topology().nodes().size()),
       unawaited_pulls_(replicas.topology().nodes().size()) {}
 
+void KeyFetcher::follow() {
+  unawaited_pulls_.resize(replicas_.topology().nodes().size());
+  lacking_.add_nodes(unawaited_pulls_.size());
+}
+
 void KeyFetcher::handle_hold(Now now, LinkId link, NodeIndex from, uint64_t id, const Hold& hold) {
   if (id == 0 && unawaited_pulls_[from] >= kUnawaitedPullsMax) return;
   std::vector<RequestKey> keys;
   for (const KeyName& name : hold.keys) {
     RequestKey key = replicas_.key_of(name);
     // The asker has no data of keys that it does not own.
-    if (replicas_.topology().owns(from, key.token)) keys.push_back(std::move(key));
+    if (replicas_.topology().holds(from, key.token)) keys.push_back(std::move(key));
   }
   Operation* op = operations_.find(
       pull(now, std::move(keys), {false, link, id}, {.source = from, .is_awaited = id != 0}));

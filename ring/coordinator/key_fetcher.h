@@ -50,6 +50,9 @@ class KeyFetcher {
   // How many operations are pulls that this node has begun for itself.
   [[nodiscard]] size_t catching_up() const { return catching_up_.size(); }
 
+  // The topology may have further nodes.
+  void follow();
+
  private:
   // Returns the operation, which may have ended already.
   uint64_t pull(Now now, std::vector<RequestKey> keys, Requester requester, const PullState& state);

@@ -56,6 +56,8 @@ class LackingKeys {
     return stamps.empty() ? kNoWrite : *stamps.begin();
   }
 
+  void add_nodes(size_t node_count) { writers_.resize(node_count); }
+
  private:
   struct Entry {
     Stamp oldest = kNoWrite;

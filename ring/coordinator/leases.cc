@@ -1,19 +1,33 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "ring/coordinator/leases.h"
 
+#include <utility>
+
 namespace dyno {
 
 Leases::Leases(const Topology& topology, NodeIndex self, int64_t began_us)
-    : reservations_(topology.node(self).rack_number), peers_(topology.nodes().size()) {
+    : reservations_(topology.node(self).rack_number), peers_(kNodesMax) {
+  for (Peer& peer : peers_) peer.promised_us = began_us + kPromisedUs;
+  find_partners(topology, self);
+  if (partners_.empty() && !is_suspended_) held_us_ = kNever;
+}
+
+void Leases::find_partners(const Topology& topology, NodeIndex self) {
   const Topology::Node& own = topology.node(self);
-  bool is_alone = true;
-  for (NodeIndex node : own.sharers) {
-    if (topology.node(node).dc_index != own.dc_index) continue;
-    peers_[node].is_near = true;
-    peers_[node].promised_us = began_us + kPromisedUs;
-    is_alone = false;
+  partners_.clear();
+  for (NodeIndex node = 0; node < topology.nodes().size(); ++node) {
+    const bool is_near =
+        node != self && topology.same_dc(node, self) && topology.overlap(self, node);
+    peers_[node].is_near.store(is_near);
+    if (is_near && intersect(own.ranges, topology.node(node).ranges)) partners_.push_back(node);
   }
-  if (is_alone) held_us_ = kNever;
+  is_suspended_ = own.is_involved && topology.phase() >= ChangePhase::kJoint;
+}
+
+void Leases::follow(Now now, const Topology& topology, NodeIndex self) {
+  const std::pair before(partners_, is_suspended_);
+  find_partners(topology, self);
+  if (std::pair(partners_, is_suspended_) != before) drop(now);
 }
 
 bool Leases::grant(Now now, NodeIndex node) {
@@ -41,7 +55,7 @@ int64_t Leases::stand_in(NodeIndex node) {
 void Leases::hold(Now now, NodeIndex node, int64_t sent_us, Stamp clock) {
   Peer& peer = peers_[node];
   // Ignores answers to heartbeats that were never sent, or were sent before drop().
-  if (!peer.is_near || sent_us < dropped_us_ || sent_us > now.mono_us) return;
+  if (is_suspended_ || !is_partner(node) || sent_us < dropped_us_ || sent_us > now.mono_us) return;
   int64_t until_us = sent_us + kHeldUs;
   if (until_us <= now.mono_us) return;
   // Comes before held_us_: no lane may see the lease without the writes that it may have missed.
@@ -50,20 +64,14 @@ void Leases::hold(Now now, NodeIndex node, int64_t sent_us, Stamp clock) {
   }
   peer.held_us = std::max(peer.held_us, until_us);
   int64_t least_us = kNever;
-  for (const Peer& each : peers_) {
-    if (each.is_near) least_us = std::min(least_us, each.held_us);
-  }
+  for (const NodeIndex each : partners_) least_us = std::min(least_us, peers_[each].held_us);
   held_us_.store(least_us);
 }
 
 void Leases::drop(Now now) {
   dropped_us_ = now.mono_us + 1;
-  bool is_any = false;
-  for (Peer& peer : peers_) {
-    peer.held_us = 0;
-    is_any |= peer.is_near;
-  }
-  if (is_any) held_us_.store(0);
+  for (const NodeIndex node : partners_) peers_[node].held_us = 0;
+  held_us_.store(partners_.empty() && !is_suspended_ ? kNever : 0);
 }
 
 }  // namespace dyno

@@ -25,6 +25,8 @@
 // A node that lacks a lease compares before it writes, too. Reservations (reservations.h) keep two
 // such nodes apart. A node that was stopped finds its leases expired. A new process does not know
 // what its predecessor promised: it stands in for no node in its first kPromisedUs.
+//
+// Origins shift when ranges move. So in the phases JOINT and SWITCH, involved nodes hold no leases.
 #pragma once
 
 #include <algorithm>
@@ -33,6 +35,7 @@
 #include <vector>
 
 #include "engine/replica/delta/stamp.h"
+#include "protocol/contains.h"
 #include "ring/coordinator/reservations.h"
 #include "ring/core/machine.h"
 #include "ring/core/topology.h"
@@ -49,8 +52,13 @@ class Leases {
 
   Leases(const Topology& topology, NodeIndex self, int64_t began_us);
 
-  // Whether that node is in this data center and owns some of the same keys.
-  [[nodiscard]] bool is_near(NodeIndex node) const { return peers_[node].is_near; }
+  // The steward's: another epoch is installed.
+  void follow(Now now, const Topology& topology, NodeIndex self);
+
+  // Whether that node is in this data center and holds some of the same keys.
+  [[nodiscard]] bool is_near(NodeIndex node) const { return peers_[node].is_near.load(); }
+  // The steward's: it also owns some of those that this node owns, and so could stand in for it.
+  [[nodiscard]] bool is_partner(NodeIndex node) const { return contains(partners_, node); }
 
   // The steward's: a node asks for a lease. False: it gets none.
   [[nodiscard]] bool grant(Now now, NodeIndex node);
@@ -76,7 +84,7 @@ class Leases {
 
  private:
   struct Peer {
-    bool is_near = false;
+    std::atomic<bool> is_near{false};
     std::atomic<int64_t> promised_us{0};   // Until then this node does not stand in for the peer.
     std::atomic<int> standing_in{0};       // How many writes do.
     std::atomic<bool> passed_over{false};  // Since the steward last looked.
@@ -86,11 +94,15 @@ class Leases {
     int64_t held_us = 0;               // Until then it does not stand in for this node.
   };
 
+  void find_partners(const Topology& topology, NodeIndex self);
+
   Reservations reservations_;
   std::vector<Peer> peers_;          // By node.
-  std::atomic<int64_t> held_us_{0};  // The smallest of all near peers.
+  std::atomic<int64_t> held_us_{0};  // The smallest of all partners.
   std::atomic<Stamp> disturbed_{0};
-  int64_t dropped_us_ = 0;  // The steward's: leases for earlier heartbeats are void.
+  int64_t dropped_us_ = 0;           // The steward's: leases for earlier heartbeats are void.
+  std::vector<NodeIndex> partners_;  // The steward's, too.
+  bool is_suspended_ = false;
 };
 
 }  // namespace dyno

@@ -3,6 +3,7 @@ ring_sources += files(
   'compare_responder.cc',
   'coordinator.cc',
   'dependency_tracker.cc',
+  'epoch_drain.cc',
   'forwarder.cc',
   'key_fetcher.cc',
   'lacking_keys.cc',

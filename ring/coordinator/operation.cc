@@ -81,7 +81,7 @@ bool OperationHead::may_enter(Kind kind, Phase from, Phase to) {
     case kResting:
       return from == kPulling;
     case kParked:
-      return is_routed;
+      return is_routed || prepares_write;
   }
   return false;
 }
@@ -134,6 +134,18 @@ void Operation::reset() {
 // show: another read might show that again. So must a node that pulls for a read. A write must not
 // mistake data for new that arrives late and was removed elsewhere. And only a version with
 // tombstones tells which place in the history of a large key a node has reached.
+std::vector<size_t> Operation::keys_at(const ReplicaSelector& replicas, NodeIndex node) const {
+  const Topology& topology = tally.rules(replicas).topology;
+  std::vector<size_t> indexes;
+  indexes.reserve(tokens.size());
+  for (size_t i = 0; i < tokens.size(); ++i) {
+    const bool is_its =
+        tally.is_pinned() ? topology.votes(node, tokens[i]) : topology.holds(node, tokens[i]);
+    if (is_its) indexes.push_back(i);
+  }
+  return indexes;
+}
+
 bool Operation::compares_tombstones() const {
   if (is_planted(PlantedFault::kAliveVersions)) return false;
   return kind() != Kind::kRead || compare.is_postponed || is_safe(request.level);

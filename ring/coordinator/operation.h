@@ -192,7 +192,7 @@ class OperationHead {
     kAcking,
     kPulling,
     kResting,  // The key is not pulled again meanwhile.
-    kParked,   // Until its keys have a primary.
+    kParked,   // Until its keys have a primary, or have been handed over.
   };
 
   [[nodiscard]] static bool may_enter(Kind kind, Phase from, Phase to);
@@ -212,7 +212,9 @@ class OperationHead {
   size_t bytes = 0;      // Its share of OperationTable::bytes().
   int64_t asked_us = 0;  // When it was queued or forwarded, or racks or leases were asked.
   int64_t hedge_us = kNever;
+  uint32_t switched = 0;  // RingDocument::switched when it began.
   bool is_withdrawn = false;
+  bool is_blocked = false;  // It runs, and waits for an element.
   Outcome outcome = Outcome::kDone;
   std::string reply;
   LogPosition logged = 0;  // kDone is answered only when the log has reached it.
@@ -231,6 +233,13 @@ struct Operation : OperationHead {
   NextStep conclude(Outcome result, std::string answer);
   NextStep conclude_unknown();
   NextStep conclude_withdrawn();
+
+  // Both by the epoch in which it began to run here: whether it involves other racks, and the
+  // indexes of the keys that the node is asked about.
+  [[nodiscard]] bool is_quorum(const ReplicaSelector& replicas) const {
+    return tally.rules(replicas).is_quorum(request.level);
+  }
+  [[nodiscard]] std::vector<size_t> keys_at(const ReplicaSelector& replicas, NodeIndex node) const;
 
   [[nodiscard]] bool is_confirming() const { return kind() == Kind::kConfirmation; }
   [[nodiscard]] bool is_preparing() const {

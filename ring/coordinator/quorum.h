@@ -1,10 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Counts which racks have done something for a request: pure arithmetic. A rack is done when all of
-// its nodes that are involved are done; a data center, when a majority of its racks is.
+// its nodes that are involved are done; a data center, when a majority of its racks is. In the
+// phase JOINT of a change, that must hold for the racks of both layouts.
 #pragma once
 
 #include <cstdint>
+#include <span>
 #include <string>
 #include <vector>
 
@@ -23,6 +25,7 @@ class Quorum {
   [[nodiscard]] bool counts(RackNumber rack) const;
   void done(RackNumber rack) { done_.insert(rack); }
   void failed(RackNumber rack) { failed_.insert(rack); }
+  void undo(RackNumber rack) { done_.erase(rack); }
   // What the rack has done may be lost.
   void revoke(RackNumber rack) {
     done_.erase(rack);
@@ -46,10 +49,37 @@ class Quorum {
   [[nodiscard]] std::string doubt_of_write(Level level) const;
 
  private:
+  [[nodiscard]] size_t needed_of(std::span<const RackNumber> racks) const;
+  [[nodiscard]] size_t done_of(std::span<const RackNumber> racks) const;
+
   const Topology* topology_ = nullptr;
-  std::vector<size_t> needed_;  // By data center.
+  uint16_t first_dc_ = 0;  // Those that count,
+  uint16_t end_dc_ = 0;    // up to but not including this one.
+  bool needs_one_ = false;
   RackSet done_;
   RackSet failed_;
+};
+
+// What each level requires in one epoch.
+struct QuorumRules {
+  QuorumRules(Topology of_epoch, uint16_t dc_index);
+  QuorumRules(const QuorumRules&) = delete;
+  QuorumRules& operator=(const QuorumRules&) = delete;
+
+  // Whether requests at this level involve other racks.
+  [[nodiscard]] bool is_quorum(Level level) const {
+    if (needs_one_replica(level)) return false;
+    return level == Level::kDcEachSafeQuorum ? has_replicas : has_near_replicas;
+  }
+  // With nothing done yet.
+  [[nodiscard]] const Quorum& quorum(Level level) const {
+    return by_level[static_cast<size_t>(level)];
+  }
+
+  const Topology topology;
+  bool has_replicas = false;
+  bool has_near_replicas = false;
+  std::vector<Quorum> by_level;
 };
 
 }  // namespace dyno

@@ -10,34 +10,49 @@
 namespace dyno {
 
 void RackTally::reset() {
+  rules_ = nullptr;
   clear_for_reuse(racks_, owed_, answered_);
 }
 
 void RackTally::begin(const ReplicaSelector& replicas, Level level) {
-  const RackNumber own = replicas.own().rack_number;
-  quorum_ = replicas.quorum(level);
-  quorum_.done(own);
+  own_ = replicas.own().rack_number;
+  quorum_ = rules(replicas).quorum(level);
+  quorum_.done(own_);
   racks_.clear();
   owed_.clear();
   answered_.clear();
-  for (const Topology::Rack& rack : replicas.topology().racks()) {
-    if (rack.number != own && quorum_.counts(rack.number)) racks_.push_back({rack.number, false});
+  for (const RackNumber rack : rules(replicas).topology.holding_racks()) {
+    if (rack != own_ && quorum_.counts(rack)) racks_.push_back({rack, false});
   }
+}
+
+void RackTally::involve_own(RackNumber rack, bool is_asked) {
+  if (rack != own_) return;
+  quorum_.undo(std::exchange(own_, 0));
+  racks_.push_back({rack, is_asked});
 }
 
 void RackTally::expect_owners(const ReplicaSelector& replicas, std::span<const Token> tokens,
                               bool write) {
-  for (const Rack& rack : racks_) {
+  const Topology& topology = rules(replicas).topology;
+  const auto expect_one = [&](RackNumber rack, NodeIndex node) {
+    if (node == kNoNode || node == replicas.self() || owed_by(node) != nullptr) return;
+    involve_own(rack, /*is_asked=*/false);
+    owed_.push_back({rack, node});
+    if (!replicas.takes_part(node, write)) quorum_.failed(rack);
+  };
+  const bool is_joint = topology.phase() == ChangePhase::kJoint;
+  for (const RackNumber rack : topology.holding_racks()) {
+    if ((rack == own_ && !is_joint) || !quorum_.counts(rack)) continue;
     for (const Token token : tokens) {
-      const NodeIndex node = replicas.topology().owner(rack.number, token);
-      if (owed_by(node) != nullptr) continue;
-      owed_.push_back({rack.number, node});
-      if (!replicas.takes_part(node, write)) quorum_.failed(rack.number);
+      expect_one(rack, topology.owner(rack, token));
+      if (is_joint) expect_one(rack, topology.other_owner(rack, token));
     }
   }
 }
 
 void RackTally::expect(RackNumber rack, NodeIndex node) {
+  involve_own(rack, /*is_asked=*/true);
   const auto found = std::ranges::find(owed_, node, &Owed::node);
   if (found == owed_.end()) return owed_.push_back({rack, node});
   ++found->answers;

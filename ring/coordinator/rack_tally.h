@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // One round in which an operation waits for other racks: which were asked, and which of their nodes
-// still owe an answer. A rack counts when all of its nodes that own one of the keys do.
+// still owe an answer. A rack counts when all of its nodes that vote on one of the keys do.
 #pragma once
 
 #include <cstddef>
@@ -29,9 +29,16 @@ class RackTally {
   // Keeps small buffers for the next operation.
   void reset();
 
-  // This rack counts, and no node owes anything yet.
+  // All further rounds go by these rules, which must last as long. Null: by the present epoch's.
+  void pin(const QuorumRules* rules) { rules_ = rules; }
+  [[nodiscard]] const QuorumRules& rules(const ReplicaSelector& replicas) const {
+    return rules_ != nullptr ? *rules_ : replicas.rules();
+  }
+  [[nodiscard]] bool is_pinned() const { return rules_ != nullptr; }
+
+  // No node owes anything yet. This rack counts, until another node of it is expected.
   void begin(const ReplicaSelector& replicas, Level level);
-  // Each owner of the tokens owes an answer. Racks where one cannot take part have failed.
+  // Each other voter on the tokens owes an answer. Racks where one cannot take part have failed.
   void expect_owners(const ReplicaSelector& replicas, std::span<const Token> tokens, bool write);
   // The node owes one more.
   void expect(RackNumber rack, NodeIndex node);
@@ -50,13 +57,17 @@ class RackTally {
   [[nodiscard]] bool revoke(RackNumber rack, NodeIndex node);
 
   [[nodiscard]] const Quorum& quorum() const { return quorum_; }
-  // Those that the level involves, except this one.
+  // Those that the level involves; this one only if another node of it is expected.
   [[nodiscard]] std::span<const Rack> racks() const { return racks_; }
   [[nodiscard]] std::span<const Owed> owed() const { return owed_; }
   [[nodiscard]] const Owed* owed_by(NodeIndex node) const;
   [[nodiscard]] std::span<const NodeIndex> answered() const { return answered_; }
 
  private:
+  void involve_own(RackNumber rack, bool is_asked);
+
+  const QuorumRules* rules_ = nullptr;
+  RackNumber own_ = 0;  // While it counts without any answer.
   Quorum quorum_;
   std::vector<Rack> racks_;
   std::vector<Owed> owed_;

@@ -58,6 +58,10 @@ ReadRepair::ReadRepair(size_t slow_state_bytes, const ReplicaSelector& replicas,
       counts_(counts),
       windows_(replicas.topology().nodes().size(), {CompareWindow(slow_state_bytes)}) {}
 
+void ReadRepair::follow() {
+  windows_.resize(replicas_.topology().nodes().size(), {CompareWindow(slow_state_bytes_)});
+}
+
 // --- Questions ----------------------------------------------------------------------------------
 
 void ReadRepair::ask(Now now, const Operation& op, NodeIndex node) {
@@ -82,7 +86,7 @@ void ReadRepair::write_question(uint64_t id, const Operation& op, NodeIndex node
   body.keys.reserve(op.tokens.size());
   had.places.reserve(op.tokens.size());
   store_.expect_keys(op.request.keys);
-  for (size_t index : replicas_.owned_by(node, op.tokens)) {
+  for (size_t index : op.keys_at(replicas_, node)) {
     const RequestKey& key = op.request.keys[index];
     if (!op.confirm.latest.empty()) {
       body.keys.push_back(
@@ -120,7 +124,9 @@ void ReadRepair::write_question(uint64_t id, const Operation& op, NodeIndex node
 }
 
 void ReadRepair::ask_more(Now now, Operation& op, bool all) {
-  const Topology& topology = replicas_.topology();
+  const Topology& topology = op.tally.rules(replicas_).topology;
+  // Which racks are enough for both layouts is not worth finding out.
+  all |= topology.phase() == ChangePhase::kJoint;
   const Quorum& quorum = op.tally.quorum();
   const std::span<const RackTally::Rack> racks = op.tally.racks();
   for (uint16_t dc = 0; dc < topology.dcs().size(); ++dc) {
@@ -233,7 +239,7 @@ bool ReadRepair::has_arrived(Operation& op, const CompareState::Postponed& told)
 
 Handled ReadRepair::merge_states(Operation& op, NodeIndex from, const CompareAnswer& answer,
                                  Reported* reported) {
-  const std::vector<size_t> indexes = replicas_.owned_by(from, op.tokens);
+  const std::vector<size_t> indexes = op.keys_at(replicas_, from);
   Places places;
   Latest awaited;
   Latest flushed;
@@ -308,7 +314,7 @@ void ReadRepair::note_answer(Now now, NodeIndex from, uint64_t id, const Compare
 
 bool ReadRepair::holds(const Operation& op, NodeIndex node, const std::vector<Version>& reported,
                        const std::vector<Version>& current) const {
-  std::vector<size_t> indexes = replicas_.owned_by(node, op.tokens);
+  std::vector<size_t> indexes = op.keys_at(replicas_, node);
   for (size_t i = 0; i < indexes.size(); ++i) {
     const bool was_equal = op.is_confirming() && reported[i] == op.confirm.shown[indexes[i]];
     if (reported[i] != current[indexes[i]] && !was_equal) return false;
@@ -328,7 +334,7 @@ std::vector<Version> ReadRepair::versions_of(const Operation& op) const {
 void ReadRepair::tell_to_pull(const Operation& op, NodeIndex node, bool is_awaited) {
   if (!replicas_.link(node).is_up) return;
   Hold body;
-  for (const size_t index : replicas_.owned_by(node, op.tokens)) {
+  for (const size_t index : op.keys_at(replicas_, node)) {
     const RequestKey& key = op.request.keys[index];
     // If no request waits, changes that the streams are about to bring need not be pulled.
     if (is_awaited || !store_.was_written_lately(key)) body.keys.push_back({key.db, key.name});

@@ -62,6 +62,9 @@ class ReadRepair {
   // `is_awaited`: the node answers with a Held.
   void tell_to_pull(const Operation& op, NodeIndex node, bool is_awaited);
 
+  // The topology may have further nodes.
+  void follow();
+
  private:
   struct Window {
     CompareWindow window;

@@ -21,27 +21,32 @@ ReplicaSelector::ReplicaSelector(const Topology& topology, NodeIndex self,
       self_(self),
       hash_(options.hash),
       may_leave_dc_(options.may_leave_dc),
-      has_no_choice_(!may_leave_dc_ &&
-                     topology.dcs()[topology.node(self).dc_index].racks.size() == 1),
-      streams_(streams),
-      links_(topology.nodes().size()) {
-  for (uint8_t level = 0; level < kLevelCount; ++level) {
-    quorums_.emplace_back(topology, static_cast<Level>(level), topology.node(self).dc_index);
-  }
+      streams_(streams) {
+  (void)follow();
   auto view = std::make_shared<View>();
   view->nodes.resize(topology.nodes().size());
   view_ = std::move(view);
 }
 
+std::unique_ptr<const QuorumRules> ReplicaSelector::follow() {
+  const bool has_owners = !topology_.dcs()[own().dc_index].racks.empty();
+  dc_ = has_owners ? own().dc_index : topology_.racks().front().dc_index;
+  has_no_choice_ = !may_leave_dc_ && topology_.dcs()[dc_].racks.size() == 1;
+  links_.resize(topology_.nodes().size());
+  return std::exchange(rules_, std::make_unique<QuorumRules>(topology_, dc_));
+}
+
 void ReplicaSelector::set_view(SharedView view) {
   view_ = std::move(view);
-  NodeIndex first = self_;
-  for (const RackNumber rack : topology_.dcs()[own().dc_index].racks) {
+  sole_primary_ = kNoNode;
+  uint16_t least = View::kNoCandidate;
+  for (const RackNumber rack : topology_.dcs()[dc_].racks) {
     for (const NodeIndex node : topology_.rack(rack).nodes) {
-      if (view_->nodes[node].primary_rank < view_->nodes[first].primary_rank) first = node;
+      if (view_->nodes[node].primary_rank >= least) continue;
+      least = view_->nodes[node].primary_rank;
+      sole_primary_ = topology_.owns_all(node) ? node : kNoNode;
     }
   }
-  sole_primary_ = view_->nodes[first].is_candidate() && topology_.owns_all(first) ? first : kNoNode;
 }
 
 void ReplicaSelector::link_up(Now now, NodeIndex node, uint32_t incarnation) {
@@ -72,24 +77,25 @@ bool ReplicaSelector::takes_part(NodeIndex node, bool write) const {
   return can_run(node, false) && (sender == nullptr || !sender->is_unlogged());
 }
 
-bool ReplicaSelector::is_quorum(Level level) const {
-  if (needs_one_replica(level)) return false;
-  if (level == Level::kDcEachSafeQuorum) return topology_.racks().size() > 1;
-  return topology_.dcs()[own().dc_index].racks.size() > 1;
-}
-
 NodeIndex ReplicaSelector::origin(Token token) const {
-  uint16_t dc_index = own().dc_index;
-  return topology_.owner(topology_.preferred_rack(dc_index, slot_of(token)), token);
+  return topology_.owner(topology_.preferred_rack(dc_, slot_of(token)), token);
 }
 
-std::vector<size_t> ReplicaSelector::owned_by(NodeIndex node, std::span<const Token> tokens) const {
-  std::vector<size_t> indexes;
-  indexes.reserve(tokens.size());
-  for (size_t i = 0; i < tokens.size(); ++i) {
-    if (topology_.owns(node, tokens[i])) indexes.push_back(i);
-  }
-  return indexes;
+bool ReplicaSelector::awaits_handoff(std::span<const Token> tokens, bool of_all_racks) const {
+  return std::ranges::any_of(own().sharers, [&](NodeIndex node) {
+    const auto has_run = [&](Token token) {
+      return topology_.other_owner(rack_of(node), token) == node;
+    };
+    return view_->nodes[node].owes_handoff &&
+           (of_all_racks || rack_of(node) == own().rack_number) &&
+           std::ranges::any_of(tokens, has_run);
+  });
+}
+
+bool ReplicaSelector::belong_together(std::span<const Token> tokens) const {
+  return std::ranges::all_of(topology_.dcs()[dc_].racks, [&](RackNumber rack) {
+    return owner_of_all(rack, tokens) != kNoNode;
+  });
 }
 
 NodeIndex ReplicaSelector::owner_of_all(RackNumber rack, std::span<const Token> tokens) const {
@@ -101,13 +107,13 @@ NodeIndex ReplicaSelector::owner_of_all(RackNumber rack, std::span<const Token> 
 }
 
 bool ReplicaSelector::has_owner_of_all(std::span<const Token> tokens) const {
-  return std::ranges::any_of(topology_.dcs()[own().dc_index].racks, [&](RackNumber rack) {
+  return std::ranges::any_of(topology_.dcs()[dc_].racks, [&](RackNumber rack) {
     return owner_of_all(rack, tokens) != kNoNode;
   });
 }
 
 ReplicaSelector::Primary ReplicaSelector::primary_of(Token token) const {
-  const uint16_t near = own().dc_index;
+  const uint16_t near = dc_;
   NodeIndex node = view_->primary_of(topology_, near, token);
   if (node != kNoNode) return {Primary::kOne, node};
   const auto is_normal = [&](RackNumber rack) {
@@ -132,6 +138,7 @@ ReplicaSelector::Primary ReplicaSelector::primary_of(std::span<const Token> toke
 }
 
 bool ReplicaSelector::is_settled_primary(std::span<const Token> tokens) const {
+  if (view_->awaits_handoff && awaits_handoff(tokens, /*of_all_racks=*/true)) return false;
   if (view_->is_primary_of_own) return owner_of_all(own().rack_number, tokens) == self_;
   return std::ranges::all_of(
       tokens, [this](Token token) { return view_->is_settled_primary(topology_, self_, token); });
@@ -151,7 +158,7 @@ NodeIndex ReplicaSelector::choose_in(uint16_t dc_index, std::span<const Token> t
 NodeIndex ReplicaSelector::runner(Token token) const {
   const NodeIndex usual = origin(token);
   if (can_run(usual, true)) return usual;
-  return choose_in(own().dc_index, {&token, 1}, true, {}, token);
+  return choose_in(dc_, {&token, 1}, true, {}, token);
 }
 
 NodeIndex ReplicaSelector::choose(std::span<const Token> tokens, bool write, Level level,
@@ -166,17 +173,16 @@ NodeIndex ReplicaSelector::choose(std::span<const Token> tokens, bool write, Lev
     by = topology_.node(near).tokens.front();
   }
   const bool is_usual = has_origin && tokens.size() == 1 && but.empty();
-  NodeIndex node = is_usual ? runner(by) : choose_in(own().dc_index, tokens, write, but, by);
+  NodeIndex node = is_usual ? runner(by) : choose_in(dc_, tokens, write, but, by);
   if (node != kNoNode || !may_leave_dc_) return node;
   // While any of the keys is served here, another data center would run the request without knowing
   // of that. A quorum request that was refused here is not served there either.
   const auto failed = is_quorum(level) ? std::span<const NodeIndex>() : but;
   for (size_t i = 0; i < tokens.size(); ++i) {
-    if (choose_in(own().dc_index, tokens.subspan(i, 1), write, failed, by) != kNoNode)
-      return kNoNode;
+    if (choose_in(dc_, tokens.subspan(i, 1), write, failed, by) != kNoNode) return kNoNode;
   }
   for (uint16_t dc = 0; dc < topology_.dcs().size() && node == kNoNode; ++dc) {
-    if (dc != own().dc_index) node = choose_in(dc, tokens, write, but, by);
+    if (dc != dc_) node = choose_in(dc, tokens, write, but, by);
   }
   return node;
 }
@@ -189,7 +195,7 @@ NodeIndex ReplicaSelector::next_node(const Request& request, std::span<const Tok
 }
 
 NodeIndex ReplicaSelector::other_replica(Token token) const {
-  return choose_in(own().dc_index, {&token, 1}, /*write=*/false, {&self_, 1}, token);
+  return choose_in(dc_, {&token, 1}, /*write=*/false, {&self_, 1}, token);
 }
 
 uint32_t ReplicaSelector::companions(Token token, bool write, Level level) const {
@@ -213,7 +219,7 @@ Plan ReplicaSelector::plan(std::span<const Token> tokens, bool write, bool may_s
   level = in_force(level);
   if (level == Level::kDcPrimary) return plan_at_primary(tokens, write, may_split);
   bool quorum = is_quorum(level);
-  if (!quorum && can_run(self_, write) && owner_of_all(own().rack_number, tokens) == self_) {
+  if (!quorum && can_run(self_, write) && runs_here(tokens)) {
     plan.kind = Plan::Kind::kLocal;
     return plan;
   }
@@ -227,7 +233,8 @@ Plan ReplicaSelector::plan(std::span<const Token> tokens, bool write, bool may_s
   if (node == kNoNode) {
     plan.refusal = has_owner_of_all(tokens) ? refusal_for(tokens) : resp_error(kCrossSlot);
   } else {
-    plan.kind = node == self_ && !quorum ? Plan::Kind::kLocal : Plan::Kind::kBegin;
+    plan.kind =
+        node == self_ && !quorum && runs_here(tokens) ? Plan::Kind::kLocal : Plan::Kind::kBegin;
   }
   return plan;
 }
@@ -248,7 +255,9 @@ Plan ReplicaSelector::plan_at_primary(std::span<const Token> tokens, bool write,
 NodeIndex ReplicaSelector::part_of(Token token, bool write, Level level) const {
   if (level != Level::kDcPrimary) return choose({&token, 1}, write, level, {});
   const Primary primary = primary_of(token);
-  return primary.kind == Primary::kSoon ? topology_.owner(own().rack_number, token) : primary.node;
+  if (primary.kind != Primary::kSoon) return primary.node;
+  const NodeIndex near = topology_.owner(own().rack_number, token);
+  return near != kNoNode ? near : origin(token);
 }
 
 Plan ReplicaSelector::split(std::span<const Token> tokens, bool write, Level level) const {
@@ -283,8 +292,7 @@ std::string ReplicaSelector::refusal_for(std::span<const Token> tokens) const {
         "TRYAGAIN this node writes nothing: its clock is too far off, or its disk is full");
   }
   return resp_error("CLUSTERDOWN no live owner for slot " +
-                    std::to_string(slot_of(tokens.front())) + " in " +
-                    topology_.dcs()[own().dc_index].name);
+                    std::to_string(slot_of(tokens.front())) + " in " + topology_.dcs()[dc_].name);
 }
 
 }  // namespace dyno

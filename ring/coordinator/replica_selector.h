@@ -8,9 +8,12 @@
 // if that is allowed and none of the keys is served in this one. A write at a quorum level runs at
 // the owner in the slot's preferred rack, so that one node normally originates all quorum writes of
 // a key. A request at DC_PRIMARY runs at the primary of its keys (ring/membership/primacy.h).
+//
+// A spare whose data center has no owners acts as one of the first data center that has.
 #pragma once
 
 #include <cstdint>
+#include <memory>
 #include <span>
 #include <string>
 #include <utility>
@@ -64,6 +67,8 @@ class ReplicaSelector {
   ReplicaSelector(const Topology& topology, NodeIndex self, const CoordinatorOptions& options,
                   Streams& streams);
 
+  // The topology has another epoch. Returns the rules of the one before.
+  [[nodiscard]] std::unique_ptr<const QuorumRules> follow();
   void set_view(SharedView view);
   void link_up(Now now, NodeIndex node, uint32_t incarnation);
   void link_down(NodeIndex node) { links_[node].is_up = false; }
@@ -81,12 +86,18 @@ class ReplicaSelector {
   [[nodiscard]] RequestKey key_of(const KeyName& name) const {
     return {name.db, std::string(name.key), token(name.key)};
   }
-  // The indexes of the tokens that the node owns.
-  [[nodiscard]] std::vector<size_t> owned_by(NodeIndex node, std::span<const Token> tokens) const;
   // kNoNode: the rack has no single owner for them.
   [[nodiscard]] NodeIndex owner_of_all(RackNumber rack, std::span<const Token> tokens) const;
   // The owner that normally runs this data center's quorum writes on the token.
   [[nodiscard]] NodeIndex origin(Token token) const;
+
+  // This node owns the tokens, and no handoff of one of them is outstanding.
+  [[nodiscard]] bool runs_here(std::span<const Token> tokens) const {
+    return owner_of_all(own().rack_number, tokens) == self_ &&
+           !(view_->awaits_handoff && awaits_handoff(tokens, /*of_all_racks=*/false));
+  }
+  // The tokens have the same owner in each rack of this data center.
+  [[nodiscard]] bool belong_together(std::span<const Token> tokens) const;
 
   [[nodiscard]] Primary primary_of(std::span<const Token> tokens) const;
   // Whether this node may run requests at DC_PRIMARY on them now.
@@ -105,12 +116,8 @@ class ReplicaSelector {
                                                            : in_force(request.level);
   }
 
-  // Whether requests at this level involve other racks.
-  [[nodiscard]] bool is_quorum(Level level) const;
-  // What the level requires, with nothing done yet.
-  [[nodiscard]] const Quorum& quorum(Level level) const {
-    return quorums_[static_cast<size_t>(level)];
-  }
+  [[nodiscard]] const QuorumRules& rules() const { return *rules_; }
+  [[nodiscard]] bool is_quorum(Level level) const { return rules_->is_quorum(level); }
 
   // Whether this node would now let that one run a read, or a write.
   [[nodiscard]] bool can_run(NodeIndex node, bool write) const;
@@ -137,6 +144,7 @@ class ReplicaSelector {
   [[nodiscard]] std::string refusal_for(std::span<const Token> tokens) const;
 
  private:
+  [[nodiscard]] bool awaits_handoff(std::span<const Token> tokens, bool of_all_racks) const;
   [[nodiscard]] NodeIndex choose(std::span<const Token> tokens, bool write, Level level,
                                  std::span<const NodeIndex> but) const;
   // choose() for a quorum write on one key.
@@ -156,12 +164,13 @@ class ReplicaSelector {
   const NodeIndex self_;
   const HashRule hash_;
   const bool may_leave_dc_;
-  const bool has_no_choice_;
+  uint16_t dc_ = 0;  // Where its requests run.
+  bool has_no_choice_ = false;
   Streams& streams_;
   SharedView view_;
   NodeIndex sole_primary_ = kNoNode;
-  std::vector<Link> links_;      // By node.
-  std::vector<Quorum> quorums_;  // By level.
+  std::vector<Link> links_;  // By node.
+  std::unique_ptr<const QuorumRules> rules_;
 };
 
 }  // namespace dyno

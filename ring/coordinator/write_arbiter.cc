@@ -81,7 +81,7 @@ bool WriteArbiter::begin_run(Operation& op) {
 }
 
 void WriteArbiter::ran(Now now, Operation& op) {
-  if (!op.request.write || !replicas_.is_quorum(op.request.level)) return;
+  if (!op.request.write || !op.is_quorum(replicas_)) return;
   op.write.has_rival = has_rival_here(now, op);
   end_run(op);
 }

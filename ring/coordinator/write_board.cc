@@ -10,14 +10,14 @@
 
 namespace dyno {
 
-WriteBoard::WriteBoard(const Topology& topology, NodeIndex self, uint16_t lanes)
+WriteBoard::WriteBoard(uint16_t lanes)
     : lanes_(lanes),
-      cells_(topology.node(self).sharers.empty() ? 0 : size_t{lanes} << kBucketBits),
-      aside_(topology.nodes().size()),
-      last_lost_acks_(topology.nodes().size()) {
+      cells_(size_t{lanes} << kBucketBits),
+      aside_(kNodesMax),
+      last_lost_acks_(kNodesMax) {
   DYNO_CHECK(lanes <= std::numeric_limits<LaneSet>::digits);
   for (LaneState& lane : lanes_) {
-    lane.progress = std::vector<std::atomic<uint64_t>>(topology.nodes().size());
+    lane.progress = std::vector<std::atomic<uint64_t>>(kNodesMax);
     lane.running.resize(cells_.size() / lanes);
   }
 }

@@ -49,7 +49,7 @@ class WriteBoard {
     uint64_t unmerged = UINT64_MAX;  // How many were reported when the write first began.
   };
 
-  WriteBoard(const Topology& topology, NodeIndex self, uint16_t lanes);
+  explicit WriteBoard(uint16_t lanes);
 
   // A write is about to run. end() must follow.
   void begin(uint16_t lane, std::span<const Token> tokens, Earlier* earlier);
@@ -114,7 +114,7 @@ class WriteBoard {
   [[nodiscard]] Arrival look(NodeIndex peer, Earlier* earlier, size_t* awaited) const;
 
   std::vector<LaneState> lanes_;
-  std::vector<std::atomic<uint64_t>> cells_;  // By bucket, then by lane. None without replicas.
+  std::vector<std::atomic<uint64_t>> cells_;  // By bucket, then by lane.
   std::array<KeyCounts, size_t{1} << kBucketBits> lacking_;
   KeyCounts any_;
   std::vector<std::atomic<int>> aside_;  // By node.

@@ -34,6 +34,13 @@ AddressBook::AddressBook(const Topology& topology, NodeIndex self, const Process
   for (NodeIndex node = 0; node < entries_.size(); ++node) renew(node);
 }
 
+void AddressBook::follow() {
+  const auto first = static_cast<NodeIndex>(entries_.size());
+  entries_.resize(topology_.nodes().size());
+  addresses_.resize(entries_.size());
+  for (NodeIndex node = first; node < entries_.size(); ++node) renew(node);
+}
+
 void AddressBook::said(NodeIndex node, const ProcessId& process, const PlaceClaim& claim) {
   Entry& entry = entries_[node];
   if (node == self_ || process < entry.process) return;
@@ -84,7 +91,8 @@ std::vector<AddressBook::Reached> AddressBook::reached_since(uint64_t version) c
   std::vector<Reached> all;
   for (NodeIndex node = 0; node < entries_.size(); ++node) {
     const Entry& entry = entries_[node];
-    if (entry.version > version) all.push_back({node, entry.process, entry.reached, entry.listens});
+    if (entry.version <= version || topology_.is_gone(node)) continue;
+    all.push_back({node, entry.process, entry.reached, entry.listens});
   }
   return all;
 }

@@ -88,6 +88,8 @@ class AddressBook {
   AddressBook(const Topology& topology, NodeIndex self, const ProcessId& own,
               const PlaceClaim& claim);
 
+  // The topology may have further nodes.
+  void follow();
   // The node was heard from, as this process.
   void said(NodeIndex node, const ProcessId& process, const PlaceClaim& claim);
   // This node has reached the process at this address.

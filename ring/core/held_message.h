@@ -51,6 +51,7 @@ class HeldMessages {
       case MessageKind::kReads:
       case MessageKind::kAddresses:
       case MessageKind::kUnreserve:
+      case MessageKind::kDocument:
         return true;
       default:
         return false;

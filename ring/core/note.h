@@ -77,7 +77,24 @@ struct LaneYielded {
   uint64_t handover = 0;
 };
 
-using Note = std::variant<PeerSeen, MarkSeen, SlotsDirty, SlotsClean, LaneMoved, ViewChanged,
-                          Superseded, PrimaryWanted, LaneYielded>;
+// The lane has installed this epoch, and none of its requests is of an earlier one. To the steward.
+struct LaneDrained {
+  uint16_t lane = 0;
+  uint32_t epoch = 0;
+};
+// A peer has a later epoch, whose document it may have sent along. To the steward.
+struct EpochSeen {
+  NodeIndex node = kNoNode;
+  SharedDocument document = {};
+};
+// The end of Steward::submit(). To whoever has called that.
+struct EditEnded {
+  uint64_t ticket = 0;
+  std::string refusal;  // Empty: the ring has agreed to the edit.
+};
+
+using Note =
+    std::variant<PeerSeen, MarkSeen, SlotsDirty, SlotsClean, LaneMoved, ViewChanged, Superseded,
+                 PrimaryWanted, LaneYielded, LaneDrained, EpochSeen, EditEnded>;
 
 }  // namespace dyno

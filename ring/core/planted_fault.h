@@ -70,6 +70,16 @@ enum class PlantedFault : uint8_t {
   kEqualsFill,           // Nodes that have dropped their data serve while their donors are away.
   kPrimaryWithoutYield,  // A node runs as primary before the former one has stopped.
   kPrimaryLacksStream,   // Or before the writes of the former one have arrived.
+  kIgnoresAccepted,      // A proposer does not repeat a document that some node has accepted.
+  kPromisesUndrained,    // A node votes while requests of an earlier epoch still run.
+  kNoJointQuorum,        // In JOINT, a majority of the next layout is enough.
+  kNoFill,               // A node counts for a range without having pulled it.
+  kNoHandoff,            // A node runs commands on a range as soon as it owns it.
+  kKeepsActor,           // It counts as the same actor as before.
+  kHorizonMoves,         // Tombstones are dropped while a range is copied.
+  kNoCleanup,            // A node keeps the keys of a range that it has lost.
+  kFlushesUnclipped,     // A node's earlier flushes cover a range that it gains.
+  kNoRerouting,          // A request that a former owner refuses is not routed again.
 };
 
 #ifdef DYNO_PLANTED_FAULTS

@@ -21,6 +21,7 @@
 #include <vector>
 
 #include "engine/replica/delta/stamp.h"
+#include "protocol/change_messages.h"
 #include "protocol/peer_message.h"
 #include "ring/core/frame.h"
 #include "ring/core/request.h"
@@ -94,7 +95,7 @@ class Store {
   // Hint: clients of another node have read these keys.
   virtual void note_reads(std::span<const KeyRead> /*keys*/) {}
   // Merges frames in order, each as a whole or not at all if its values fit into memory. Skips keys
-  // that this node does not own. `applied.dominated` is meaningful only for a single frame. They
+  // that this node does not hold. `applied.dominated` is meaningful only for a single frame. They
   // are writes of a node of the rack `writer`: one that adds data in another rack's name, or has
   // nothing for this node, is broken.
   virtual Applied apply(std::string_view frames, RackNumber writer) = 0;
@@ -233,6 +234,20 @@ class Store {
   // Drops everything up to `limit`, including tombstones, and nothing later or in the slots
   // `spared`. Called repeatedly until it returns true: everything is dropped.
   virtual bool drop_until(Stamp limit, const SlotSet& spared) = 0;
+
+  // The thread of this store has installed another epoch.
+  virtual void follow(const SharedTopology& /*topology*/) {}
+  // The steward's, as are the next four. Called after follow() and before any lane knows the epoch:
+  // adapts what all threads share. `gains`: this node will run commands on further tokens.
+  virtual void adapt(bool /*gains*/) {}
+  // Stores the document so that the next process finds it. False if that has failed.
+  [[nodiscard]] virtual bool keep_document(const RingDocument& /*document*/) { return true; }
+  // Erases the keys and flushes of tokens that this node does not hold, without any trace. Called
+  // repeatedly until it returns true.
+  [[nodiscard]] virtual bool drop_foreign() { return true; }
+  // Gives stamps to data that has none, since it had no replicas. Likewise.
+  [[nodiscard]] virtual bool stamp_all() { return true; }
+  [[nodiscard]] virtual MemoryUse memory_use() const { return {}; }
 
   // Tombstones take up much of the memory.
   [[nodiscard]] virtual bool is_crowded() const { return false; }

@@ -36,22 +36,6 @@ std::string in_quotes(std::string_view text) {
   return "'" + std::string(text) + "'";
 }
 
-// Returns why a name cannot be in the list; empty if it can. Names are parts of
-// "host:port:rack:dc".
-std::string bad_name(std::string_view what, std::string_view name) {
-  std::string start = std::string(what) + " " + in_quotes(name) + ": expected ";
-  if (name.empty() || name.size() > kNameBytesMax) {
-    return start + "1 to " + std::to_string(kNameBytesMax) + " bytes";
-  }
-  for (char c : name) {
-    if (c == ':' || c == ',' || static_cast<unsigned char>(c) <= ' ' || c == '"' || c == '\\' ||
-        c == 0x7f) {
-      return start + "no colon, comma, quote, backslash, blank or control character";
-    }
-  }
-  return "";
-}
-
 std::string node_text(const NodeSpec& spec) {
   return "node of rack " + in_quotes(spec.rack) + " of " + in_quotes(spec.dc);
 }
@@ -86,6 +70,71 @@ std::string case_clash(const std::vector<NodeSpec>& specs) {
   return "";
 }
 
+// Appends the data centers in their order.
+std::string order_dcs(const std::vector<NodeSpec>& nodes, const DataCenterPlan& plan,
+                      std::vector<std::string>* dcs) {
+  std::set<std::string> names;
+  for (const NodeSpec& node : nodes) names.insert(node.dc);
+  for (const std::string& name :
+       plan.order.empty() ? std::vector(names.begin(), names.end()) : plan.order) {
+    if (names.erase(name) == 0) {
+      return "data center " + in_quotes(name) + ": expected one that has nodes, and each once";
+    }
+    dcs->push_back(name);
+  }
+  if (names.empty()) return "";
+  return "data center " + in_quotes(*names.begin()) + ": expected a place in the order of all";
+}
+
+// Numbers the nodes, each of which has all its tokens, and their racks.
+std::string found_ring(std::vector<NodeSpec> nodes, const DataCenterPlan& plan,
+                       RingDocument* document) {
+  if (std::string why = order_dcs(nodes, plan, &document->dcs); !why.empty()) return why;
+  const auto dc_of = [&dcs = document->dcs](const NodeSpec& node) {
+    return static_cast<uint16_t>(std::ranges::find(dcs, node.dc) - dcs.begin());
+  };
+  std::ranges::sort(nodes, {}, [&](const NodeSpec& node) {
+    return std::tuple(dc_of(node), node.rack, node.tokens.front());
+  });
+  std::vector<RingDocument::Rack>& racks = document->racks;
+  for (const NodeSpec& node : nodes) {
+    if (racks.empty() || racks.back().dc != dc_of(node) || racks.back().name != node.rack) {
+      racks.push_back({node.rack, dc_of(node)});
+    }
+    const bool is_retired = contains(plan.retired, node.dc);
+    document->members.push_back(
+        {.name = node.dc + ":" + node.rack + ":" + std::to_string(node.tokens.front()),
+         .rack = static_cast<RackNumber>(racks.size()),
+         .address = {node.host, node.port},
+         .role = is_retired ? Role::kDeparted : Role::kActive,
+         .founded_with = node.tokens,
+         .tokens = is_retired ? std::vector<Token>() : node.tokens});
+  }
+  if (racks.size() > kRacksMax) {
+    return std::to_string(racks.size()) + " racks: expected at most " + std::to_string(kRacksMax);
+  }
+  for (const std::string& name : plan.retired) {
+    if (contains(document->dcs, name)) continue;
+    return "retired data center " + in_quotes(name) + ": expected one that is still in the list";
+  }
+  const bool is_empty = std::ranges::all_of(document->members, &RingDocument::Member::is_gone);
+  return is_empty ? "all data centers are retired: expected one that is not" : "";
+}
+
+// See Topology::fingerprints().
+std::vector<uint64_t> fingerprints_of_list(const RingDocument& document) {
+  std::vector<uint64_t> fingerprints(document.dcs.size());
+  uint64_t hash = 0;
+  for (const RingDocument::Member& member : document.members) {
+    const RingDocument::Rack& rack = document.racks[member.rack - 1];
+    hash = mix(mix(hash, document.dcs[rack.dc]), rack.name);
+    hash = mix(hash, member.founded_with.size());
+    for (Token token : member.founded_with) hash = mix(hash, token);
+    fingerprints[rack.dc] = hash;
+  }
+  return fingerprints;
+}
+
 }  // namespace
 
 std::string PeerAddress::text() const {
@@ -99,6 +148,21 @@ bool may_be_host(std::string_view host) {
          std::none_of(host.begin(), host.end(), [](char c) {
            return static_cast<unsigned char>(c) <= ' ' || c == '"' || c == '\\' || c == 0x7f;
          });
+}
+
+// Names are parts of "host:port:rack:dc".
+std::string bad_name(std::string_view what, std::string_view name) {
+  std::string start = std::string(what) + " " + in_quotes(name) + ": expected ";
+  if (name.empty() || name.size() > kNameBytesMax) {
+    return start + "1 to " + std::to_string(kNameBytesMax) + " bytes";
+  }
+  for (char c : name) {
+    if (c == ':' || c == ',' || static_cast<unsigned char>(c) <= ' ' || c == '"' || c == '\\' ||
+        c == 0x7f) {
+      return start + "no colon, comma, quote, backslash, blank or control character";
+    }
+  }
+  return "";
 }
 
 std::optional<Token> parse_token(std::string_view text) {
@@ -162,7 +226,7 @@ std::string Topology::make(const std::vector<NodeSpec>& specs, Topology* topolog
   if (merged.size() > kNodesMax) {
     return std::to_string(merged.size()) + " nodes: expected at most " + std::to_string(kNodesMax);
   }
-  Topology built;
+  std::vector<NodeSpec> nodes;
   std::map<std::tuple<std::string, std::string, Token>, int> taken;
   std::map<std::pair<std::string, uint16_t>, int> places;
   for (auto& [key, tokens] : merged) {
@@ -179,126 +243,115 @@ std::string Topology::make(const std::vector<NodeSpec>& specs, Topology* topolog
       return "two nodes at " + host + ":" + std::to_string(port) + ": expected one";
     }
     std::sort(tokens.begin(), tokens.end());
-    built.nodes_.push_back({dc, rack, tokens, {host, port}, 0, 0, {}, {}});
+    nodes.push_back({dc, rack, tokens, host, port});
   }
-  if (std::string why = built.order_dcs(plan); !why.empty()) return why;
-  built.number_nodes();
-  if (built.all_racks_.size() > kRacksMax) {
-    return std::to_string(built.all_racks_.size()) + " racks: expected at most " +
-           std::to_string(kRacksMax);
+  auto document = std::make_shared<RingDocument>();
+  if (std::string why = found_ring(std::move(nodes), plan, document.get()); !why.empty()) {
+    return why;
   }
-  if (std::string why = built.retire(plan.retired); !why.empty()) return why;
-  for (const Rack& rack : built.all_racks_) built.build_ring(rack);
-  built.find_sharers();
-  built.number_owner_sets();
-  built.divide_slots();
-  built.take_fingerprints();
-  *topology = std::move(built);
+  document->founding = fingerprints_of_list(*document).back();
+  *topology = Topology(std::move(document));
   return "";
 }
 
-std::string Topology::order_dcs(const DataCenterPlan& plan) {
-  std::set<std::string> names;
-  for (const Node& node : nodes_) names.insert(node.dc);
-  for (const std::string& name :
-       plan.order.empty() ? std::vector(names.begin(), names.end()) : plan.order) {
-    if (names.erase(name) == 0) {
-      return "data center " + in_quotes(name) + ": expected one that has nodes, and each once";
-    }
-    dcs_.push_back({name, {}});
-  }
-  if (names.empty()) return "";
-  return "data center " + in_quotes(*names.begin()) + ": expected a place in the order of all";
+Topology::Topology(SharedDocument document)
+    : document_(std::move(document)), phase_(document_->phase), hash_(document_->hash()) {
+  Starts owned = &RingDocument::Member::tokens;
+  Starts other = &RingDocument::Member::next;
+  if (phase_ == ChangePhase::kSwitch) std::swap(owned, other);
+  rings_ = build_rings(owned);
+  if (phase_ >= ChangePhase::kCopy) other_rings_ = build_rings(other);
+  place_nodes();
+  list_racks();
+  find_sharers();
+  number_owner_sets();
+  divide_slots();
+  // From epoch 1 on it shuts out the versions that know only lists.
+  fingerprints_ = epoch() == 0 ? fingerprints_of_list(*document_)
+                               : std::vector{mix(document_->founding, document_->ring_id)};
 }
 
-void Topology::number_nodes() {
-  for (Node& node : nodes_) {
-    auto dc = std::find_if(dcs_.begin(), dcs_.end(),
-                           [&](const DataCenter& each) { return each.name == node.dc; });
-    node.dc_index = static_cast<uint16_t>(dc - dcs_.begin());
-  }
-  std::sort(nodes_.begin(), nodes_.end(), [](const Node& a, const Node& b) {
-    return std::tie(a.dc_index, a.rack, a.tokens.front()) <
-           std::tie(b.dc_index, b.rack, b.tokens.front());
-  });
-  for (NodeIndex index = 0; index < nodes_.size(); ++index) {
-    Node& node = nodes_[index];
-    const bool is_of_last = !all_racks_.empty() && all_racks_.back().dc_index == node.dc_index &&
-                            all_racks_.back().name == node.rack;
-    if (!is_of_last) {
-      auto number = static_cast<RackNumber>(all_racks_.size() + 1);
-      all_racks_.push_back({node.rack, number, node.dc_index, {}});
-      dcs_[node.dc_index].racks.push_back(number);
+std::vector<Topology::Ring> Topology::build_rings(Starts starts) const {
+  std::vector<Ring> rings(document_->racks.size());
+  for (NodeIndex index = 0; index < document_->members.size(); ++index) {
+    for (const Token token : member(index).*starts) {
+      rings[member(index).rack - 1].points.push_back({token, index});
     }
-    node.rack_number = all_racks_.back().number;
-    all_racks_.back().nodes.push_back(index);
   }
-}
-
-std::string Topology::retire(const std::vector<std::string>& names) {
-  for (const std::string& name : names) {
-    auto dc = std::find_if(dcs_.begin(), dcs_.end(),
-                           [&](const DataCenter& each) { return each.name == name; });
-    if (dc == dcs_.end()) {
-      return "retired data center " + in_quotes(name) + ": expected one that is still in the list";
+  for (Ring& ring : rings) {
+    std::vector<Ring::Point>& points = ring.points;
+    std::ranges::sort(points, {}, &Ring::Point::token);
+    std::vector<NodeIndex> by_slot(kSlotCount, kNoNode);
+    NodeIndex owner = points.empty() ? kNoNode : points.back().node;
+    auto point = points.begin();
+    for (uint32_t slot = 0; slot < kSlotCount; ++slot) {
+      bool is_split = false;
+      for (; point != points.end() && point->token <= last_token_of(slot); ++point) {
+        is_split |= point->token != first_token_of(slot) && point->node != owner;
+        owner = point->node;
+      }
+      by_slot[slot] = is_split ? kSplitSlot : owner;
     }
-    dc->racks.clear();
-  }
-  std::copy_if(all_racks_.begin(), all_racks_.end(), std::back_inserter(racks_),
-               [this](const Rack& rack) { return !dcs_[rack.dc_index].racks.empty(); });
-  return racks_.empty() ? "all data centers are retired: expected one that is not" : "";
-}
-
-void Topology::build_ring(const Rack& rack) {
-  Ring ring;
-  std::vector<NodeIndex> by_slot(kSlotCount, kNoNode);
-  if (dcs_[rack.dc_index].racks.empty()) {
     ring.by_slot = SlotTable<NodeIndex>(by_slot);
-    rings_.push_back(std::move(ring));
-    return;
   }
-  for (NodeIndex index : rack.nodes) {
-    for (Token token : nodes_[index].tokens) ring.points.push_back({token, index});
+  return rings;
+}
+
+void Topology::place_nodes() {
+  const Layout old = document_->layout();
+  const Layout next = phase_ == ChangePhase::kStable ? old : document_->next_layout();
+  const bool has_switched = phase_ == ChangePhase::kSwitch;
+  RangeSet moving;
+  for (NodeIndex index = 0; index < old.size(); ++index) {
+    if (old[index] == next[index]) continue;
+    moving = united(moving, without(old[index], next[index]));
+    moving = united(moving, without(next[index], old[index]));
   }
-  std::sort(ring.points.begin(), ring.points.end(),
-            [](const Ring::Point& a, const Ring::Point& b) { return a.token < b.token; });
-  for (uint32_t slot = 0; slot < kSlotCount; ++slot) {
-    Token first = first_token_of(slot);
-    Token last = last_token_of(slot);
-    NodeIndex owner = owner_in_split_slot(ring, first);
-    auto point =
-        std::upper_bound(ring.points.begin(), ring.points.end(), first,
-                         [](Token token, const Ring::Point& p) { return token < p.token; });
-    bool split = false;
-    for (; point != ring.points.end() && point->token <= last; ++point) {
-      split = split || point->node != owner;
+  for (NodeIndex index = 0; index < old.size(); ++index) {
+    const RingDocument::Member& each = member(index);
+    const RingDocument::Rack& rack = document_->racks[each.rack - 1];
+    const RangeSet both = united(old[index], next[index]);
+    nodes_.push_back({.dc = document_->dcs[rack.dc],
+                      .rack = rack.name,
+                      .tokens = has_switched ? each.next : each.tokens,
+                      .address = each.address,
+                      .rack_number = each.rack,
+                      .dc_index = rack.dc,
+                      .ranges = has_switched ? next[index] : old[index],
+                      .held = phase_ >= ChangePhase::kCopy ? both : old[index],
+                      .complete = phase_ >= ChangePhase::kJoint ? both : old[index],
+                      .sharers = {},
+                      .is_involved = intersect(both, moving)});
+  }
+}
+
+void Topology::list_racks() {
+  for (const std::string& name : document_->dcs) dcs_.push_back({name, {}});
+  for (const RingDocument::Rack& rack : document_->racks) {
+    all_racks_.push_back({rack.name, static_cast<RackNumber>(all_racks_.size() + 1), rack.dc, {}});
+  }
+  for (NodeIndex index = 0; index < nodes_.size(); ++index) {
+    const Node& node = nodes_[index];
+    if (!node.ranges.empty()) all_racks_[node.rack_number - 1].nodes.push_back(index);
+  }
+  for (const Rack& rack : all_racks_) {
+    const bool has_others = !other_rings_.empty() && !other_rings_[rack.number - 1].points.empty();
+    if (has_others && phase_ == ChangePhase::kJoint) {
+      dcs_[rack.dc_index].joint_racks.push_back(rack.number);
     }
-    by_slot[slot] = split ? kSplitSlot : owner;
+    if (has_others || !rack.nodes.empty()) holding_racks_.push_back(rack.number);
+    if (rack.nodes.empty()) continue;
+    racks_.push_back(rack);
+    dcs_[rack.dc_index].racks.push_back(rack.number);
   }
-  ring.by_slot = SlotTable<NodeIndex>(by_slot);
-  const std::vector<Ring::Point>& points = ring.points;
-  // The tokens before the first point belong to the last one, around the ring.
-  if (points.front().token > 0) {
-    nodes_[points.back().node].ranges.push_back({0, points.front().token - 1});
-  }
-  for (size_t i = 0; i < points.size(); ++i) {
-    Token last = i + 1 < points.size() ? points[i + 1].token - 1 : 0xffffffffu;
-    std::vector<TokenRange>& ranges = nodes_[points[i].node].ranges;
-    if (!ranges.empty() && ranges.back().last + 1 == points[i].token) {
-      ranges.back().last = last;
-    } else {
-      ranges.push_back({points[i].token, last});
-    }
-  }
-  rings_.push_back(std::move(ring));
 }
 
 void Topology::find_sharers() {
   for (NodeIndex a = 0; a < nodes_.size(); ++a) {
-    for (NodeIndex b = 0; b < nodes_.size(); ++b) {
-      if (nodes_[a].rack_number != nodes_[b].rack_number && !shared_ranges(a, b).empty()) {
-        nodes_[a].sharers.push_back(b);
-      }
+    for (NodeIndex b = 0; b < a; ++b) {
+      if (!intersect(nodes_[a].held, nodes_[b].held)) continue;
+      nodes_[a].sharers.push_back(b);
+      nodes_[b].sharers.push_back(a);
     }
   }
 }
@@ -306,10 +359,12 @@ void Topology::find_sharers() {
 void Topology::number_owner_sets() {
   std::map<std::vector<NodeIndex>, uint16_t> numbers;
   std::vector<NodeIndex> before;
+  std::vector<NodeIndex> owners;
   std::vector<uint16_t> sets;
   for (uint32_t slot = 0; slot < kSlotCount; ++slot) {
-    std::vector<NodeIndex> owners;
+    owners.clear();
     for (const Ring& ring : rings_) owners.push_back(ring.by_slot[slot]);
+    for (const Ring& ring : other_rings_) owners.push_back(ring.by_slot[slot]);
     if (owners == before) {
       sets.push_back(sets.back());
       continue;
@@ -317,7 +372,7 @@ void Topology::number_owner_sets() {
     const bool is_split = contains(owners, kSplitSlot);
     const auto next = static_cast<uint16_t>(numbers.size() + 1);
     sets.push_back(is_split ? 0 : numbers.try_emplace(owners, next).first->second);
-    before = std::move(owners);
+    before = owners;
   }
   owner_sets_ = SlotTable<uint16_t>(sets);
 }
@@ -353,21 +408,9 @@ void Topology::divide_slots() {
   }
 }
 
-void Topology::take_fingerprints() {
-  fingerprints_.resize(dcs_.size());
-  uint64_t hash = 0;
-  for (const Node& node : nodes_) {
-    hash = mix(mix(hash, node.dc), node.rack);
-    hash = mix(hash, node.tokens.size());
-    for (Token token : node.tokens) hash = mix(hash, token);
-    fingerprints_[node.dc_index] = hash;
-  }
-}
-
-NodeIndex Topology::owner_in_split_slot(const Ring& ring, Token token) {
-  auto point = std::upper_bound(ring.points.begin(), ring.points.end(), token,
-                                [](Token t, const Ring::Point& p) { return t < p.token; });
-  return point == ring.points.begin() ? ring.points.back().node : std::prev(point)->node;
+NodeIndex Topology::Ring::owner_in_split_slot(Token token) const {
+  const auto point = std::ranges::upper_bound(points, token, {}, &Point::token);
+  return point == points.begin() ? points.back().node : std::prev(point)->node;
 }
 
 NodeIndex Topology::find(std::string_view dc, std::string_view rack,
@@ -376,22 +419,14 @@ NodeIndex Topology::find(std::string_view dc, std::string_view rack,
   std::sort(sorted.begin(), sorted.end());
   for (NodeIndex index = 0; index < nodes_.size(); ++index) {
     const Node& node = nodes_[index];
-    if (node.dc == dc && node.rack == rack && node.tokens == sorted) return index;
+    if (node.dc == dc && node.rack == rack && member(index).founded_with == sorted) return index;
   }
   return kNoNode;
 }
 
-std::vector<TokenRange> Topology::shared_ranges(NodeIndex a, NodeIndex b) const {
-  std::vector<TokenRange> shared;
-  const std::vector<TokenRange>& left = nodes_[a].ranges;
-  const std::vector<TokenRange>& right = nodes_[b].ranges;
-  for (size_t i = 0, j = 0; i < left.size() && j < right.size();) {
-    Token first = std::max(left[i].first, right[j].first);
-    Token last = std::min(left[i].last, right[j].last);
-    if (first <= last) shared.push_back({first, last});
-    left[i].last < right[j].last ? ++i : ++j;
-  }
-  return shared;
+bool Topology::vote_together(NodeIndex a, NodeIndex b) const {
+  const RangeSet Node::*voted = phase_ == ChangePhase::kJoint ? &Node::held : &Node::ranges;
+  return intersect(nodes_[a].*voted, nodes_[b].*voted);
 }
 
 bool Topology::overlap(NodeIndex a, NodeIndex b) const {
@@ -399,24 +434,17 @@ bool Topology::overlap(NodeIndex a, NodeIndex b) const {
 }
 
 bool Topology::is_covered(NodeIndex index, std::span<const NodeIndex> others) const {
-  const auto is_gap = [&](Token token) {
-    return owns(index, token) && std::none_of(others.begin(), others.end(),
-                                              [&](NodeIndex other) { return owns(other, token); });
-  };
-  // A gap begins where a range of the node begins, or where one of another has ended.
-  for (NodeIndex other : others) {
-    for (TokenRange range : nodes_[other].ranges) {
-      if (is_gap(range.last + 1)) return false;
-    }
-  }
-  return std::none_of(nodes_[index].tokens.begin(), nodes_[index].tokens.end(), is_gap);
+  RangeSet lacking = nodes_[index].held;
+  for (const NodeIndex other : others) lacking = without(lacking, nodes_[other].complete);
+  return lacking.empty();
 }
 
 // Builds that know no ranges in a flush can so share a ring whose racks have the same tokens.
 std::vector<TokenRange> Topology::flushed_ranges(NodeIndex index) const {
   const auto is_within = [&](NodeIndex sharer) { return is_covered(sharer, {&index, 1}); };
   const Node& node = nodes_[index];
-  return std::ranges::all_of(node.sharers, is_within) ? std::vector{kAllTokens} : node.ranges;
+  const bool names_all = epoch() == 0 && std::ranges::all_of(node.sharers, is_within);
+  return names_all ? std::vector{kAllTokens} : node.held;
 }
 
 // The place is a number whose digits choose a rack: the first digit among all racks, each further

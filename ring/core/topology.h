@@ -1,23 +1,28 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Who owns what: the static list of nodes, and every question about it. Each rack is a complete
-// ring: within it, a node owns the tokens from each of its own up to, but not including, the rack's
-// next token, around the ring. A data center holds as many copies of a key as it has racks.
+// Who owns what in one epoch of the ring's document (document.h), and every question about it. Each
+// rack is a complete ring: within it, a node owns the tokens from each of its own up to, but not
+// including, the rack's next token, around the ring. A data center holds as many copies of a key as
+// it has racks.
 //
-// All nodes compute the same topology from the same list, in whatever order it was written. Nodes
-// are numbered by (data center, rack, smallest token), racks from 1 by (data center, rack). Data
-// centers are sorted by name, unless an order is configured. The fingerprint covers everything but
-// hosts and ports.
+//   owns    the node runs the commands on the token in its rack
+//   votes   it counts in quorums: the owner, and in the phase JOINT also the next one
+//   holds   it gets the writes: the owner, and from COPY to SWITCH also the next or the former one
 //
-// A ring grows by whole data centers at the end of the list. Existing numbers do not change, so two
-// nodes can communicate when the list of one begins with that of the other. For the same reason a
-// data center that is gone stays in the list as retired: it owns nothing, and nodes ignore it.
+// In epoch 0, all nodes compute the same topology from the same list, in whatever order it was
+// written. Nodes are numbered by (data center, rack, smallest token), racks from 1 by (data center,
+// rack). Data centers are sorted by name, unless an order is configured. The fingerprint covers
+// everything but hosts and ports. Such a list may grow by whole data centers at its end: two nodes
+// can communicate when the list of one begins with that of the other. A data center that is gone
+// stays in the list as retired: it owns nothing, and nodes ignore it.
 //
-// Constant once made; shared by all threads.
+// A lane and the steward each have a copy, to which they assign the next epoch's. Their parts refer
+// to that copy, and keep no reference into it.
 #pragma once
 
 #include <array>
 #include <cstdint>
+#include <memory>
 #include <optional>
 #include <span>
 #include <string>
@@ -25,30 +30,10 @@
 #include <vector>
 
 #include "protocol/token_range.h"
+#include "ring/core/document.h"
 #include "ring/core/slot_table.h"
 
 namespace dyno {
-
-using NodeIndex = uint16_t;
-inline constexpr NodeIndex kNoNode = 0xffff;
-// A rack's number in stamps, 1 to 255.
-using RackNumber = uint8_t;
-inline constexpr size_t kRacksMax = 255;
-inline constexpr size_t kNodesMax = 1024;
-inline constexpr size_t kTokensMax = 1024;  // Of one node.
-inline constexpr size_t kNameBytesMax = 64;
-
-// Where a node listens for its peers.
-struct PeerAddress {
-  std::string host;
-  uint16_t port = 0;
-
-  [[nodiscard]] std::string text() const;  // host:port
-
-  friend bool operator==(const PeerAddress&, const PeerAddress&) = default;
-};
-// Whether `host` is not empty and has no blanks, quotes or control characters.
-[[nodiscard]] bool may_be_host(std::string_view host);
 
 // One node as configured.
 struct NodeSpec {
@@ -96,25 +81,32 @@ class Topology {
   struct Node {
     std::string dc;
     std::string rack;
-    std::vector<Token> tokens;  // Ascending.
-    PeerAddress address;  // As the configuration says: the node may have moved (address_book.h).
+    std::vector<Token> tokens;  // Ascending; where the ranges that it owns begin. A spare has none.
+    PeerAddress address;        // As the document says: the node may have moved (address_book.h).
     RackNumber rack_number = 0;
     uint16_t dc_index = 0;
-    std::vector<TokenRange> ranges;  // Ascending; what it owns.
-    std::vector<NodeIndex> sharers;  // Ascending; nodes of other racks that share keys with it.
+    RangeSet ranges;                 // What it owns.
+    RangeSet held;                   // What it holds,
+    RangeSet complete;               // and of that, what it is not still copying.
+    std::vector<NodeIndex> sharers;  // Ascending; other nodes that hold some of the same keys.
+    bool is_involved = false;        // A change moves keys that it holds, or is to hold.
   };
   struct Rack {
     std::string name;
     RackNumber number = 0;
     uint16_t dc_index = 0;
-    std::vector<NodeIndex> nodes;
+    std::vector<NodeIndex> nodes;  // Those that own something.
   };
   struct DataCenter {
     std::string name;
-    std::vector<RackNumber> racks;  // None: it is retired.
+    std::vector<RackNumber> racks;  // Those with owners. None: it is retired, or yet to join.
+    std::vector<RackNumber> joint_racks = {};  // In the phase JOINT: those of the next layout.
     // How many racks are a majority.
     [[nodiscard]] size_t quorum() const { return racks.empty() ? 0 : racks.size() / 2 + 1; }
   };
+
+  Topology() = default;
+  explicit Topology(SharedDocument document);
 
   // Checks the list and builds the topology. Specs with the same host, port, data center and rack
   // are one node with several tokens. Returns why the list is refused, with what was expected;
@@ -122,47 +114,89 @@ class Topology {
   [[nodiscard]] static std::string make(const std::vector<NodeSpec>& specs, Topology* topology,
                                         const DataCenterPlan& plan = {});
 
+  [[nodiscard]] const RingDocument& document() const { return *document_; }
+  [[nodiscard]] const RingDocument::Member& member(NodeIndex index) const {
+    return document_->members[index];
+  }
+  [[nodiscard]] uint32_t epoch() const { return document_->epoch; }
+  [[nodiscard]] ChangePhase phase() const { return phase_; }
+  [[nodiscard]] uint64_t hash() const { return hash_; }  // Of the document.
+
   [[nodiscard]] const std::vector<Node>& nodes() const { return nodes_; }
   [[nodiscard]] const Node& node(NodeIndex index) const { return nodes_[index]; }
-  // Without the racks of retired data centers.
+  // Those with owners.
   [[nodiscard]] const std::vector<Rack>& racks() const { return racks_; }
   // The node is alone in its rack, and so owns all keys.
   [[nodiscard]] bool owns_all(NodeIndex node) const {
-    return rack(this->node(node).rack_number).nodes.size() == 1;
+    const std::vector<NodeIndex>& owners = rack(this->node(node).rack_number).nodes;
+    return owners.size() == 1 && owners.front() == node;
   }
   [[nodiscard]] bool has_rack(RackNumber number) const {
     return number != 0 && number <= all_racks_.size();
   }
   [[nodiscard]] const Rack& rack(RackNumber number) const { return all_racks_[number - 1]; }
   [[nodiscard]] const std::vector<DataCenter>& dcs() const { return dcs_; }
-  [[nodiscard]] bool is_retired(NodeIndex index) const { return nodes_[index].ranges.empty(); }
-  // The node with exactly these tokens, or kNoNode.
+  [[nodiscard]] bool is_retired(NodeIndex index) const {
+    return member(index).role == Role::kDeparted;
+  }
+  // It is retired or was removed: there are no links to it.
+  [[nodiscard]] bool is_gone(NodeIndex index) const { return member(index).is_gone(); }
+  // Operators see it: it is not retired, and has not left.
+  [[nodiscard]] bool is_listed(NodeIndex index) const {
+    return !is_retired(index) && member(index).role != Role::kLeft;
+  }
+  // The founder with exactly these tokens, or kNoNode.
   [[nodiscard]] NodeIndex find(std::string_view dc, std::string_view rack,
                                std::span<const Token> tokens) const;
   [[nodiscard]] uint64_t fingerprint() const { return fingerprints_.back(); }
   // The fingerprints of the list's first data center, of its first two, and so on up to all.
   [[nodiscard]] const std::vector<uint64_t>& fingerprints() const { return fingerprints_; }
-  // One rack: nothing is replicated.
-  [[nodiscard]] bool is_single_replica() const { return racks_.size() == 1; }
+  // One rack, and no change: nothing is replicated.
+  [[nodiscard]] bool is_single_replica() const {
+    return racks_.size() == 1 && phase_ == ChangePhase::kStable;
+  }
 
   // The node of a rack that owns a token: one table look-up, unless the token's slot is split.
-  // kNoNode when the rack is retired.
+  // kNoNode when the rack has no owners.
   [[nodiscard]] NodeIndex owner(RackNumber rack, Token token) const {
-    const Ring& ring = rings_[rack - 1];
-    NodeIndex index = ring.by_slot[slot_of(token)];
-    return index != kSplitSlot ? index : owner_in_split_slot(ring, token);
+    return rings_[rack - 1].owner(token);
+  }
+  // The next owner in COPY and JOINT, the former one in SWITCH; otherwise kNoNode.
+  [[nodiscard]] NodeIndex other_owner(RackNumber rack, Token token) const {
+    return other_rings_.empty() ? kNoNode : other_rings_[rack - 1].owner(token);
   }
   [[nodiscard]] bool owns(NodeIndex index, Token token) const {
     return owner(nodes_[index].rack_number, token) == index;
+  }
+  [[nodiscard]] bool votes(NodeIndex index, Token token) const {
+    return phase_ == ChangePhase::kJoint ? holds(index, token) : owns(index, token);
+  }
+  [[nodiscard]] bool holds(NodeIndex index, Token token) const {
+    return owns(index, token) || other_owner(nodes_[index].rack_number, token) == index;
+  }
+  // Whether both vote on some token.
+  [[nodiscard]] bool vote_together(NodeIndex a, NodeIndex b) const;
+  // The racks with holders, ascending.
+  [[nodiscard]] const std::vector<RackNumber>& holding_racks() const { return holding_racks_; }
+  // Calls visit(node) once for each holder of the token.
+  void visit_holders(Token token, const auto& visit) const {
+    for (const RackNumber rack : holding_racks_) {
+      const NodeIndex first = owner(rack, token);
+      const NodeIndex second = other_owner(rack, token);
+      if (first != kNoNode) visit(first);
+      if (second != kNoNode && second != first) visit(second);
+    }
   }
   // True when all tokens of a slot have one owner in the rack.
   [[nodiscard]] bool is_whole(RackNumber rack, SlotIndex slot) const {
     return rings_[rack - 1].by_slot[slot] != kSplitSlot;
   }
-  // Slots with equal numbers have the same owner in every rack; 0: the slot is split in some rack.
+  // Slots with equal numbers have the same holders; 0: the slot is split in some rack.
   [[nodiscard]] uint16_t owner_set(SlotIndex slot) const { return owner_sets_[slot]; }
-  // The tokens that both nodes own, ascending.
-  [[nodiscard]] std::vector<TokenRange> shared_ranges(NodeIndex a, NodeIndex b) const;
+  // What the first node can pull from the second.
+  [[nodiscard]] RangeSet shared_ranges(NodeIndex a, NodeIndex b) const {
+    return intersected(nodes_[a].held, nodes_[b].complete);
+  }
   [[nodiscard]] bool same_dc(NodeIndex a, NodeIndex b) const {
     return node(a).dc_index == node(b).dc_index;
   }
@@ -172,10 +206,11 @@ class Topology {
   }
   // Whether the nodes have a key in common. A node has with itself.
   [[nodiscard]] bool overlap(NodeIndex a, NodeIndex b) const;
-  // Whether each key of the node belongs to one of `others`, too.
+  // Whether the node can pull each of its keys from one of `others`.
   [[nodiscard]] bool is_covered(NodeIndex index, std::span<const NodeIndex> others) const;
 
-  // The tokens that the node's flushes name: all, unless a sharer has keys that the node lacks.
+  // The tokens that the node's flushes name: those that it holds. In epoch 0 all, unless a sharer
+  // has keys that the node lacks.
   [[nodiscard]] std::vector<TokenRange> flushed_ranges(NodeIndex index) const;
 
   // The rack of a data center that originates quorum writes to a slot, among the healthy ones; 0 if
@@ -211,24 +246,35 @@ class Topology {
       Token token;
       NodeIndex node;
     };
+
+    [[nodiscard]] NodeIndex owner(Token token) const {
+      const NodeIndex index = by_slot[slot_of(token)];
+      return index != kSplitSlot ? index : owner_in_split_slot(token);
+    }
+    [[nodiscard]] NodeIndex owner_in_split_slot(Token token) const;
+
     std::vector<Point> points;     // Ascending by token.
     SlotTable<NodeIndex> by_slot;  // The owner of all tokens of the slot, or kSplitSlot.
   };
-  [[nodiscard]] static NodeIndex owner_in_split_slot(const Ring& ring, Token token);
-  [[nodiscard]] std::string order_dcs(const DataCenterPlan& plan);
-  void number_nodes();
-  [[nodiscard]] std::string retire(const std::vector<std::string>& names);
-  void build_ring(const Rack& rack);
+  using Starts = std::vector<Token> RingDocument::Member::*;
+
+  [[nodiscard]] std::vector<Ring> build_rings(Starts starts) const;
+  void place_nodes();
+  void list_racks();
   void find_sharers();
   void number_owner_sets();
   void divide_slots();
-  void take_fingerprints();
 
+  SharedDocument document_;
+  ChangePhase phase_ = ChangePhase::kStable;
+  uint64_t hash_ = 0;
   std::vector<Node> nodes_;
   std::vector<Rack> all_racks_;  // Rack n is at n - 1.
   std::vector<Rack> racks_;
   std::vector<DataCenter> dcs_;
-  std::vector<Ring> rings_;  // By rack, including retired ones.
+  std::vector<RackNumber> holding_racks_;
+  std::vector<Ring> rings_;        // By rack, including those without owners.
+  std::vector<Ring> other_rings_;  // The same for other_owner(); empty in other phases.
   SlotTable<uint16_t> owner_sets_;
   std::vector<SlotTable<RackNumber>> first_racks_;  // By data center.
   // By data center and slot: the slot's position in the stretch of slots with the same owners, in
@@ -236,5 +282,6 @@ class Topology {
   std::vector<std::vector<uint32_t>> places_;
   std::vector<uint64_t> fingerprints_;
 };
+using SharedTopology = std::shared_ptr<const Topology>;
 
 }  // namespace dyno

@@ -38,11 +38,7 @@ std::string Topology::describe_owners(Token token, std::span<const PeerAddress> 
 }
 
 std::string Topology::owned_percent(NodeIndex index) const {
-  uint64_t owned = 0;
-  for (const TokenRange& range : nodes_[index].ranges) {
-    owned += uint64_t{range.last} - range.first + 1;
-  }
-  const uint64_t permille = owned * 1000 >> 32;
+  const uint64_t permille = token_count(nodes_[index].ranges) * 1000 >> 32;
   return std::to_string(permille / 10) + "." + std::to_string(permille % 10);
 }
 
@@ -51,10 +47,11 @@ std::string Topology::describe_status(std::span<const NodeStatus> statuses,
   DYNO_CHECK(statuses.size() == nodes_.size());
   std::string text;
   for (size_t i = 0; i < nodes_.size(); ++i) {
-    if (is_retired(static_cast<NodeIndex>(i))) continue;
+    if (!is_listed(static_cast<NodeIndex>(i))) continue;
     const Node& node = nodes_[i];
     text += std::string(statuses[i].state) + " " + node.dc + " " + node.rack + " " +
-            addresses[i].text() + " token " + std::to_string(node.tokens.front());
+            addresses[i].text() + " token " +
+            (node.tokens.empty() ? "none" : std::to_string(node.tokens.front()));
     if (node.tokens.size() > 1) text += " +" + std::to_string(node.tokens.size() - 1);
     text += " owns " + owned_percent(static_cast<NodeIndex>(i)) + "%";
     if (!statuses[i].note.empty()) text += " " + statuses[i].note;

@@ -80,6 +80,10 @@ struct View {
     bool holds_up_primary = false;  // This node waits for it to yield, or for its writes.
     bool lacks_primaries = false;   // Its last process was of a version without DC_PRIMARY.
 
+    // It has run commands on keys that this node now owns, and may not have stopped, or this node
+    // lacks its last writes. See ring/change/handoff.h.
+    bool owes_handoff = false;
+
     [[nodiscard]] ProcessId process() const { return {incarnation, draw}; }
     [[nodiscard]] bool is_candidate() const { return primary_rank != kNoCandidate; }
     [[nodiscard]] bool is_being_filled() const {
@@ -99,6 +103,7 @@ struct View {
     }
   };
 
+  SharedTopology epoch;         // The topology of this view; null: the one that the lane has.
   std::vector<NodeView> nodes;  // By NodeIndex, including this node.
   // This node has every write up to this stamp to the keys that it owns; 0: nothing is certain.
   Stamp published = 0;
@@ -129,7 +134,9 @@ struct View {
   bool is_primary_of_own = false;  // is_settled_primary() of all tokens that this node owns.
   // How often this node has stopped being the primary of some keys. See LaneYielded.
   uint64_t handovers = 0;
-  bool wants_marks = false;  // At once: a new primary may wait for them.
+  bool awaits_handoff = false;   // Some node owes one,
+  bool is_handoff_late = false;  // and one of this rack is down, or takes long.
+  bool wants_marks = false;      // At once: a new primary may wait for them.
 };
 using SharedView = std::shared_ptr<const View>;
 

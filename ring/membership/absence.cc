@@ -42,7 +42,7 @@ void Absence::look_for(Now now, const std::vector<bool>& is_there, bool is_crowd
   missing_ = {};
   for (NodeIndex node = 0; node < peers_.size(); ++node) {
     Peer& peer = peers_[node];
-    if (node == self_ || is_there[node] || topology_.is_retired(node)) {
+    if (node == self_ || is_there[node] || topology_.is_gone(node)) {
       peer.is_ordered = false;
       continue;
     }
@@ -73,12 +73,12 @@ bool Absence::is_missed(Now now, NodeIndex node, const std::vector<bool>& is_the
 }
 
 bool Absence::is_forgotten(NodeIndex node) const {
-  return is_given_up(node) && is_among_sorted(missing_.ordered, node);
+  return is_removed(node) || (is_given_up(node) && is_among_sorted(missing_.ordered, node));
 }
 
 bool Absence::awaits_majority() const {
   std::vector<bool> is_awaited;
-  for (const Peer& peer : peers_) is_awaited.push_back(!peer.is_given_up);
+  for (NodeIndex node = 0; node < peers_.size(); ++node) is_awaited.push_back(!is_given_up(node));
   return has_majority(is_awaited);
 }
 

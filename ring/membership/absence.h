@@ -24,7 +24,8 @@
 // missed until it returns.
 //
 // An operator who knows that a node will not return can say so. Then rule 1 requires only seconds
-// of silence, and rule 3 does not apply. Nodes that hear of it from a node that is up follow.
+// of silence, and rule 3 does not apply. Nodes that hear of it from a node that is up follow. A
+// node that was removed from the ring is given up at once.
 #pragma once
 
 #include <cstdint>
@@ -72,7 +73,9 @@ class Absence {
   // `is_there`: by node. `is_crowded`: tombstones take up much of the memory.
   void look(Now now, const std::vector<bool>& is_there, bool is_crowded);
 
-  [[nodiscard]] bool is_given_up(NodeIndex node) const { return peers_[node].is_given_up; }
+  [[nodiscard]] bool is_given_up(NodeIndex node) const {
+    return peers_[node].is_given_up || is_removed(node);
+  }
   // It is given up on an operator's order.
   [[nodiscard]] bool is_forgotten(NodeIndex node) const;
   // More than half of the racks have no node that is given up. Only an operator can change that.
@@ -82,7 +85,15 @@ class Absence {
   // What to report to the other nodes.
   [[nodiscard]] const Missing& missing() const { return missing_; }
 
+  // The topology may have further nodes.
+  void follow(Now now) {
+    peers_.resize(topology_.nodes().size(), {.heard_us = now.mono_us, .said = {}});
+  }
+
  private:
+  [[nodiscard]] bool is_removed(NodeIndex node) const {
+    return topology_.member(node).role == Role::kDead;
+  }
   struct Peer {
     int64_t heard_us = 0;
     Missing said;

@@ -64,6 +64,11 @@ class ActorLease {
     return until_;
   }
   void peer_restarted() { begins_ = 0; }
+  // The node takes over keys, and with them the totals of another node of its rack.
+  void begin_anew(Stamp clock) {
+    until_ = begins_ = 0;
+    wanted_since_ = clock;
+  }
 
  private:
   Stamp born_ = 0;

@@ -31,6 +31,8 @@ class AddressGossip {
   // The same object until something changes.
   [[nodiscard]] const SharedAddresses& shared() { return book_.shared(); }
 
+  void follow() { book_.follow(); }
+
  private:
   const Topology& topology_;
   AddressBook book_;

@@ -8,6 +8,13 @@ namespace dyno {
 FailureDetector::FailureDetector(const Topology& topology, NodeIndex self)
     : self_(self), peers_(topology.nodes().size()) {}
 
+void FailureDetector::follow(const Topology& topology) {
+  peers_.resize(topology.nodes().size());
+  for (NodeIndex node = 0; node < peers_.size(); ++node) {
+    if (topology.is_gone(node)) peers_[node] = {};
+  }
+}
+
 void FailureDetector::link_up(Now now, NodeIndex node) {
   Peer& peer = peers_[node];
   peer.linked = true;

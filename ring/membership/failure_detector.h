@@ -77,6 +77,9 @@ class FailureDetector {
   [[nodiscard]] std::vector<ClockVote::Voter> voters() const;
   [[nodiscard]] std::string describe() const;
 
+  // Another epoch is installed.
+  void follow(const Topology& topology);
+
  private:
   struct Peer {
     NodeState state = NodeState::kDown;

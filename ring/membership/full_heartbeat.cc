@@ -13,8 +13,9 @@ bool FullHeartbeat::read(std::string_view body) {
   return take(kMissingTag, &missing) && take(kHorizonsTag, &horizons) && take(kBirthTag, &birth) &&
          take(kSoundUntilTag, &until) && take(kKnownNearTag, &known) && take(kGapsTag, &gaps) &&
          take(kLevelsTag, &levels) && take(kPrimaryTag, &primary) &&
-         gaps.gaps.size() <= kNodesMax && horizons.nodes.size() <= kNodesMax + 1 &&
-         missing.nodes.size() <= kNodesMax && missing.ordered.size() <= kNodesMax;
+         take(kStandingTag, &standing) && gaps.gaps.size() <= kNodesMax &&
+         horizons.nodes.size() <= kNodesMax + 1 && missing.nodes.size() <= kNodesMax &&
+         missing.ordered.size() <= kNodesMax;
 }
 
 void FullHeartbeat::write(MessageKind kind, uint64_t id, bool is_near, std::string* out) {
@@ -27,6 +28,7 @@ void FullHeartbeat::write(MessageKind kind, uint64_t id, bool is_near, std::stri
   if (!gaps.gaps.empty()) append_extension(kGapsTag, gaps, &extensions);
   if (levels.read != 0 || levels.write != 0) append_extension(kLevelsTag, levels, &extensions);
   append_extension(kPrimaryTag, primary, &extensions);
+  append_extension(kStandingTag, standing, &extensions);
   Heartbeat body = head;
   body.extensions = extensions;
   write_message(kind, id, body, out);

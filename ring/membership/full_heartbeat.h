@@ -7,6 +7,7 @@
 #include <string>
 #include <string_view>
 
+#include "protocol/change_messages.h"
 #include "protocol/peer_message.h"
 
 namespace dyno {
@@ -27,6 +28,7 @@ struct FullHeartbeat {
   GapList gaps;
   LevelChanges levels;
   PrimaryReport primary = {};
+  Standing standing = {};
 };
 
 }  // namespace dyno

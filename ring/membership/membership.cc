@@ -14,6 +14,12 @@ Membership::Membership(const Topology& topology, NodeIndex self, const ProcessId
       topology_(topology),
       self_(self) {}
 
+void Membership::follow(Now now) {
+  detector.follow(topology_);
+  absence.follow(now);
+  reports.follow();
+}
+
 void Membership::look_at_absent(Now now, bool is_crowded) {
   std::vector<bool> is_there(topology_.nodes().size());
   for (NodeIndex node = 0; node < is_there.size(); ++node) is_there[node] = !is_down(node);

@@ -19,6 +19,8 @@ class Membership {
   Membership(const Topology& topology, NodeIndex self, const ProcessId& own,
              const AbsenceOptions& options);
 
+  // Another epoch is installed.
+  void follow(Now now);
   // Tells `absence` who is up. `is_crowded`: tombstones take up much of the memory.
   void look_at_absent(Now now, bool is_crowded);
 

@@ -19,6 +19,12 @@ void PeerReports::replace_process(NodeIndex node, const ProcessId& process) {
   DYNO_CHECK(report.process < process);
   report.former = {report.process.incarnation, std::exchange(report.survives, 0)};
   report.process = process;
+  report.standing = {};
+}
+
+void PeerReports::greeted(NodeIndex node, uint16_t lanes, uint64_t features) {
+  reports_[node].lanes = lanes;
+  reports_[node].features = features;
 }
 
 void PeerReports::heard(NodeIndex node, Stamp clock, Stamp complete, Stamp known_near) {
@@ -80,7 +86,7 @@ bool PeerReports::has_last_dc() const {
 }
 
 bool PeerReports::is_unborn(NodeIndex node) const {
-  return is_of_last_dc(node) && reports_[node].process.incarnation == 0 &&
+  return topology_.epoch() == 0 && is_of_last_dc(node) && reports_[node].process.incarnation == 0 &&
          std::ranges::any_of(reports_, &Report::lacks_dcs);
 }
 

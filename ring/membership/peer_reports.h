@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "engine/replica/delta/stamp.h"
+#include "protocol/change_messages.h"
 #include "protocol/peer_message.h"
 #include "ring/core/address_book.h"
 #include "ring/core/topology.h"
@@ -26,6 +27,10 @@ class PeerReports {
     bool lacks_dcs = false;
     Stamp survives = 0;
     FormerProcess former;
+    // As its process has said.
+    uint16_t lanes = 0;
+    uint64_t features = 0;
+    Standing standing;
   };
 
   // Of this node, only the process and `survives` are kept.
@@ -34,7 +39,9 @@ class PeerReports {
   void set_lacks_dcs(NodeIndex node, bool lacks) { reports_[node].lacks_dcs = lacks; }
   // REQUIRES: the process is younger than the one that had the place.
   void replace_process(NodeIndex node, const ProcessId& process);
+  void greeted(NodeIndex node, uint16_t lanes, uint64_t features);
   // From the answer to a heartbeat.
+  void heard(NodeIndex node, const Standing& standing) { reports_[node].standing = standing; }
   void heard(NodeIndex node, Stamp clock, Stamp complete, Stamp known_near);
   void link_down(NodeIndex node);
   // Raises `survives` to what the other racks claim in the view.
@@ -48,6 +55,9 @@ class PeerReports {
   // The last data center is started when all nodes have it in their lists. Before that, none of its
   // nodes has written anything, or waits to hear of removals.
   [[nodiscard]] bool is_unborn(NodeIndex node) const;
+
+  // The topology may have further nodes.
+  void follow() { reports_.resize(topology_.nodes().size()); }
 
  private:
   [[nodiscard]] bool is_of_last_dc(NodeIndex node) const;

@@ -3,6 +3,7 @@
 
 #include <algorithm>
 #include <map>
+#include <set>
 #include <utility>
 
 #include "ring/core/planted_fault.h"
@@ -36,15 +37,25 @@ std::vector<Primacy::Segment> Primacy::segments_of(const Topology& topology, Nod
 }
 
 Primacy::Primacy(const Topology& topology, NodeIndex self, uint16_t lanes, bool is_preferred)
-    : topology_(topology),
-      self_(self),
-      is_preferred_(is_preferred),
-      segments_(segments_of(topology, self)),
-      peers_(topology.nodes().size()),
-      yielded_(lanes) {
-  for (const NodeIndex node : topology.node(self).sharers) {
-    if (topology.same_dc(node, self)) replicas_.push_back(node);
+    : topology_(topology), self_(self), is_preferred_(is_preferred), yielded_(lanes) {
+  follow();
+}
+
+// What was run beside a former replica is covered by the handoff (ring/change/handoff.h).
+void Primacy::follow() {
+  peers_.resize(topology_.nodes().size());
+  segments_ = segments_of(topology_, self_);
+  std::set<NodeIndex> replicas;
+  for (const Segment& segment : segments_) {
+    replicas.insert(segment.replicas.begin(), segment.replicas.end());
   }
+  for (const NodeIndex node : replicas_) {
+    if (replicas.contains(node)) continue;
+    Peer& peer = peers_[node];
+    peer.is_claimed = peer.may_run = peer.has_yielded = peer.is_passed_over = false;
+    peer.awaited_since_us = kNever;
+  }
+  replicas_.assign(replicas.begin(), replicas.end());
 }
 
 void Primacy::replace_process(NodeIndex node, uint16_t lanes) {
@@ -100,7 +111,7 @@ Primacy::Hurry Primacy::take_hurry(Now now) {
 
 void Primacy::decide(View* view) {
   rank(view);
-  if (view->nodes[self_].state != NodeState::kNormal) {
+  if (view->nodes[self_].state != NodeState::kNormal || view->is_handoff_late) {
     is_candidate_ = false;
   } else if (!is_candidate_) {
     is_candidate_ = may_stand(*view) && !would_strand_requests(*view);

@@ -44,6 +44,8 @@ class Primacy {
   // `is_preferred`: this node's rack comes before those that do not say the same.
   Primacy(const Topology& topology, NodeIndex self, uint16_t lanes, bool is_preferred);
 
+  // Another epoch is installed.
+  void follow();
   // The peer has another process, with so many lanes.
   void replace_process(NodeIndex node, uint16_t lanes);
   // The process has greeted this one. `knows_level`: see Feature::kHasPrimaries.
@@ -63,6 +65,10 @@ class Primacy {
   // Takes the states of all nodes from a new view, and adds all that concerns primaries.
   void decide(View* view);
   [[nodiscard]] PrimaryReport report_for(NodeIndex node) const;
+  // See applied().
+  [[nodiscard]] bool has_applied(NodeIndex node, Stamp stamp) const {
+    return peers_[node].has_sent(stamp);
+  }
   [[nodiscard]] bool lacks_level(NodeIndex node) const { return peers_[node].lacks_level; }
 
   // Requests wait for a primary: at this node, or at a peer that has said so.
@@ -116,7 +122,7 @@ class Primacy {
   const Topology& topology_;
   const NodeIndex self_;
   const bool is_preferred_;
-  const std::vector<Segment> segments_;
+  std::vector<Segment> segments_;
   std::vector<NodeIndex> replicas_;  // Of all segments.
   std::vector<Peer> peers_;          // By node.
   std::vector<uint64_t> yielded_;    // By lane: the handover that it has reached.

@@ -33,6 +33,26 @@ AntiEntropy::AntiEntropy(const Topology& topology, NodeIndex self,
   for (NodeIndex node : topology.node(self).sharers) peers_[node];
 }
 
+void AntiEntropy::follow(Now now, const Topology& before) {
+  for (auto& [node, peer] : peers_) {
+    const bool shares = topology_.overlap(self_, node);
+    if (shares && topology_.shared_ranges(self_, node) == before.shared_ranges(self_, node))
+      continue;
+    abort({}, peer);
+    peer.not_before_us = now.mono_us;
+    peer.busy.clear();
+    std::erase_if(pulled_, [from = node](const Pulled& each) { return each.node == from; });
+    if (shares) continue;
+    for (const auto& [lane, dirty] : peer.wants_dirty) tell_clean(dirty);
+  }
+  std::erase_if(peers_, [this](const auto& each) { return !topology_.overlap(self_, each.first); });
+  for (NodeIndex node : topology_.node(self_).sharers) peers_[node];
+}
+
+void AntiEntropy::tell_clean(const SlotsDirty& dirty) {
+  outbox_.notes.push_back(SlotsClean{dirty.node, dirty.incarnation, dirty.lane, dirty.epoch});
+}
+
 void AntiEntropy::link_up(Now now, NodeIndex node, uint64_t features) {
   auto found = peers_.find(node);
   if (found == peers_.end()) return;
@@ -80,7 +100,7 @@ void AntiEntropy::demand_since(NodeIndex node, Stamp since) {
 
 void AntiEntropy::demand_dirty(const SlotsDirty& dirty) {
   auto found = peers_.find(dirty.node);
-  if (found == peers_.end()) return;
+  if (found == peers_.end()) return tell_clean(dirty);
   if (is_later_incarnation(found->second.incarnation, dirty.incarnation)) return;
   found->second.wants_dirty[dirty.lane] = dirty;
 }
@@ -190,6 +210,7 @@ void AntiEntropy::stagger(NodeIndex node, std::deque<Piece>* pieces) const {
   std::vector<RackNumber> racks = topology_.dcs()[peer.dc_index].racks;
   std::erase(racks, topology_.node(self_).rack_number);
   const auto place = std::ranges::find(racks, peer.rack_number) - racks.begin();
+  if (place == std::ssize(racks)) return;
   if (racks.size() > 2) {
     const auto first = pieces->begin() + std::ssize(*pieces) * place / std::ssize(racks);
     std::rotate(pieces->begin(), first, pieces->end());
@@ -225,10 +246,9 @@ void AntiEntropy::end(Now now, NodeIndex node, Peer& peer) {
   peer.round.reset();
   ++counts_.pulls;
   peer.ended_ticket = round.ticket;
-  for (const SlotsDirty& dirty : round.dirty) {
-    outbox_.notes.push_back(SlotsClean{dirty.node, dirty.incarnation, dirty.lane, dirty.epoch});
-  }
-  if (round.full && !round.background && round.has_known) {
+  for (const SlotsDirty& dirty : round.dirty) tell_clean(dirty);
+  const bool has_nothing = topology_.shared_ranges(self_, node).empty();
+  if (round.full && !round.background && (round.has_known || has_nothing)) {
     pulled_.push_back({node, round.watermark, std::move(round.known), round.supply});
   }
   if (!round.background) return;

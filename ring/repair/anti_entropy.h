@@ -67,7 +67,8 @@ struct AntiEntropyOptions {
   int64_t background_us = 10'000 * kMicrosPerMs;  // Between background pulls.
   int64_t bytes_per_second = int64_t{64} << 20;   // Of states pulled from one peer.
   int64_t wan_bytes_per_second = 0;               // From another data center, if less; 0: the same.
-  size_t piece_bytes = size_t{1} << 20;           // Larger answers are sent in pieces of this size.
+  int64_t move_bytes_per_second = int64_t{64} << 20;  // While a range is copied; 0: no limit.
+  size_t piece_bytes = size_t{1} << 20;  // Larger answers are sent in pieces of this size.
 };
 
 struct AntiEntropyCounts {
@@ -112,13 +113,19 @@ class AntiEntropy {
   // A demanded pull of all shared slots has ended.
   struct Pulled {
     NodeIndex node = kNoNode;
-    Stamp watermark = 0;  // The value of set_watermark() when it began.
-    std::vector<KnownNode> known;
+    Stamp watermark = 0;           // The value of set_watermark() when it began.
+    std::vector<KnownNode> known;  // Empty if the peer had nothing to give, and was not asked.
     Supply supply;
   };
 
   AntiEntropy(const Topology& topology, NodeIndex self, const AntiEntropyOptions& options,
               Store& store, Outbox& outbox);
+
+  // Another epoch is installed. A new peer has no link until link_up().
+  void follow(Now now, const Topology& before);
+  void set_move_rate(int64_t bytes_per_second) {
+    options_.move_bytes_per_second = bytes_per_second;
+  }
 
   // Whether the node has started with data, and does not serve yet. Ends by itself after kHintsUs.
   void take_hints(bool takes) { takes_hints_ = takes; }
@@ -342,12 +349,13 @@ class AntiEntropy {
   void pause(Round& round, int64_t until_us);
   void abort(Now now, Peer& peer);
   void end(Now now, NodeIndex node, Peer& peer);
+  void tell_clean(const SlotsDirty& dirty);
   [[nodiscard]] bool awaits_hints() const;
   [[nodiscard]] bool background_is_due(Now now) const;
 
   const Topology& topology_;
   const NodeIndex self_;
-  const AntiEntropyOptions options_;
+  AntiEntropyOptions options_;
   Store& store_;
   Outbox& outbox_;
   std::map<NodeIndex, Peer> peers_;  // Those that share keys.

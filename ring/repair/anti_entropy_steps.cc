@@ -34,13 +34,18 @@ void AntiEntropy::ask_next(Now now, NodeIndex node, Peer& peer) {
 }
 
 int64_t AntiEntropy::rate_from(NodeIndex node) const {
-  if (topology_.same_dc(node, self_) || options_.wan_bytes_per_second == 0) {
-    return options_.bytes_per_second;
+  constexpr int64_t kUnlimited = int64_t{1} << 40;
+  const Topology::Node& own = topology_.node(self_);
+  int64_t rate = options_.bytes_per_second;
+  if (own.held != own.complete) {
+    rate = options_.move_bytes_per_second == 0 ? kUnlimited : options_.move_bytes_per_second;
   }
+  if (topology_.same_dc(node, self_) || options_.wan_bytes_per_second == 0) return rate;
   // Every rack of this data center may be pulling from that node.
-  const uint16_t dc = topology_.node(self_).dc_index;
-  const int64_t share = options_.wan_bytes_per_second / std::ssize(topology_.dcs()[dc].racks);
-  return std::clamp<int64_t>(share, 1, options_.bytes_per_second);
+  const auto racks = std::ranges::count_if(topology_.holding_racks(), [&](RackNumber rack) {
+    return topology_.rack(rack).dc_index == own.dc_index;
+  });
+  return std::clamp<int64_t>(options_.wan_bytes_per_second / std::max<int64_t>(racks, 1), 1, rate);
 }
 
 size_t AntiEntropy::flight_bytes(NodeIndex node) const {

@@ -21,6 +21,30 @@ Bootstrap::Bootstrap(const Topology& topology, NodeIndex self)
   }
 }
 
+void Bootstrap::follow(Now now, const Topology& before) {
+  const Topology::Node& own = topology_.node(self_);
+  std::erase_if(peers_, [this](const auto& each) { return !topology_.overlap(self_, each.first); });
+  std::erase_if(unheard_, [this](NodeIndex node) { return topology_.is_gone(node); });
+  const bool has_missed = !without(own.complete, before.node(self_).held).empty();
+  if (has_missed) {
+    filled_ = alone_ = began_complete_ = false;
+    is_short_ = true;
+    started_us_ = now.mono_us;
+    peers_.clear();
+  }
+  for (const NodeIndex node : own.sharers) {
+    const auto [at, is_new] = peers_.try_emplace(node);
+    Peer& peer = at->second;
+    peer.near = topology_.same_dc(node, self_);
+    if (is_new) peer.settled = filled_;
+    if (is_new || filled_) continue;
+    if (!without(topology_.shared_ranges(self_, node), before.shared_ranges(self_, node)).empty()) {
+      peer.pulled = false;
+      peer.given = Share::kNone;
+    }
+  }
+}
+
 void Bootstrap::greeted(NodeIndex node, bool has_data) {
   auto found = peers_.find(node);
   if (found != peers_.end()) found->second.has_data = has_data;

@@ -74,6 +74,9 @@ class Bootstrap {
 
   Bootstrap(const Topology& topology, NodeIndex self);
 
+  // Another epoch is installed. If the node has missed the copying of a range, it is filled anew.
+  void follow(Now now, const Topology& before);
+
   // The node starts with data from disk, which is not complete if its fill was interrupted.
   void begin_with_data(bool is_complete) {
     began_empty_ = false;

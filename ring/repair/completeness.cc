@@ -13,11 +13,26 @@ namespace dyno {
 
 Completeness::Completeness(const Topology& topology, NodeIndex self, Stamp born)
     : topology_(topology), self_(self), born_(born) {
-  const std::vector<NodeIndex>& sharers = topology.node(self).sharers;
+  follow();
+}
+
+void Completeness::follow() {
+  const std::vector<NodeIndex>& sharers = topology_.node(self_).sharers;
+  const auto is_former = [this](const auto& entry) {
+    return !topology_.overlap(self_, entry.first);
+  };
+  std::erase_if(peers_, is_former);
+  std::erase_if(donors_, is_former);
+  std::erase_if(births_, is_former);
+  awaited_by_all_.clear();
   for (NodeIndex node : sharers) {
     peers_[node];
-    const auto awaits = [&](NodeIndex other) { return topology.overlap(other, node); };
+    const auto awaits = [&](NodeIndex other) { return topology_.overlap(other, node); };
     if (std::ranges::all_of(sharers, awaits)) awaited_by_all_.insert(node);
+  }
+  // Until its next heartbeat, a new peer would otherwise count as loading.
+  for (NodeIndex node : sharers) {
+    if (auto said = strangers_.extract(node)) heard(node, std::move(said.mapped()));
   }
 }
 
@@ -58,7 +73,7 @@ void Completeness::set_horizon(Stamp horizon, Stamp known_by_all) {
 
 void Completeness::heard(NodeIndex node, Said said) {
   auto found = peers_.find(node);
-  if (found == peers_.end()) return;
+  if (found == peers_.end()) return void(strangers_[node] = std::move(said));
   if (said.sources.nodes.empty()) said.sources.nodes.push_back({node, said.horizon});
   raise_horizon(said.horizon);
   if (!awaited_by_all_.contains(node) || is_planted(PlantedFault::kBelievesGivenUp))
@@ -90,6 +105,7 @@ void Completeness::heard_horizon(NodeIndex node, Stamp horizon) {
 void Completeness::peer_seen(NodeIndex node) {
   auto found = peers_.find(node);
   if (found != peers_.end()) found->second = {};
+  strangers_.erase(node);
 }
 
 void Completeness::filled_from(NodeIndex node, Supply supply) {
@@ -203,11 +219,11 @@ bool Completeness::can_replace(std::vector<NodeIndex> nodes, Stamp limit) const 
 // A silent owner may have a better copy, unless another has forgotten what this node does not know
 // and still lacks its data: that one has first pulled from all that were up (frontier.h).
 bool Completeness::has_best_copy(Token token) const {
-  if (!topology_.owns(self_, token)) return false;
+  if (!topology_.holds(self_, token)) return false;
   bool has_silent = false;
   bool is_only_copy = false;
   for (const auto& [node, peer] : peers_) {
-    if (!topology_.owns(node, token)) continue;
+    if (!topology_.votes(node, token)) continue;
     if (!peer.has_spoken) {
       has_silent = true;
     } else if (lacks_own_data(peer)) {

@@ -90,6 +90,9 @@ class Completeness {
   // `born`: the clock when the process starts.
   Completeness(const Topology& topology, NodeIndex self, Stamp born = 0);
 
+  // Another epoch is installed.
+  void follow();
+
   // The node starts with data that is complete up to this stamp. Not called if it starts empty.
   void begin(Stamp complete, Stamp born = 0);
   // Rule 15: the node begins to drop its data, or its predecessor has.
@@ -202,6 +205,7 @@ class Completeness {
   const Topology& topology_;
   const NodeIndex self_;
   std::map<NodeIndex, Peer> peers_;       // Those that share keys.
+  std::map<NodeIndex, Said> strangers_;   // What the others have said, in case they begin to.
   std::map<NodeIndex, Stamp> donors_;     // How complete each was when it filled this node.
   std::map<NodeIndex, Stamp> inherited_;  // The horizons of rule 5, by the node that reached them.
   std::map<NodeIndex, Stamp> births_;     // Of the data that was pulled, by peer.

@@ -25,6 +25,23 @@ DataStatus::DataStatus(const Topology& topology, NodeIndex self, StateAge age, S
       self_(self),
       members_(members) {}
 
+void DataStatus::follow(Now now, const Topology& before, Stamp clock) {
+  frontier.follow(topology_, self_);
+  completeness.follow();
+  gaps.follow();
+  bootstrap.follow(now, before);
+  for (const NodeIndex node : topology_.node(self_).sharers) {
+    const PeerReports::Report& report = members_.reports.of(node);
+    if (!before.overlap(self_, node)) {
+      frontier.peer_seen(node, report.process.incarnation, report.lanes, clock);
+      bootstrap.greeted(node, (report.features & kTakesHints) != 0);
+    } else if (topology_.shared_ranges(self_, node) != before.shared_ranges(self_, node)) {
+      frontier.await_pull(node);
+    }
+  }
+  count_awaited(clock);
+}
+
 void DataStatus::note_holes() {
   if (is_planted(PlantedFault::kHolesComplete)) return;
   completeness.note_holes();

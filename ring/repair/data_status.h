@@ -26,6 +26,8 @@ class DataStatus {
   DataStatus(const Topology& topology, NodeIndex self, StateAge age, Stamp clock,
              const Membership& members);
 
+  // Another epoch is installed.
+  void follow(Now now, const Topology& before, Stamp clock);
   // Damage has cost the data some keys. See rule 17 of completeness.h.
   void note_holes();
   // A new process has the peer's place.

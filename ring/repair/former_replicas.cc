@@ -5,13 +5,6 @@
 #include <sstream>
 
 namespace dyno {
-namespace {
-
-std::string name_of(const Topology::Node& node) {
-  return node.dc + ":" + node.rack + ":" + std::to_string(node.tokens.front());
-}
-
-}  // namespace
 
 bool FormerReplicas::read(const std::string& text) {
   std::istringstream words(text);
@@ -36,9 +29,7 @@ Stamp FormerReplicas::alone_since(const Topology& topology, NodeIndex self) cons
     if (parted.clock == 0) return 0;
     since = std::max(since, parted.clock);
   }
-  const auto is_back = [&](NodeIndex node) {
-    return parted_.contains(name_of(topology.node(node)));
-  };
+  const auto is_back = [&](NodeIndex node) { return parted_.contains(topology.member(node).name); };
   return std::ranges::any_of(topology.node(self).sharers, is_back) ? since : 0;
 }
 
@@ -57,7 +48,7 @@ void FormerReplicas::start(const Topology& topology, NodeIndex self, Moment now,
   std::map<std::string, Moment> before = parted_;
   start_alone(now, *gaps);
   for (const NodeIndex node : topology.node(self).sharers) {
-    const std::string name = name_of(topology.node(node));
+    const std::string name = topology.member(node).name;
     const auto [known, clock] = before[name];
     if (clock != 0 && known < now.known) gaps->gaps.push_back({node, known, Gap::kEndless});
     parted_[name] = {};

@@ -42,9 +42,22 @@ void Frontier::Peer::await_own_pull() {
 }
 
 Frontier::Frontier(const Topology& topology, NodeIndex self, StateAge age) : age_(age) {
+  follow(topology, self);
+}
+
+void Frontier::follow(const Topology& topology, NodeIndex self) {
+  for (auto each = peers_.begin(); each != peers_.end();) {
+    const NodeIndex node = (each++)->first;
+    if (topology.overlap(self, node)) continue;
+    peers_.erase(node);
+    pass_over(node);
+  }
   for (NodeIndex node : topology.node(self).sharers) {
     peers_[node].is_near = topology.same_dc(node, self);
   }
+  const ChangePhase phase = topology.phase();
+  stands_still_ = topology.node(self).is_involved && !is_planted(PlantedFault::kHorizonMoves) &&
+                  (phase == ChangePhase::kPrepare || phase == ChangePhase::kCopy);
 }
 
 void Frontier::begin(Stamp horizon) {
@@ -240,7 +253,7 @@ void Frontier::handle_timeout(Now now, Stamp clock, Stamp own, bool has_majority
     if (!peer.forgotten) least = std::min(least, peer.published());
   }
   if (has_majority) known_by_all_ = std::max(known_by_all_, least);
-  samples_.push_back({now.mono_us, least});
+  if (!stands_still_) samples_.push_back({now.mono_us, least});
   int64_t age_us = is_planted(PlantedFault::kUnagedFrontier) ? 0 : age_.kept_us;
   if (is_planted(PlantedFault::kFixedGrace)) {
     horizon_ = clock - std::min(clock, Stamp{200} << kStampMsShift);

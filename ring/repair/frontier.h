@@ -36,6 +36,9 @@
 //    By then every node has heard that it is missed no longer, and waits for its writes.
 //    A process does not know whom its predecessor gave up, so each peer that it meets first counts.
 //    Nor does it know who had just returned, so it drops nothing by the horizon that it finds.
+// 9. While a range is copied, the horizons of its old and new holders stand still. A new holder may
+//    pull a write from one node and its removal only much later from another. And nodes that begin
+//    to share keys have not waited for each other: neither may be behind the other's horizon.
 #pragma once
 
 #include <cstdint>
@@ -59,6 +62,11 @@ class Frontier {
   static constexpr int64_t kSampleUs = 100 * kMicrosPerMs;
 
   Frontier(const Topology& topology, NodeIndex self, StateAge age = {});
+
+  // Another epoch is installed. Nothing is known of a new peer until peer_seen().
+  void follow(const Topology& topology, NodeIndex self);
+  // Rule 7, for a peer that has more to give than before.
+  void await_pull(NodeIndex node) { peers_.at(node).await_own_pull(); }
 
   // The node starts with data that has this horizon.
   void begin(Stamp horizon);
@@ -153,6 +161,7 @@ class Frontier {
   const StateAge age_;
   std::map<NodeIndex, Peer> peers_;  // Those that share keys.
   std::deque<std::pair<int64_t, Stamp>> samples_;
+  bool stands_still_ = false;  // Rule 9.
   Stamp horizon_ = 0;
   Stamp returned_ = 0;  // Rule 8.
   Stamp known_by_all_ = 0;

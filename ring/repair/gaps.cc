@@ -37,6 +37,16 @@ void Gaps::begin_anew() {
   }
 }
 
+void Gaps::follow() {
+  const auto is_former = [this](NodeIndex node) { return !is_replica(node); };
+  const auto is_of_former = [&](const auto& entry) { return is_former(entry.first); };
+  std::erase_if(unpulled_, is_former);
+  std::erase_if(unheard_, is_former);
+  std::erase_if(completes_, is_of_former);
+  std::erase_if(open_, is_of_former);
+  std::erase_if(reported_, is_of_former);
+}
+
 // The list that the number is from may be longer.
 bool Gaps::is_replica(NodeIndex node) const {
   return contains(topology_.node(self_).sharers, node);

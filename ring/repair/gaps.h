@@ -46,6 +46,8 @@ class Gaps {
   // The node starts with data, which is not complete if its fill was interrupted, and with what
   // to_store() returned for it. Not called if it starts empty.
   void begin(bool is_complete, const GapList& stored);
+  // Another epoch is installed.
+  void follow();
   // The node has dropped its data, and counts as one that began empty.
   void begin_anew();
   // Rule 1: what a peer reports of its data; this node misses another; it is filled.

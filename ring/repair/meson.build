@@ -9,6 +9,7 @@ ring_sources += files(
   'former_replicas.cc',
   'frontier.cc',
   'gaps.cc',
+  'range_fill.cc',
   'repair_exchange.cc',
   'repair_scheduler.cc',
   'restoration.cc',

@@ -13,14 +13,35 @@ RepairScheduler::RepairScheduler(const Topology& topology, NodeIndex self,
                                  const Membership& members, DataStatus& data,
                                  const StaleDataPurge& purge)
     : anti_entropy(topology, self, options, store, outbox),
-      restoration(topology.node(self), store, anti_entropy,
+      restoration(topology, self, store, anti_entropy,
                   [this](NodeIndex node) { return as_restorer(node); }),
+      fill(topology, self, members, anti_entropy),
       topology_(topology),
       self_(self),
       store_(store),
       members_(members),
       data_(data),
       purge_(purge) {}
+
+void RepairScheduler::follow(Now now, const Topology& before) {
+  anti_entropy.follow(now, before);
+  restoration.follow();
+  fill.follow();
+  for (const NodeIndex node : topology_.node(self_).sharers) {
+    if (before.overlap(self_, node)) continue;
+    const PeerReports::Report& report = members_.reports.of(node);
+    anti_entropy.peer_seen(node, report.process.incarnation);
+    if (members_.detector.is_linked(node)) anti_entropy.link_up(now, node, report.features);
+    note_supply(node);
+  }
+  allow_pulls();
+}
+
+void RepairScheduler::discard_pulled() {
+  (void)anti_entropy.take_pulled();
+  fill.begin_anew();
+  fill.follow();
+}
 
 // A crowded store drops tombstones early. A peer that is still taking the writes that it has missed
 // has some keys without their removal, and would bring them back.
@@ -30,6 +51,7 @@ bool RepairScheduler::may_pull_from(NodeIndex node) const {
     return false;
   }
   return !purge_.is_active() && bootstrap.may_pull() && !bootstrap.defers(node) &&
+         !(fill.defers(node) && (bootstrap.is_filled() || !fill.streams(node))) &&
          data_.completeness.trusts(node);
 }
 
@@ -89,7 +111,9 @@ void RepairScheduler::count_pulled() {
   // It drops what was pulled, too.
   if (purge_.is_active()) return discard_pulled();
   for (const AntiEntropy::Pulled& pulled : anti_entropy.take_pulled()) {
-    data_.frontier.pulled(pulled.node, pulled.watermark, pulled.known);
+    data_.frontier.pulled(pulled.node, pulled.watermark,
+                          pulled.known.empty() ? members_.reports.known() : pulled.known);
+    fill.pulled(pulled);
     if (!data_.bootstrap.is_filled()) data_.completeness.filled_from(pulled.node, pulled.supply);
     data_.completeness.pulled(pulled.node, pulled.supply);
     data_.gaps.pulled(pulled.node);
@@ -102,6 +126,7 @@ void RepairScheduler::demand_pulls(Now now) {
   look_at_cut_streams();
   count_pulled();
   restoration.advance(now);
+  fill.look();
   anti_entropy.set_watermark(data_.frontier.watermark(store_.clock()));
   // A pull that is under way suffices.
   for (NodeIndex node : data_.bootstrap.wanted()) anti_entropy.demand_since(node, 0);

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Decides from whom this node pulls, and when, and owns the machines that do it (anti_entropy.h,
-// restoration.h). Nothing is pulled while stale data is purged. Part of the steward.
+// restoration.h, range_fill.h). Nothing is pulled while stale data is purged. Part of the steward.
 #pragma once
 
 #include <cstdint>
@@ -13,6 +13,7 @@
 #include "ring/membership/membership.h"
 #include "ring/repair/anti_entropy.h"
 #include "ring/repair/data_status.h"
+#include "ring/repair/range_fill.h"
 #include "ring/repair/restoration.h"
 #include "ring/repair/stale_data_purge.h"
 
@@ -24,6 +25,8 @@ class RepairScheduler {
                   Store& store, Outbox& outbox, const Membership& members, DataStatus& data,
                   const StaleDataPurge& purge);
 
+  // Another epoch is installed, and `data` has followed it.
+  void follow(Now now, const Topology& before);
   // Decides anew whether anything may be pulled from the peer.
   void allow_pulls_from(NodeIndex node) { anti_entropy.allow(node, may_pull_from(node)); }
   // The same for all peers, and for background pulls.
@@ -36,7 +39,7 @@ class RepairScheduler {
   // Pulls everything from every peer.
   void demand_all();
   // The data is dropped, and with it what the pulls that have ended brought.
-  void discard_pulled() { (void)anti_entropy.take_pulled(); }
+  void discard_pulled();
 
   [[nodiscard]] bool may_pull_from(NodeIndex node) const;
   // No demanded pull or fetch waits or runs.
@@ -44,6 +47,7 @@ class RepairScheduler {
 
   AntiEntropy anti_entropy;
   Restoration restoration;
+  RangeFill fill;
 
  private:
   [[nodiscard]] bool may_lack_removals(NodeIndex node) const;

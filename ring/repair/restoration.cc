@@ -9,9 +9,19 @@
 
 namespace dyno {
 
-Restoration::Restoration(const Topology::Node& own, Store& store, AntiEntropy& anti_entropy,
-                         PeerOf peer_of)
-    : own_(own), store_(store), anti_entropy_(anti_entropy), peer_of_(std::move(peer_of)) {}
+Restoration::Restoration(const Topology& topology, NodeIndex self, Store& store,
+                         AntiEntropy& anti_entropy, PeerOf peer_of)
+    : topology_(topology),
+      self_(self),
+      store_(store),
+      anti_entropy_(anti_entropy),
+      peer_of_(std::move(peer_of)) {}
+
+void Restoration::follow() {
+  for (std::optional<Fetch>* fetch : {&unreadable_, &lost_, &doubted_}) {
+    if (*fetch) *fetch = make_fetch((*fetch)->slots, (*fetch)->after);
+  }
+}
 
 void Restoration::advance(Now now) {
   replace_unreadable(now);
@@ -33,7 +43,7 @@ Stamp Restoration::limit_claims(Stamp claimed) {
 auto Restoration::make_fetch(const SlotSet& slots, Stamp after) const -> std::optional<Fetch> {
   if (slots.empty()) return std::nullopt;
   Fetch fetch{slots, after, {}};
-  for (const NodeIndex node : own_.sharers) {
+  for (const NodeIndex node : topology_.node(self_).sharers) {
     if (anti_entropy_.shares_any(node, slots)) fetch.sources[node] = {};
   }
   return fetch;
@@ -55,10 +65,11 @@ bool Restoration::pursue(Now now, Fetch& fetch) {
 }
 
 void Restoration::replace_unreadable(Now now) {
-  const bool do_all_serve = std::ranges::all_of(own_.sharers, [this](NodeIndex node) {
-    const Peer peer = peer_of_(node);
-    return !peer.is_needed || peer.state > NodeState::kLoading;
-  });
+  const bool do_all_serve =
+      std::ranges::all_of(topology_.node(self_).sharers, [this](NodeIndex node) {
+        const Peer peer = peer_of_(node);
+        return !peer.is_needed || peer.state > NodeState::kLoading;
+      });
   if (!unreadable_ && do_all_serve) unreadable_ = make_fetch(store_.begin_replacing());
   if (!unreadable_ || (do_all_serve && !pursue(now, *unreadable_))) return;
   store_.end_replacing();

@@ -47,8 +47,11 @@ class Restoration {
   };
   using PeerOf = std::function<Peer(NodeIndex)>;
 
-  Restoration(const Topology::Node& own, Store& store, AntiEntropy& anti_entropy, PeerOf peer_of);
+  Restoration(const Topology& topology, NodeIndex self, Store& store, AntiEntropy& anti_entropy,
+              PeerOf peer_of);
 
+  // Another epoch is installed: the fetches begin again.
+  void follow();
   // Called with each heartbeat.
   void advance(Now now);
   // Up to which stamp this node may claim to have all writes, if it has claimed `claimed` so far.
@@ -75,7 +78,8 @@ class Restoration {
   void begin_losses(Now now);
   void end_losses(Now now);
 
-  const Topology::Node& own_;
+  const Topology& topology_;
+  const NodeIndex self_;
   Store& store_;
   AntiEntropy& anti_entropy_;
   const PeerOf peer_of_;

@@ -11,7 +11,12 @@ namespace dyno {
 
 StaleDataPurge::StaleDataPurge(const Topology& topology, NodeIndex self, Store& store,
                                const Membership& members, DataStatus& data, DataClaims& claims)
-    : own_(topology.node(self)), store_(store), members_(members), data_(data), claims_(claims) {}
+    : topology_(topology),
+      self_(self),
+      store_(store),
+      members_(members),
+      data_(data),
+      claims_(claims) {}
 
 void StaleDataPurge::move(Phase from, Phase to) {
   DYNO_CHECK(phase_ == from);
@@ -48,7 +53,7 @@ void StaleDataPurge::wait_for_donors(Now now) {
       completeness.is_horizon_lost() && has_heard_all() && !is_planted(PlantedFault::kStaysStale);
   const int64_t late_us = now.mono_us + Bootstrap::kPatienceUs;
   drops_anyway_us_ = is_cut_off() && !is_orphan ? kNever : std::min(drops_anyway_us_, late_us);
-  std::vector<NodeIndex> peers = own_.sharers;
+  std::vector<NodeIndex> peers = topology_.node(self_).sharers;
   std::erase_if(peers,
                 [this](NodeIndex node) { return data_.state_of(node) <= NodeState::kLoading; });
   const bool can_replace = completeness.can_replace(peers, until_);
@@ -64,7 +69,7 @@ void StaleDataPurge::wait_for_donors(Now now) {
 void StaleDataPurge::lower_horizon() {
   Completeness& completeness = data_.completeness;
   // One that returns after all has writes that no other node has.
-  for (const NodeIndex node : own_.sharers) {
+  for (const NodeIndex node : topology_.node(self_).sharers) {
     if (members_.absence.is_given_up(node)) data_.gaps.parted(node, completeness.known());
   }
   completeness.lower_horizon();
@@ -85,14 +90,14 @@ void StaleDataPurge::finish(Now now) {
 }
 
 bool StaleDataPurge::has_heard_all() const {
-  return std::ranges::all_of(own_.sharers, [this](NodeIndex node) {
+  return std::ranges::all_of(topology_.node(self_).sharers, [this](NodeIndex node) {
     return members_.is_down(node) ? members_.absence.is_forgotten(node)
                                   : data_.completeness.has_spoken(node);
   });
 }
 
 bool StaleDataPurge::is_cut_off() const {
-  std::vector<NodeIndex> peers = own_.sharers;
+  std::vector<NodeIndex> peers = topology_.node(self_).sharers;
   const size_t away =
       std::erase_if(peers, [this](NodeIndex node) { return members_.is_down(node); });
   const bool expects_more = !has_heard_all() && !is_planted(PlantedFault::kDropsBesideEmpty);

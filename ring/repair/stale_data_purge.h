@@ -52,7 +52,8 @@ class StaleDataPurge {
   [[nodiscard]] bool has_heard_all() const;
   [[nodiscard]] bool is_cut_off() const;
 
-  const Topology::Node& own_;
+  const Topology& topology_;
+  const NodeIndex self_;
   Store& store_;
   const Membership& members_;
   DataStatus& data_;

@@ -17,25 +17,31 @@ constexpr size_t kFrameOverheadBytes = 20;  // Of a RelayFrame: its stamp, targe
 
 Gateways::Gateways(const Topology& topology, NodeIndex self, uint16_t lane, uint16_t lanes,
                    const StreamLimits& limits, Streams& streams)
-    : self_(self),
-      lane_(lane),
-      lanes_(lanes),
-      limits_(limits),
-      streams_(streams),
-      far_(topology.dcs().size()),
-      owes_turn_(far_.size()) {
-  for (NodeIndex node : topology.node(self).sharers) {
-    uint16_t dc_index = topology.node(node).dc_index;
-    if (dc_index == topology.node(self).dc_index) continue;
-    far_[dc_index].push_back(node);
-    peers_[node];
-  }
+    : self_(self), lane_(lane), lanes_(lanes), limits_(limits), streams_(streams) {
+  follow(topology);
 }
 
-void Gateways::link_up(NodeIndex node, const Hello& welcome) {
+void Gateways::follow(const Topology& topology) {
+  far_.assign(topology.dcs().size(), {});
+  owes_turn_.resize(far_.size());
+  for (NodeIndex node : topology.node(self_).sharers) {
+    if (topology.same_dc(node, self_)) continue;
+    far_[topology.node(node).dc_index].push_back(node);
+    peers_[node];
+  }
+  const auto is_former = [&](NodeIndex node) { return !topology.overlap(self_, node); };
+  for (auto& [node, peer] : peers_) {
+    const bool has_lost_way =
+        peer.gateway != kNoNode && (is_former(node) || is_former(peer.gateway));
+    if (has_lost_way && !topology.is_retired(node)) set_way(node, kNoNode);
+  }
+  std::erase_if(peers_, [&](const auto& entry) { return is_former(entry.first); });
+}
+
+void Gateways::link_up(NodeIndex node, uint64_t features, uint16_t lanes) {
   auto found = peers_.find(node);
   if (found == peers_.end()) return;
-  found->second.able = (welcome.features & kRelays) != 0 && welcome.lanes == lanes_;
+  found->second.able = (features & kRelays) != 0 && lanes == lanes_;
 }
 
 void Gateways::link_down(NodeIndex node) {

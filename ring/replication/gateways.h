@@ -61,7 +61,8 @@ class Gateways {
            const StreamLimits& limits, Streams& streams);
 
   // This lane's own link to the node.
-  void link_up(NodeIndex node, const Hello& welcome);
+  // As its welcome says.
+  void link_up(NodeIndex node, uint64_t features, uint16_t lanes);
   void link_down(NodeIndex node);
   // The gateway could not pass on what was for this node.
   void refused(Now now, NodeIndex gateway, NodeIndex node);
@@ -77,6 +78,9 @@ class Gateways {
   [[nodiscard]] bool carries(NodeIndex node) const;
 
   [[nodiscard]] const GatewayCounts& counts() const { return counts_; }
+
+  // Another epoch is installed, and the streams have followed it.
+  void follow(const Topology& topology);
 
  private:
   struct Peer {

@@ -1,7 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // All streams that a lane sends: one to each node that shares keys with this one. A frame goes to
-// every node of another rack that owns one of its keys.
+// every other node that holds one of its keys.
+//
+// A stream outlasts the sharing: it delivers what it has, and keeps its numbers for the next time.
 #pragma once
 
 #include <map>
@@ -18,20 +20,27 @@ class Streams {
  public:
   Streams(const Topology& topology, NodeIndex self, const StreamLimits& limits, HintDisk* disk);
 
+  // The topology has another epoch. Returns the nodes that have got a stream.
+  [[nodiscard]] std::vector<NodeIndex> follow();
+
   // Queues the frame for its receivers. Appends (node, number) for each to `queued`, if not null.
   void publish(const SharedFrame& frame, std::vector<std::pair<NodeIndex, uint64_t>>* queued);
-  // The nodes of other racks that own one of these tokens, ascending.
+  // The other nodes that hold one of these tokens, ascending.
   [[nodiscard]] std::vector<NodeIndex> receivers(std::span<const Token> tokens) const;
 
-  // Null for a node that shares no keys with this one.
+  // Null for a node that has never shared keys with this one.
   [[nodiscard]] StreamSender* to(NodeIndex node);
   [[nodiscard]] std::map<NodeIndex, StreamSender>& all() { return senders_; }
   // The order of the last frame.
   [[nodiscard]] uint64_t published() const { return published_; }
 
  private:
+  [[nodiscard]] bool has_same_holders(const Frame& frame) const;
+
   const Topology& topology_;
   const NodeIndex self_;
+  const StreamLimits limits_;
+  HintDisk* const disk_;
   std::map<NodeIndex, StreamSender> senders_;
   std::vector<StreamSender*> by_node_;  // Null: no stream.
   uint64_t published_ = 0;              // How many frames.

@@ -7,6 +7,7 @@ dyno_server_sources += files(
   'conflict_log.cc',
   'event_relay.cc',
   'figure_exchange.cc',
+  'foreign_keys.cc',
   'held_watches.cc',
   'key_indexes.cc',
   'lane_driver.cc',

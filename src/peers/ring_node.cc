@@ -93,7 +93,7 @@ RingNode::RingNode(RingContext context, RingMembership membership, int lanes)
       conflict_log_(context_.log, context_.config.ring.log_conflicts),
       clock_guard_(membership_.self, context_.log),
       leases_(topology(), self(), monotonic_us()),
-      write_board_(topology(), self(), identity_.lanes),
+      write_board_(identity_.lanes),
       replica_(context_.executor, topology().node(self()).rack_number, identity_.incarnation,
                digest_secret(identity_)),
       origin_(replica_),

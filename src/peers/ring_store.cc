@@ -14,6 +14,7 @@
 #include "engine/replica/key_state.h"
 #include "engine/replica/missing_values.h"
 #include "protocol/check.h"
+#include "ring/core/planted_fault.h"
 
 namespace dyno {
 namespace {
@@ -151,13 +152,14 @@ Store::Refusal RingStore::read_next(std::string_view frame, RackNumber writer) {
   const bool is_good = read_frame(frame, &deltas_).empty() &&
                        std::none_of(deltas_.begin(), deltas_.end(), has_too_many_actors);
   if (!is_good) return Refusal::kBroken;
-  if (!owns_all_) {
+  if (!holds_all_) {
     std::erase_if(deltas_, [this](const Delta& delta) {
       Token token = replica_.keyspace().hash(delta.key).token;
-      return !is_flush(delta) && !topology_.owns(self_, token);
+      return !is_flush(delta) && !topology_->holds(self_, token);
     });
   }
-  if (writer == kNoWriter) return Refusal::kNone;
+  // Writes may have been on their way while their keys moved.
+  if (writer == kNoWriter || (deltas_.empty() && topology_->epoch() != 0)) return Refusal::kNone;
   auto is_own = [writer](const Fact& fact) { return may_have_written(writer, fact); };
   auto has_own = [&](const Delta& delta) { return std::ranges::all_of(delta.facts, is_own); };
   return !deltas_.empty() && std::ranges::all_of(deltas_, has_own) ? Refusal::kNone
@@ -176,7 +178,8 @@ Store::Applied RingStore::merge_all(std::string_view frames, RackNumber writer, 
     Refusal refusal = read_next(frame, writer);
     MergeOutcome outcome;
     merged_large_ |= frame.size() >= kLargeFrameBytes;
-    if (refusal == Refusal::kNone) outcome = waiting_.merge(frame, deltas_, origin, unix_ms);
+    if (refusal == Refusal::kNone && (!deltas_.empty() || topology_->epoch() == 0))
+      outcome = waiting_.merge(frame, deltas_, origin, unix_ms);
     // The frame is readable, so only its time can be refused.
     if (!outcome.refused.empty()) refusal = Refusal::kTooEarly;
     if (refusal != Refusal::kNone) {
@@ -333,7 +336,7 @@ Store::Applied RingStore::apply_rest(const RequestKey& key, NodeIndex from, Hist
 }
 
 bool RingStore::is_of_another_dc(Stamp stamp) const {
-  return topology_.is_far_rack(stamp_rack(stamp), self_);
+  return topology_->is_far_rack(stamp_rack(stamp), self_);
 }
 
 // A merge tells of the later writes that beat a fact, but not of those that have built on it: what
@@ -405,7 +408,7 @@ std::optional<Frame> RingStore::restamp(const Frame& frame, Stamp stamp) {
   }
   if (writer.empty()) return std::nullopt;
   Frame anew{new_stamps.front(), frame.tokens, std::string(writer.finish())};
-  const RackNumber own = topology_.node(self_).rack_number;
+  const RackNumber own = topology_->node(self_).rack_number;
   if (merge_all(anew.bytes, own, unix_ms_()).refusal != Refusal::kNone) return std::nullopt;
   return anew;
 }
@@ -417,6 +420,30 @@ Stamp RingStore::keep_known(Stamp known, Stamp horizon) {
 
 void RingStore::keep_lineage(const Lineage& lineage) {
   if (FrameLog* log = replica_.log()) log->keep_lineage(lineage);
+}
+
+void RingStore::follow(const SharedTopology& topology) {
+  topology_ = topology;
+  holds_all_ = topology_->node(self_).held == RangeSet{kAllTokens};
+}
+
+void RingStore::adapt(bool gains) {
+  if (gains) replica_.take_over(unix_ms_());
+  const RangeSet ranges = topology_->flushed_ranges(self_);
+  std::vector<RackNumber> near = topology_->holding_racks();
+  std::erase_if(near, [this](RackNumber rack) {
+    return topology_->is_far_rack(rack, self_) || replica_.is_near(make_stamp(0, 0, rack));
+  });
+  if (ranges == replica_.ranges() && near.empty()) return;
+  replica_.keyspace().lock_all();
+  // A start spreads the flushes over all tokens (Replica::restore_flushes()).
+  if (!without(ranges, replica_.ranges()).empty() && !is_planted(PlantedFault::kFlushesUnclipped)) {
+    (void)replica_.clip_flushes();
+  }
+  replica_.set_ranges(ranges);
+  replica_.set_near_racks(near);
+  replica_.keyspace().unlock_all();
+  foreign_.look_again();
 }
 
 // Early enough that no tombstone has to go too soon: see Replica::collect().

@@ -24,6 +24,7 @@
 #include "engine/replica/waiting_frames.h"
 #include "ring/core/store.h"
 #include "ring/core/topology.h"
+#include "src/peers/foreign_keys.h"
 #include "src/peers/key_indexes.h"
 
 namespace dyno {
@@ -42,9 +43,9 @@ class RingStore : public Store {
 
   RingStore(Replica& replica, const Topology& topology, NodeIndex self, WallClock unix_ms)
       : replica_(replica),
-        topology_(topology),
+        topology_(std::make_shared<const Topology>(topology)),
         self_(self),
-        owns_all_(topology.owns_all(self)),
+        holds_all_(topology.node(self).held == RangeSet{kAllTokens}),
         unix_ms_(std::move(unix_ms)) {}
 
   size_t expect(std::span<const std::string_view> frames) override {
@@ -106,6 +107,9 @@ class RingStore : public Store {
   void keep_lineage(const Lineage& lineage) override;
   void lease_actor(Stamp born, Stamp until) override { replica_.lease_actor(born, until); }
   bool drop_until(Stamp limit, const SlotSet& spared) override;
+  void follow(const SharedTopology& topology) override;
+  void adapt(bool gains) override;
+  [[nodiscard]] bool drop_foreign() override { return foreign_.erase_some(unix_ms_()); }
   [[nodiscard]] bool is_crowded() const override;
   [[nodiscard]] bool may_have_streams() const override {
     return replica_.has_had_stream() || (do_all_know_streams_ && do_all_know_streams_());
@@ -169,13 +173,14 @@ class RingStore : public Store {
   [[nodiscard]] bool needs_taken_slot(std::string_view frames);
 
   Replica& replica_;
-  const Topology& topology_;
+  SharedTopology topology_;
   const NodeIndex self_;
-  const bool owns_all_;  // This node is the only one of its rack.
+  bool holds_all_;
   const WallClock unix_ms_;
   std::vector<Delta> deltas_;           // Of the frame that merge_all() works on.
   std::vector<std::string_view> keys_;  // Applied::keys.
   WaitingFrames waiting_{replica_};
+  ForeignKeys foreign_{replica_};
   std::optional<int64_t> budget_us_;
   int64_t turn_ends_us_ = 0;
   uint32_t merged_ = 0;        // Frames in this turn.

@@ -34,6 +34,12 @@ void Disk::forget(SlotIndex slot, int db, std::string_view name, Stamp horizon) 
   });
 }
 
+void Disk::keep_flushes(std::span<const TokenRange> ranges) {
+  appended_.emplace_back([kept = std::vector(ranges.begin(), ranges.end())](FrameLog& log) {
+    log.keep_flushes(kept);
+  });
+}
+
 void Disk::hand_over(Stamp clock) {
   constexpr int64_t kOftenMs = 50;
   const bool has_news = !appended_.empty() || (!is_empty() && lineage_.gaps != lineage().gaps);

@@ -124,7 +124,7 @@ void World::make_machines(NodeIndex node) {
   if (conditions_.hurry > 1) steward.anti_entropy.background_us = 3 * kSecond;
   const Topology& topology = *process.topology;
   process.leases = std::make_unique<Leases>(topology, node, now_of(node).mono_us);
-  process.board = std::make_unique<WriteBoard>(topology, node, steward.lanes);
+  process.board = std::make_unique<WriteBoard>(steward.lanes);
   process.steward = std::make_unique<Steward>(topology, node, process.incarnation, steward,
                                               *process.stores.front(), *process.leases);
   if (!process.disk.is_empty()) {

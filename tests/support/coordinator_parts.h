@@ -118,7 +118,7 @@ struct CoordinatorParts {
   RegisterStore store{1};
   ModelLogDisk log;
   Leases leases{topology, 0, now.mono_us};
-  WriteBoard board{topology, 0, 1};
+  WriteBoard board{1};
   Streams streams{topology, 0, StreamLimits{}, nullptr};
   Outbox outbox;
   CoordinatorCounts counts;

@@ -46,6 +46,7 @@ class FoldedLog : public FrameLog {
   void forget(SlotIndex, int db, std::string_view name, Stamp horizon) override {
     add(db, name, horizon_mark(horizon));
   }
+  void keep_flushes(std::span<const TokenRange> ranges) override { flushes_.keep_only(ranges); }
   Stamp keep_known(Stamp known, Stamp) override { return known; }
 
   // The key's one frame; empty if there is none.

@@ -222,7 +222,7 @@ class SmallRing {
     leases[node] = std::make_unique<Leases>(topology, node, now.mono_us);
     stewards[node] = std::make_unique<Steward>(topology, node, incarnation, StewardOptions{},
                                                *stores[node], *leases[node]);
-    boards[node] = std::make_unique<WriteBoard>(topology, node, 1);
+    boards[node] = std::make_unique<WriteBoard>(1);
     options.log_disk = &logs[node];
     lanes[node] = std::make_unique<Lane>(topology, Identity{"ring", 0, node, incarnation, 1},
                                          uint16_t{0}, options, *stores[node], *leases[node],

@@ -125,6 +125,19 @@ void FlushMap::raise(const Flush& flush) {
   }
 }
 
+bool FlushMap::keep_only(std::span<const TokenRange> ranges) {
+  FlushMap kept;
+  bool has_changed = false;
+  for (int db = 0; db < kDatabaseCount; ++db) {
+    for (const TokenRange& range : ranges) {
+      for (const Piece& piece : pieces(db, range)) kept.raise({db, piece.stamp, {piece.range}});
+    }
+    has_changed |= kept.pieces(db, kAllTokens) != pieces(db, kAllTokens);
+  }
+  if (has_changed) *this = std::move(kept);
+  return has_changed;
+}
+
 void FlushMap::raise(const FlushMap& other) {
   for (size_t db = 0; db < steps_.size(); ++db) steps_[db] = later_of(steps_[db], other.steps_[db]);
 }

@@ -68,6 +68,8 @@ class FlushMap {
 
   void raise(const Flush& flush);
   void raise(const FlushMap& other);
+  // Forgets the flushes of all other tokens. Returns whether there were any.
+  bool keep_only(std::span<const TokenRange> ranges);
 
   // A database as it is on disk. read() replaces it; false if the bytes are malformed.
   [[nodiscard]] std::string bytes(int db) const;

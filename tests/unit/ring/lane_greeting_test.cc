@@ -136,7 +136,7 @@ TEST_CASE("a node with a shorter list cannot say what was written everywhere") {
   RegisterStore store(1);
   Leases leases(topology, 0, 0);
   Steward steward(topology, 0, 1, StewardOptions{}, store, leases);
-  WriteBoard board(topology, 0, 1);
+  WriteBoard board(1);
   Lane lane(topology, Identity{"ring", 0, 0, 1, 1}, 0, LaneOptions{}, store, leases, board,
             &steward);
   Hello hello;
@@ -398,7 +398,7 @@ TEST_CASE("nodes that all who serve refuse do not begin empty beside each other"
   RegisterStore store(4);
   Leases leases(topology, 3, 0);
   Steward steward(topology, 3, 1, StewardOptions{}, store, leases);
-  WriteBoard board(topology, 3, 1);
+  WriteBoard board(1);
   Lane lane(topology, Identity{"ring", 0, 3, 1, 1}, 0, LaneOptions{}, store, leases, board,
             &steward);
   Now now = ring.now;

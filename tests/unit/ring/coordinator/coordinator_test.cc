@@ -588,7 +588,7 @@ TEST_CASE("keys of unlike owners are told apart by where each runs") {
   RegisterStore store(1);
   Leases leases(topology, 0, 0);
   Steward steward(topology, 0, 1, StewardOptions{}, store, leases);
-  WriteBoard board(topology, 0, 1);
+  WriteBoard board(1);
   Lane lane(topology, Identity{"ring", 0, 0, 1, 1}, 0, LaneOptions{}, store, leases, board,
             &steward);
   auto view = std::make_shared<View>();

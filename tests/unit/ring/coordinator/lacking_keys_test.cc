@@ -19,7 +19,7 @@ struct Acceptor : SmallRing {
     keys.note_pulled(kWriter, which);
   }
 
-  WriteBoard board{topology, 0, 1};
+  WriteBoard board{1};
   LackingKeys keys{board, kNodes};
   const RequestKey key{0, "key", 7};
 };

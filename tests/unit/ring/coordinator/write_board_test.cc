@@ -36,7 +36,7 @@ struct ThreeLanes {
     return board.arrival(write.lane, peer, write.tokens, &write.earlier);
   }
 
-  WriteBoard board{three_racks(), 0, 3};
+  WriteBoard board{3};
 };
 
 TEST_CASE_FIXTURE(ThreeLanes, "a write waits neither for itself nor for other tokens") {

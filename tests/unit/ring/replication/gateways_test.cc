@@ -41,7 +41,7 @@ class Near {
     Hello welcome;
     welcome.lanes = lanes;
     welcome.features = features;
-    gateways->link_up(node, welcome);
+    gateways->link_up(node, welcome.features, welcome.lanes);
   }
   void publish(Stamp stamp) {
     streams->publish(std::make_shared<const Frame>(Frame{stamp, {Token{7}}, "frame"}), nullptr);

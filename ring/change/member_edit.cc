@@ -1,0 +1,255 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "ring/change/member_edit.h"
+
+#include <strings.h>
+
+#include <algorithm>
+#include <utility>
+
+#include "protocol/contains.h"
+#include "ring/change/layout.h"
+
+namespace dyno {
+namespace {
+
+using Member = RingDocument::Member;
+
+bool has_ranges(const RangeSet& ranges) {
+  return !ranges.empty();
+}
+
+class Editor {
+ public:
+  Editor(const MemberEdit& edit, MemberFacts facts, RingDocument* document)
+      : edit_(edit), facts_(std::move(facts)), before_(*document), document_(*document) {}
+
+  [[nodiscard]] EditRefusal run() {
+    const auto is_unknown = [this](NodeIndex node) { return node >= document_.members.size(); };
+    const auto is_no_rack = [this](RackNumber n) { return n == 0 || n > document_.racks.size(); };
+    if (std::ranges::any_of(edit_.add, is_unknown) ||
+        std::ranges::any_of(edit_.leave, is_unknown) ||
+        std::ranges::any_of(edit_.remove, is_unknown) ||
+        std::ranges::any_of(edit_.rebalance, is_no_rack)) {
+      return {"expected nodes and racks of this ring"};
+    }
+    if (edit_.aborts) return abort();
+    for (const Applicant& applicant : edit_.joins) {
+      if (EditRefusal refusal = join(applicant)) return refusal;
+    }
+    if (EditRefusal refusal = set_roles()) return refusal;
+    for (const RackNumber rack : edit_.rebalance) rebalance(rack);
+    if (document_.bytes() == before_.bytes()) return {};
+    const Layout target = target_layout(document_);
+    if (EditRefusal refusal = check_racks(target)) return refusal;
+    if (edit_.is_forced) return {};
+    if (EditRefusal refusal = check_removals()) return refusal;
+    return check_memory(target);
+  }
+
+ private:
+  [[nodiscard]] std::string name(NodeIndex node) const { return facts_.addresses[node].text(); }
+  [[nodiscard]] std::string rack_name(RackNumber number) const {
+    const RingDocument::Rack& rack = document_.racks[number - 1];
+    return "rack " + rack.name + " of " + document_.dcs[rack.dc];
+  }
+  [[nodiscard]] bool has_active(RackNumber rack) const {
+    return std::ranges::any_of(before_.members, [rack](const Member& member) {
+      return member.rack == rack && member.role == Role::kActive;
+    });
+  }
+
+  [[nodiscard]] EditRefusal abort() {
+    if (document_.phase == ChangePhase::kSwitch) {
+      return {"it is too late to abort: the new owners already serve. Let the change end"};
+    }
+    const Layout next = settled_layout(document_);
+    const bool was_running = may_abort(document_);
+    for (Member& member : document_.members) {
+      if (member.role == Role::kActive && member.tokens.empty()) member.role = Role::kSpare;
+      if (member.role == Role::kLeaving && !member.tokens.empty()) member.role = Role::kActive;
+    }
+    for (RingDocument::Rack& rack : document_.racks) rack.is_to_rebalance = false;
+    if (!was_running) return {};
+    abort_change(&document_);
+    if (target_layout(document_) != next) return {};
+    return {"this change replaces a node that was removed, and cannot be aborted"};
+  }
+
+  [[nodiscard]] EditRefusal add_rack(const Applicant& applicant) {
+    const auto clash = [](const std::string& a, const std::string& b) -> EditRefusal {
+      if (a == b || ::strcasecmp(a.c_str(), b.c_str()) != 0) return {};
+      return {"'" + a + "': expected the spelling that the ring has, '" + b + "'"};
+    };
+    for (const RingDocument::Rack& rack : document_.racks) {
+      const std::string& dc = document_.dcs[rack.dc];
+      if (EditRefusal refusal = clash(applicant.dc, dc)) return refusal;
+      if (EditRefusal refusal = clash(applicant.rack, rack.name); refusal && dc == applicant.dc) {
+        return refusal;
+      }
+    }
+    if (document_.racks.size() == kRacksMax) {
+      return {"the ring has had " + std::to_string(kRacksMax) + " racks, and can have no further"};
+    }
+    if (!contains(document_.dcs, applicant.dc)) document_.dcs.push_back(applicant.dc);
+    const auto dc = std::ranges::find(document_.dcs, applicant.dc) - document_.dcs.begin();
+    document_.racks.push_back({applicant.rack, static_cast<uint16_t>(dc)});
+    return {};
+  }
+
+  [[nodiscard]] EditRefusal add_member(const Applicant& applicant) {
+    if (std::string why = bad_name("data center", applicant.dc); !why.empty()) return {why};
+    if (std::string why = bad_name("rack", applicant.rack); !why.empty()) return {why};
+    if (!may_be_host(applicant.name) || !may_be_host(applicant.host) || applicant.port == 0) {
+      return {"expected a name and a host without blanks and quotes, and a port"};
+    }
+    if (document_.members.size() == kNodesMax) {
+      return {"the ring has had " + std::to_string(kNodesMax) + " nodes, and can have no further"};
+    }
+    if (document_.find_rack(applicant.dc, applicant.rack) == 0) {
+      if (EditRefusal refusal = add_rack(applicant)) return refusal;
+    }
+    const PeerAddress address{applicant.host, applicant.port};
+    document_.members.push_back(
+        {applicant.name, document_.find_rack(applicant.dc, applicant.rack), address});
+    facts_.is_up.push_back(true);
+    facts_.memory.emplace_back();
+    facts_.addresses.push_back(address);
+    return {};
+  }
+
+  // A new rack waits for an operator, so that a typing mistake adds no copy.
+  [[nodiscard]] EditRefusal join(const Applicant& applicant) {
+    NodeIndex node = member_for(applicant, facts_, document_);
+    if (node == kNoNode) {
+      if (EditRefusal refusal = add_member(applicant)) return refusal;
+      node = static_cast<NodeIndex>(document_.members.size() - 1);
+    }
+    Member& member = document_.members[node];
+    if (member.role == Role::kDead) {
+      return {"the ring is still removing the node " + member.name, /*may_pass=*/true};
+    }
+    if (member.rack != document_.find_rack(applicant.dc, applicant.rack)) {
+      return {"the ring has the node " + member.name + " in " + rack_name(member.rack) +
+              ": expected that place, or another name"};
+    }
+    if (member.role != Role::kSpare && member.role != Role::kLeft) return {};
+    member.role = applicant.wants_ranges && has_active(member.rack) ? Role::kActive : Role::kSpare;
+    facts_.memory[node] = {0, applicant.limit_bytes};
+    return {};
+  }
+
+  [[nodiscard]] EditRefusal set_roles() {
+    for (const NodeIndex node : edit_.add) {
+      Member& member = document_.members[node];
+      if (member.is_gone()) return {name(node) + " was removed: expected a spare"};
+      if (member.role != Role::kActive && !facts_.is_up[node]) return {name(node) + " is down"};
+      member.role = Role::kActive;
+    }
+    for (const NodeIndex node : edit_.leave) {
+      Member& member = document_.members[node];
+      if (member.role != Role::kActive && member.role != Role::kSpare) continue;
+      if (!facts_.is_up[node] && document_.votes(node)) {
+        return {name(node) + " is down, and cannot hand anything over: start it, or REMOVE it"};
+      }
+      member.role = Role::kLeaving;
+    }
+    for (const NodeIndex node : edit_.remove) {
+      Member& member = document_.members[node];
+      if (member.is_gone()) continue;
+      if (facts_.is_up[node]) return {name(node) + " is up: let it LEAVE, or stop it first"};
+      member.role = Role::kDead;
+      if (!may_abort(document_)) continue;
+      const bool gains =
+          has_ranges(without(document_.next_layout()[node], document_.layout()[node]));
+      if (gains) abort_change(&document_);
+    }
+    release_members(&document_);
+    return {};
+  }
+
+  void rebalance(RackNumber number) {
+    const Layout before = target_layout(document_);
+    bool& is_wanted = document_.racks[number - 1].is_to_rebalance;
+    if (!std::exchange(is_wanted, true)) is_wanted = target_layout(document_) != before;
+  }
+
+  [[nodiscard]] EditRefusal check_racks(const Layout& target) const {
+    if (std::ranges::none_of(target, has_ranges)) {
+      return {"no node would be left: that would drop the last copy of all keys"};
+    }
+    for (size_t i = 1; i <= document_.racks.size() && !edit_.may_drop_racks; ++i) {
+      const auto rack = static_cast<RackNumber>(i);
+      const auto stays = [rack](const Member& member) {
+        return member.rack == rack && member.role == Role::kActive;
+      };
+      if (!has_active(rack) || std::ranges::any_of(document_.members, stays)) continue;
+      return {"it is the last node of " + rack_name(rack) +
+              ". To have one copy less, let the rack leave by RING PLAN"};
+    }
+    return {};
+  }
+
+  [[nodiscard]] EditRefusal check_removals() const {
+    if (edit_.remove.empty()) return {};
+    const Layout layout =
+        before_.phase == ChangePhase::kSwitch ? before_.next_layout() : before_.layout();
+    RangeSet kept;
+    size_t running = 0;
+    size_t remaining = 0;
+    for (NodeIndex node = 0; node < layout.size(); ++node) {
+      if (!before_.runs(node)) continue;
+      ++running;
+      if (document_.members[node].is_gone()) continue;
+      ++remaining;
+      kept = united(kept, layout[node]);
+    }
+    if (kept != RangeSet{kAllTokens}) {
+      return {"that would drop the last copy of some keys: bring a node back, or use FORCE"};
+    }
+    if (remaining * 2 > running) return {};
+    return {
+        "only " + std::to_string(remaining) + " of " + std::to_string(running) +
+        " nodes would agree, and the others may merely be cut off. If they are dead, use FORCE"};
+  }
+
+  [[nodiscard]] EditRefusal check_memory(const Layout& target) const {
+    const Layout planned = target_layout(before_);
+    const std::vector<uint64_t> peaks = peak_bytes(document_, target, facts_.memory);
+    const auto mebibytes = [](uint64_t bytes) { return std::to_string(bytes >> 20) + " MiB"; };
+    for (NodeIndex node = 0; node < target.size(); ++node) {
+      const uint64_t limit = facts_.memory[node].limit_bytes;
+      const bool gains =
+          has_ranges(node < planned.size() ? without(target[node], planned[node]) : target[node]);
+      if (!gains || limit == 0 || peaks[node] <= limit) continue;
+      return {name(node) + " would need about " + mebibytes(peaks[node]) + " of memory, and has " +
+              mebibytes(limit)};
+    }
+    return {};
+  }
+
+  const MemberEdit& edit_;
+  MemberFacts facts_;
+  const RingDocument before_;
+  RingDocument& document_;
+};
+
+}  // namespace
+
+EditRefusal apply_edit(const MemberEdit& edit, MemberFacts facts, RingDocument* document) {
+  return Editor(edit, std::move(facts), document).run();
+}
+
+NodeIndex member_for(const Applicant& applicant, const MemberFacts& facts,
+                     const RingDocument& document) {
+  const PeerAddress address{applicant.host, applicant.port};
+  const NodeIndex named = document.find_member(applicant.name);
+  if (named != kNoNode || applicant.name != address.text()) return named;
+  for (NodeIndex node = 0; node < document.members.size(); ++node) {
+    if (facts.addresses[node] == address && document.members[node].role != Role::kDeparted) {
+      return node;
+    }
+  }
+  return kNoNode;
+}
+
+}  // namespace dyno

@@ -1,0 +1,45 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "ring/coordinator/epoch_drain.h"
+
+#include <utility>
+
+#include "ring/core/planted_fault.h"
+
+namespace dyno {
+
+bool EpochDrain::has_moved(const Operation& op) const {
+  return op.request.only_node == kNoNode &&
+         replicas_.owner_of_all(replicas_.own().rack_number, op.tokens) != replicas_.self();
+}
+
+std::vector<uint64_t> EpochDrain::begin(std::unique_ptr<const QuorumRules> former) {
+  former_.push_back(std::move(former));
+  since_ = store_.clock();
+  awaited_.clear();
+  std::vector<uint64_t> moved;
+  for (const uint64_t id : operations_.ids()) {
+    const Operation& op = *operations_.find(id);
+    if (!op.tally.is_pinned()) continue;
+    awaited_.push_back(id);
+    if (has_moved(op)) moved.push_back(id);
+  }
+  if (is_planted(PlantedFault::kPromisesUndrained)) {
+    outbox_.notes.emplace_back(LaneDrained{lane_, replicas_.topology().epoch()});
+  }
+  return moved;
+}
+
+void EpochDrain::tell_steward() {
+  if (!is_draining()) return;
+  std::erase_if(awaited_, [this](uint64_t id) {
+    Operation* op = operations_.find(id);
+    if (op == nullptr) return true;
+    if (op->is_blocked && !has_moved(*op)) op->tally.pin(&replicas_.rules());
+    return &op->tally.rules(replicas_) == &replicas_.rules();
+  });
+  if (!awaited_.empty() || store_.runs_command_from(since_)) return;
+  former_.clear();
+  outbox_.notes.emplace_back(LaneDrained{lane_, replicas_.topology().epoch()});
+}
+
+}  // namespace dyno

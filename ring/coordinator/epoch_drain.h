@@ -1,0 +1,48 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// A request runs by the epoch in which it began to run here. After the lane has installed another,
+// this waits for those requests to end, and then tells the steward. No node votes for the next
+// epoch before that, so the running requests of a ring span two adjacent epochs at most.
+//
+// A pop that waits for an element is not waited for, unless its keys have moved: it takes only what
+// a later write adds, and counts as a request of that write's epoch.
+#pragma once
+
+#include <cstdint>
+#include <memory>
+#include <vector>
+
+#include "ring/coordinator/operation_table.h"
+#include "ring/coordinator/replica_selector.h"
+#include "ring/core/outbox.h"
+#include "ring/core/store.h"
+
+namespace dyno {
+
+class EpochDrain {
+ public:
+  EpochDrain(uint16_t lane, const ReplicaSelector& replicas, OperationTable& operations,
+             Store& store, Outbox& outbox)
+      : lane_(lane), replicas_(replicas), operations_(operations), store_(store), outbox_(outbox) {}
+
+  // The lane has installed an epoch; `former` are the rules of the one before. Returns the requests
+  // that run here on keys that have moved away.
+  [[nodiscard]] std::vector<uint64_t> begin(std::unique_ptr<const QuorumRules> former);
+  [[nodiscard]] bool is_draining() const { return !former_.empty(); }
+  // Called in every turn.
+  void tell_steward();
+
+ private:
+  [[nodiscard]] bool has_moved(const Operation& op) const;
+
+  const uint16_t lane_;
+  const ReplicaSelector& replicas_;
+  OperationTable& operations_;
+  Store& store_;
+  Outbox& outbox_;
+  std::vector<std::unique_ptr<const QuorumRules>> former_;  // Requests may be pinned to them.
+  std::vector<uint64_t> awaited_;
+  Stamp since_ = 0;
+};
+
+}  // namespace dyno
