@@ -22,9 +22,9 @@ struct Series {
   bool adds_up = true;      // Otherwise the ring's value is the largest of any node.
 };
 // The order is that of ReportedPoint::values, so new ones come last.
-inline constexpr Series kSeries[] = {
-    {"requests"}, {"errors"},  {"p50_us", false}, {"p99_us", false}, {"cores", false}, {"memory"},
-    {"disk"},     {"clients"}, {"held_writes"},   {"forwarded"},     {"crossing"}};
+inline constexpr Series kSeries[] = {{"requests"},      {"errors"},       {"p50_us", false},
+                                     {"p99_us", false}, {"cores", false}, {"memory"},
+                                     {"disk"},          {"clients"},      {"held_writes"}};
 
 class History {
  public:

@@ -97,6 +97,8 @@ constexpr FieldMetric kFieldMetrics[] = {
     {"ring_requests_waiting", "ring_requests_waiting", "Requests that wait for other nodes."},
     {"ring_requests_forwarded", "ring_requests_forwarded_total",
      "Requests that were sent to another node."},
+    {"ring_requests_split", "ring_requests_split_total",
+     "Commands that were split among several owners, without locks."},
     {"ring_requests_failed_over", "ring_requests_failed_over_total",
      "Requests that did not run at the preferred replica."},
     {"ring_requests_refused", "ring_requests_refused_total",

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // The numbers of INFO as metrics. Those that are worth watching have a name by the conventions of
-// Prometheus, a type and a base unit. Besides, every field is passed on untyped, under its own name.
+// Prometheus, a type and a base unit. Besides, every field is passed on untyped, by its own name.
 #pragma once
 
 #include <cstdint>

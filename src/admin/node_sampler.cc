@@ -44,6 +44,7 @@ constexpr SampledField kSampledFields[] = {
     {"total_net_input_bytes", "input_bytes", true},
     {"total_net_output_bytes", "output_bytes", true},
     {"ring_requests_forwarded", "forwarded", true},
+    {"ring_requests_split", "split", true},
     {"ring_cross_owner_commands", "crossing", true},
     {"ring_requests_failed_over", "failed_over", true},
     {"ring_links_missing", "links_missing"},

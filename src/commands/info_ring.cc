@@ -8,6 +8,7 @@
 #include "src/commands/info_section.h"
 #include "src/peers/catalog_keeper.h"
 #include "src/peers/ring_node.h"
+#include "src/routing/scatter_gather.h"
 
 namespace dyno {
 namespace {
@@ -111,6 +112,7 @@ void add_ring(RingNode& ring, std::string* text) {
   s.add("ring_requests_waiting", figures.unanswered);
   s.add("ring_pending_bytes", figures.pending_bytes);
   s.add("ring_requests_forwarded", figures.counts.forwarded);
+  s.add("ring_requests_split", ScatterGather::split_commands());
   s.add("ring_requests_failed_over", figures.counts.failed_over);
   s.add("ring_requests_queued", figures.counts.queued);
   s.add("ring_requests_refused", figures.counts.refused);

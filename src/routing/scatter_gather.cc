@@ -2,6 +2,7 @@
 #include "src/routing/scatter_gather.h"
 
 #include <algorithm>
+#include <atomic>
 #include <optional>
 #include <set>
 #include <utility>
@@ -13,6 +14,8 @@
 
 namespace dyno {
 namespace {
+
+std::atomic<uint64_t> split_count{0};
 
 // Which of its keys a command replaces.
 enum class Destination : uint8_t { kNone, kFirst, kLast };
@@ -93,6 +96,10 @@ ScatterGather::ScatterGather(ClientHome& home, Executor& executor, const Config&
 
 ScatterGather::~ScatterGather() = default;
 
+uint64_t ScatterGather::split_commands() {
+  return split_count.load();
+}
+
 bool ScatterGather::may_scatter(const CommandSpec& spec) {
   return spec.name == "MGET" || spec.name == "MSET" || spec.name == "DEL" ||
          spec.name == "UNLINK" || spec.name == "EXISTS" || spec.name == "TOUCH";
@@ -102,6 +109,7 @@ void ScatterGather::scatter(Client& client, const CommandSpec& spec, Args args,
                             std::span<const int> indexes, std::span<const Token> tokens,
                             const Plan& plan, Route route) {
   DYNO_CHECK(plan.kind == Plan::Kind::kScatter);
+  ++split_count;
   ReplyPlace place = replies_.add_place(client, route.write, tokens);
   std::vector<RoutedRequest> parts(plan.groups.size());
   for (size_t i = 0; i < parts.size(); ++i) {
@@ -142,6 +150,7 @@ bool ScatterGather::may_gather(const CommandSpec& spec, Args args,
 Take ScatterGather::gather(Client& client, const CommandSpec& spec, Args args,
                            std::vector<int> indexes) {
   if (gatherings_ >= kGatheringsMax && !client.pending.empty()) return park(client);
+  ++split_count;
   auto work = std::make_shared<Gathering>(replies_.bytes());
   work->client = client.id;
   work->protocol = client.protocol;

@@ -38,6 +38,9 @@ class ScatterGather {
                 const RoutePlanner& planner, ClientReplies& replies, InFlightRequests& in_flight);
   ~ScatterGather();
 
+  // How many commands this process has scattered or gathered. Any thread.
+  [[nodiscard]] static uint64_t split_commands();
+
   [[nodiscard]] static bool may_scatter(const CommandSpec& spec);
   // `tokens` are those of the keys at `indexes`. REQUIRES: may_scatter(), and a plan of that kind.
   void scatter(Client& client, const CommandSpec& spec, Args args, std::span<const int> indexes,

@@ -34,7 +34,8 @@ class Browser:
             stderr=subprocess.DEVNULL,
         )
         target = self.call("Target.createTarget", url="about:blank")["targetId"]
-        self.session = self.call("Target.attachToTarget", targetId=target, flatten=True)["sessionId"]
+        attached = self.call("Target.attachToTarget", targetId=target, flatten=True)
+        self.session = attached["sessionId"]
         for domain in ("Runtime", "Log", "Network"):
             self.call(domain + ".enable")
 

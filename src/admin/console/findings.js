@@ -82,8 +82,10 @@ function brakes(ring, diagnosis) {
       'that load.'),
     large?.size > 16 << 20 && care(`One ${large.kind} takes ${bytes(large.size)}. ` +
       'Commands that read all of it hold up others.'),
-    crossing > 10 + 0.05 * requests && care(`${rate(crossing)} commands a second use keys of ` +
+    crossing > 10 + 0.05 * requests && care(`${rate(crossing)} commands a second lock keys of ` +
       'several owners. Hash tags or key groups keep such keys together.'),
+    ring.total('split') > 10 + 0.25 * requests && care(`${rate(ring.total('split'))} commands a ` +
+      'second are split across owners, and wait for the slowest of them.'),
     diagnosis.settings.length > 0 &&
       care(`The nodes differ in ${counted(diagnosis.settings.length, 'setting')}.`),
   ]);

@@ -22,7 +22,7 @@ function node_order(a, b) {
     : view.order === 'behind' ? node.behind.bytes + node.behind.slots
     : node.figures?.[view.order] ?? -1;
   return weight(b) - weight(a) || a.dc.localeCompare(b.dc) ||
-    a.rack.localeCompare(b.rack, 'en', { numeric: true }) || a.ranges[0][0] - b.ranges[0][0];
+    a.rack.localeCompare(b.rack, 'en', { numeric: true }) || a.ranges[0]?.[0] - b.ranges[0]?.[0];
 }
 
 function node_row(ring, node) {
@@ -31,10 +31,10 @@ function node_row(ring, node) {
   return h('tr',
     cell('lead', 'Node', node_link(node),
       h('small', `${node.dc} · ${node.rack}`, node.number === ring.self && ' · this node')),
-    cell('', 'State', badge(node.state),
+    cell('state', 'State', badge(node.state),
       h('small', node.since_ms ? { title: `Since ${date_and_clock(node.since_ms)}` } : {},
         node.since_ms ? `for ${ring.age(node.since_ms)}` : '')),
-    cell('', 'Version', node.version ?? soft(node.missing === 'older' ? 'older' : kDash)),
+    cell('version', 'Version', node.version ?? soft(node.missing === 'older' ? 'older' : kDash)),
     node.figures ? kFigureColumns.map(([title, , show]) => cell('number', title, show(node.figures)))
       : h('td.absent', { colspan: kFigureColumns.length }, h('span', kWhyMissing[node.missing])),
     cell('number', 'Behind', behind ? h('b.late', behind) : soft('0'),
@@ -45,7 +45,7 @@ function node_table(ring) {
   const head = (style, title, order) => h(`th.${style}`,
     { 'aria-sort': view.order === order && order !== 'place' && 'descending' },
     h('button.link', { 'data-action': 'order', value: order }, title));
-  return section('Nodes', 'Rates and latency of the last ten seconds', h('div.card', h('table.nodes',
+  return section('Nodes', 'Rates and latency of the last ten seconds', h('div.card', h('table.nodes.cards',
     h('thead', h('tr', head('', 'Node', 'place'), head('', 'State', 'state'), h('th', 'Version'),
       kFigureColumns.map(([title, figure]) => head('number', title, figure)),
       head('number', 'Behind', 'behind'))),

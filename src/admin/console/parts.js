@@ -56,9 +56,10 @@ function event_list(ring, events) {
     h('time', date_and_clock(event.at_ms), h('span.ago', `${ring.age(event.at_ms)} ago`)))));
 }
 
-// A column is [title, cell of a row, class]. On a phone each row becomes a card.
+// A column is [title, cell of a row, class]. On a phone, rows with long cells become cards.
 function table(columns, rows) {
-  return h('table',
+  const is_wide = columns.some(([, , style]) => /wide|host/.test(style));
+  return h(is_wide ? 'table.cards' : 'table',
     h('thead', h('tr', columns.map(([title, , style = '']) => h(`th.${style}`, title)))),
     h('tbody', rows.map(row => h('tr', columns.map(([title, cell, style = '']) =>
       h(`td.${style}`, { 'data-title': title }, cell(row)))))));

@@ -79,7 +79,8 @@ function busy_commands({ commands }) {
 function detours(ring) {
   const rows = [
     ['forwarded', 'Forwarded', 'Sent on to the node that owns the key'],
-    ['crossing', 'Across owners', 'Keys of several owners in one command or transaction'],
+    ['split', 'Split across owners', 'As MGET or SUNION on keys of several owners'],
+    ['crossing', 'Locked across owners', 'Atomic on keys of several owners, at more round trips'],
     ['failed_over', 'Failed over', 'The preferred replica was down or slow']];
   return ranking('Requests that need other nodes', 'The last ten seconds', [
     ['Kind', ([, name, meaning]) => [name, h('small', meaning)], 'lead'],

@@ -23,10 +23,11 @@ from server_process import ServerProcess, free_port
 EVIL = "<img/src=x/onerror=alert(1)>"
 EVIL_KEY = b"</code><script>alert(1)</script>\xff\n"
 EVIL_KEY_SHOWN = r"</code><script>alert(1)</script>\xff\x0a"
-PAGES = {"": "Token ranges", "slow": "Settings that differ", "node/0": "Details", "events": "started"}
+SCREENS = list(itertools.product((browser.PHONE, browser.DESK), ("light", "dark")))
+PAGES = {"": "Token ranges", "slow": "Hottest keys", "node/0": "Details", "events": "started"}
 # Elements that stick out of the window, or whose text is wider than they are.
-STICKING_OUT = """[...document.querySelectorAll('main *:not(svg *, .range *, .plot *)')].filter(each =>
-    each.getBoundingClientRect().right > innerWidth + 1 ||
+STICKING_OUT = """[...document.querySelectorAll('main *:not(svg *, .range *, .plot *)')].filter(
+  each => each.getBoundingClientRect().right > innerWidth + 1 ||
     (each.matches('td, .tile, li') && each.scrollWidth > each.clientWidth + 1)
 ).map(each => each.outerHTML.slice(0, 200))"""
 
@@ -136,7 +137,7 @@ class PageTest(unittest.TestCase):
         for path, text in PAGES.items():
             page.open(url + "#/" + path)
             page.await_text(text, "main")
-            for width, scheme in itertools.product((browser.PHONE, browser.DESK), ("light", "dark")):
+            for width, scheme in SCREENS:
                 page.set_screen(width, scheme)
                 self.assertEqual(page.run(STICKING_OUT), [], (path, width))
                 paper = page.run("getComputedStyle(document.body).backgroundColor")
@@ -194,9 +195,10 @@ class PageTest(unittest.TestCase):
 
             def is_hot():
                 client.pipeline([("GET", EVIL_KEY)] * 50 + [("MGET", *range(10))])
-                return any(EVIL_KEY_SHOWN in text for text in page.texts("code"))
+                text = " ".join(page.texts("tr"))
+                return EVIL_KEY_SHOWN in text and re.search(r"Split [^.\d]*(0\.)?[1-9]", text)
 
-            ring.await_true("the hot key is shown", is_hot)
+            ring.await_true("the hot key and the split command are shown", is_hot)
         page.await_text('EVAL "for i = 1, 2e7 do end" 0 ' + EVIL, "tr")
         page.await_text("list 20,000 elements", "tr")
         page.await_text("memory.maxmemory 0 on", "tr")

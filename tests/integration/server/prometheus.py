@@ -101,7 +101,7 @@ class PrometheusTest(unittest.TestCase):
 
             ring.await_true("all are scraped", lambda: value("sum(up)") == [3])
             for variable in dashboard["templating"]["list"][1:]:
-                series, label = re.fullmatch(r"label_values\((.*), (\w+)\)", variable["query"]).groups()
+                series, label = re.findall(r"^label_values\((.*), (\w+)\)$", variable["query"])[0]
                 self.assertTrue(ask("label/%s/values" % label, **{"match[]": filled(series)}))
             keys = next(panel for panel in dashboard["panels"] if panel["title"] == "Keys")
             ring.await_true("keys", lambda: value(filled(keys["targets"][0]["expr"])) == [50])

@@ -1,4 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
+//
+// The console's history and events.
 #include <doctest/doctest.h>
 
 #include <cmath>
