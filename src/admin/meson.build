@@ -4,6 +4,7 @@ dyno_server_sources += files(
   'console_data.cc',
   'console_diagnosis.cc',
   'diagnoser.cc',
+  'disk_space.cc',
   'dynomite_pages.cc',
   'event_log.cc',
   'history.cc',

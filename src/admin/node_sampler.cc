@@ -15,7 +15,6 @@
 namespace dyno {
 namespace {
 
-// Fields of one figure add up.
 struct SampledField {
   std::string_view field;
   std::string_view figure;
@@ -25,8 +24,6 @@ constexpr SampledField kSampledFields[] = {
     {"used_memory", "memory"},
     {"mem_not_counted_for_evict", "memory_uncounted"},
     {"maxmemory", "maxmemory"},
-    {"storage_disk_bytes", "disk"},
-    {"storage_pages_disk_bytes", "disk"},
     {"storage_failing_since", "disk_failing_since_s"},
     {"storage_is_stalled", "disk_is_stalled"},
     {"storage_is_damaged", "disk_is_damaged"},
@@ -77,7 +74,13 @@ CommandStats::Sum growth(const CommandStats::Sum& from, CommandStats::Sum to) {
 }  // namespace
 
 NodeSampler::NodeSampler(Server& server)
-    : server_(server), cores_(usable_cores()), step_(read()), former_step_(step_) {}
+    : server_(server),
+      cores_(usable_cores()),
+      disk_(server.config().storage.mode == StorageMode::kOff
+                ? nullptr
+                : std::make_unique<DiskSpace>(server.config().storage.path.get())),
+      step_(read()),
+      former_step_(step_) {}
 
 NodeSampler::Reading NodeSampler::read() const {
   // Not the section of clients, which visits each of them.
@@ -88,7 +91,7 @@ NodeSampler::Reading NodeSampler::read() const {
     const auto* sampled = std::ranges::find(kSampledFields, name, &SampledField::field);
     if (sampled == std::end(kSampledFields)) return;
     Figures& figures = sampled->is_count ? reading.counts : reading.gauges;
-    figures[sampled->figure] += parse_double(value).value_or(0);
+    figures[sampled->figure] = parse_double(value).value_or(0);
   };
   for_each_info_field(server_, take, kSections);
   const auto add = [&](std::string_view name, auto value) {
@@ -100,6 +103,8 @@ NodeSampler::Reading NodeSampler::read() const {
   add("port", server_.port());
   add("machine_memory", int64_t{server_.limits().machine_bytes});
   add("makes_room", server_.memory().evicts() || server_.disks().spill() != nullptr);
+  if (disk_ != nullptr && disk_->used_bytes() >= 0) add("disk", disk_->used_bytes());
+  if (disk_ != nullptr && disk_->free_bytes() >= 0) add("disk_free", disk_->free_bytes());
   add("cores_max", cores_);
   add("threads", server_.threads().all().size());
   if (RingNode* ring = server_.ring()) add("held_writes", ring->figure_exchange().own_writes());
@@ -142,6 +147,7 @@ NodeSampler::Recent NodeSampler::between(const Reading& from, const Reading& to)
 }
 
 NodeSampler::Figures NodeSampler::end_step() {
+  if (disk_ != nullptr) disk_->renew();
   former_step_ = std::exchange(step_, read());
   return between(former_step_, step_).figures;
 }

@@ -6,11 +6,13 @@
 
 #include <cstdint>
 #include <map>
+#include <memory>
 #include <string>
 #include <string_view>
 #include <vector>
 
 #include "protocol/figure_messages.h"
+#include "src/admin/disk_space.h"
 #include "src/stats/command_stats.h"
 
 namespace dyno {
@@ -49,8 +51,9 @@ class NodeSampler {
 
   Server& server_;
   const double cores_;
-  Reading step_;         // At the end of the last step.
-  Reading former_step_;  // And of the one before.
+  const std::unique_ptr<DiskSpace> disk_;  // Null if the node uses none.
+  Reading step_;                           // At the end of the last step.
+  Reading former_step_;                    // And of the one before.
   Recent recent_;
   int64_t recent_until_us_ = 0;
 };

@@ -67,7 +67,7 @@ bool is_http(std::string_view word) {
 // Of the commands that Redis allows while it loads.
 bool needs_lane_or_data(const Client& client, const CommandSpec& spec) {
   if (spec.name == "EXEC") return !client.multi_failed && !client.queue.empty();
-  if (spec.name.starts_with("RING")) return spec.name != "RING|STATUS";
+  if (spec.name.starts_with("RING")) return spec.name != "RING|STATUS" && spec.name != "RING|TASKS";
   return spec.keys.first != 0 || spec.name.starts_with("DEBUG") || spec.name == "PUBLISH" ||
          spec.name.starts_with("PUBSUB");
 }

@@ -522,6 +522,7 @@ std::vector<RingTask> RingNode::tasks() const {
   }
   const bool is_ordered = ordered_repairs_.load() != 0;
   std::lock_guard lock(mutex_);
+  if (steward_text_.empty()) return {{.what = "bootstrap", .phase = "starting"}};
   if (is_ordered && tasks_.empty()) return {{.what = "repair", .phase = "starting"}};
   return tasks_;
 }

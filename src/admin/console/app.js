@@ -75,8 +75,8 @@ async function poll() {
   const number = ++polls;
   clearTimeout(poll_timer);
   const news = await ask_all().catch(error => ({ failure: error.status === 503
-    ? 'This node is reading its data from disk. Any other node shows the ring meanwhile.'
-    : 'This node does not answer. Any other node shows the ring, too.' }));
+    ? 'This node is still reading its data from disk.'
+    : `This node does not answer.${data.ring?.is_ring ? ' Open the console of another.' : ''}` }));
   if (number !== polls) return;
   if (!document.hidden) poll_timer = setTimeout(poll, kPollMs);
   Object.assign(data, news);

@@ -43,7 +43,7 @@ class Timeline {
   constructor(ring, history, events) {
     this.history = history;
     this.to_s = ring.now_ms / 1000;
-    const is_young = !(this.to_s - history.at_s[0] > kSpans[0][0]);
+    const is_young = !(this.to_s - history.at_s[0] > 2 * kSpans[0][0]);
     this.span_s = view.span_s ?? kSpans[is_young ? 0 : 1][0];
     this.from_s = this.to_s - this.span_s;
     this.gaps = gaps(history, this.to_s).filter(([, to]) => to > this.from_s);

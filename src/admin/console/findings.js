@@ -31,6 +31,10 @@ function node_troubles(ring, node) {
     add('bad', `has not written to its disk for ${ring.age(1000 * figures.disk_failing_since_s)}` +
       `: ${node.disk_error}`);
   }
+  // A compaction needs room for a second copy.
+  if (figures.disk_free < figures.disk) {
+    add('care', `has only ${bytes(figures.disk_free)} free on its disk.`);
+  }
   if (figures.disk_is_stalled) add('bad', 'waits for its disk for seconds.');
   if (figures.disk_is_damaged) add('bad', 'has a damaged file on its disk: see its log.');
   if (figures.disk_is_stuck) add('bad', 'has no free memory, and no value can move to disk.');

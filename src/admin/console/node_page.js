@@ -16,7 +16,7 @@ function node_tiles(node) {
       reads ? `${percent(figures.hits / reads)} of reads hit` : 'no reads'),
     tile('Memory', bytes(figures.memory), `${percent(memory.share)} of ${bytes(memory.limit)}`,
       { tone: memory.tone }),
-    tile('CPU', percent(figures.cores), `of one processor; it has ${figures.cores_max}`));
+    tile('CPU', percent(figures.cores), `${percent(figures.cores_max)} is available`));
 }
 
 function node_facts(ring, node) {
@@ -32,7 +32,8 @@ function node_facts(ring, node) {
       `${bytes(figures.input_bytes)}/s in, ${bytes(figures.output_bytes)}/s out`,
     'Memory limit': figures && (figures.maxmemory ? bytes(figures.maxmemory) : 'none'),
     'Evictions': figures?.maxmemory && `${rate(figures.evictions)} keys/s`,
-    'Disk': figures && ('disk' in figures ? bytes(figures.disk) : 'not used'),
+    'Disk': figures && ('disk' in figures
+      ? `${bytes(figures.disk)} used, ${bytes(figures.disk_free)} free` : 'not used'),
     'Values only on disk': figures?.cold_keys && whole(figures.cold_keys),
     'No backup since': figures?.is_durable && date_and_clock(1000 * figures.saved_s),
     'Behind the ring': ring.is_ring && (behind_text(node) || 'no'),
@@ -48,7 +49,7 @@ function node_page({ ring, history }, number) {
   const node = ring.node(number);
   if (!node) return headline('No such node', 'It may have left the ring.');
   const events = ring.events.filter(event => (event.node ?? number) === number);
-  const place = !ring.is_ring ? ['a single node'] : [`datacenter ${node.dc}`, `rack ${node.rack}`,
+  const place = !ring.is_ring ? ['a single node'] : [node.dc, node.rack,
     `${percent(owned_share(node))} of the keys`];
   return [
     headline([node.address, ' ', badge(node.state)], ...place,

@@ -12,7 +12,7 @@ const meter = (share, tone = '') =>
 function node_links(ring, numbers, most = 2) {
   const links = numbers.slice(0, most).map((number, i) =>
     [i > 0 && ', ', node_link(ring.node(number))]);
-  return [links, numbers.length > most && soft(` and ${numbers.length - most} more`)];
+  return [links, numbers.length > most && soft(` +${numbers.length - most}`)];
 }
 
 const section = (title, aside, ...content) =>

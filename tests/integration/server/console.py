@@ -60,6 +60,19 @@ def name_evil(node, number):
         node.rack = "z" + EVIL
 
 
+class FiguresTest(unittest.TestCase):
+    def test_the_disk_has_what_is_still_in_the_log(self):
+        with local_ring.DiskRing(racks=1, options=["--storage-mode=durable"]) as ring:
+            node = ring.nodes[0]
+            ring.call(node, "SET", "key", os.urandom(3 << 20))
+
+            def figures():
+                return data(node.admin, "overview")["nodes"][0].get("figures", {})
+
+            ring.await_true("it is measured", lambda: figures().get("disk", 0) > 3 << 20)
+            self.assertGreater(figures()["disk_free"], 0)
+
+
 class AccessTest(unittest.TestCase):
     def test_who_gets_the_page(self):
         with local_ring.Ring(racks=1) as ring:
