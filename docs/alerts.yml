@@ -75,14 +75,14 @@ groups:
         for: 5m
         labels: {severity: critical}
         annotations: {summary: "{{ $labels.instance }} nears the memory of its machine or container."}
-      # The snapshots of one rack are a backup of the ring. Made for daily backups.
+      # The snapshots of one rack are a backup of the ring, and so is one RDB file. Made for daily backups.
       - alert: DynoBackupOld
         expr: >-
           time() - max by (job) (min by (job, dc, rack) (
             (dyno_backup_last_timestamp_seconds
               and (dyno_storage_durable == 1 or dyno_backups_total > 0))
             * on (job, instance) group_left (dc, rack) dyno_node_info
-          )) > 26 * 3600
+          ) or dyno_export_last_timestamp_seconds > 0) > 26 * 3600
         for: 15m
         labels: {severity: warning}
         annotations: {summary: "The last complete backup is {{ $value | humanizeDuration }} old."}

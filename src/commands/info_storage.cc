@@ -154,6 +154,9 @@ void add_persistence(Server& server, std::string* text) {
   s.add("rdb_changes_since_last_save", Snapshots::change_count() - saved.changes);
   s.add("rdb_bgsave_in_progress", saved.is_running ? 1 : 0);
   s.add("rdb_last_save_time", saved.saved_ms / 1000);
+  const int64_t exported_ms = std::max(server.transfers().saver().state().saved_ms,
+                                       server.transfers().downloads().last_ms());
+  s.add("rdb_last_export_time", exported_ms / 1000);
   s.add("rdb_last_bgsave_status", saved.failure.empty() ? "ok" : "err");
   s.add("rdb_last_bgsave_time_sec", saved.took_ms < 0 ? -1 : saved.took_ms / 1000);
   s.add("rdb_current_bgsave_time_sec", saved.is_running ? seconds_since(saved.began_us) : -1);

@@ -384,7 +384,7 @@ void ClusterWideCommands::ask_ring(Client& client, Args args, const Join& join,
 
 Take ClusterWideCommands::take_pubsub(Client& client, Special special, Args args) {
   // Clients of Redis Cluster ask each node, and add up the answers.
-  if (config_.ring.redis_cluster) return Take::kHere;
+  if (config_.ring.redis_cluster && !client.is_transfer) return Take::kHere;
   const Merging merging = special == Special::kChannels ? Merging::kUnion : Merging::kSumByName;
   ask_ring(client, args,
            [merging](const auto& replies, const auto&) { return merged_reply(merging, replies); });

@@ -14,13 +14,14 @@ LiveImport::LiveImport(const TransferContext& context, SharedImportStatus& statu
       wish_(std::move(wish)),
       is_stopping_(std::move(is_stopping)),
       files_(context.config),
-      primaries_(context.ring) {}
+      primaries_(context.ring),
+      claim_(context, [this] { return !is_stopping_(); }) {}
 
 ImportFailure LiveImport::follow(const SourceAddress& source) {
   if (ImportFailure failure = open(&source); !failure.why.empty()) return failure;
-  SourceSession session(
-      {context_, *importer_, *omissions_, status_, wish_, [this] { return primaries_.look(); }},
-      source);
+  SourceSession session({context_, *importer_, *omissions_, claim_, status_, wish_,
+                         [this] { return primaries_.look(); }},
+                        source);
   session_ = &session;
   ImportFailure failure = session.run();
   session_ = nullptr;

@@ -37,6 +37,7 @@ class LiveImport {
   const std::function<bool()> is_stopping_;
   const LedgerFiles files_;
   PrimaryWatch primaries_;
+  SourceClaim claim_;
   std::unique_ptr<Omissions> omissions_;
   std::unique_ptr<KeyLedger> ledger_;  // Null on a single node without a disk.
   std::unique_ptr<ServerLink> node_;

@@ -20,6 +20,7 @@ dyno_server_sources += files(
   'rdb_reader.cc',
   'rdb_saver.cc',
   'server_link.cc',
+  'source_claim.cc',
   'source_session.cc',
   'startup_load.cc',
   'transfer_context.cc',

@@ -97,6 +97,9 @@ bool SourceSession::ask_for_data() {
   if (parts_.wish() != Wish::kGoOn) {
     return !is_new && give_up({"the source no longer has the writes since the link broke"});
   }
+  if (ImportFailure taken = parts_.claim.claim(words[1]); !taken.why.empty()) {
+    return give_up(std::move(taken));
+  }
   is_replica_ = true;
   history_.clear();
   if (!load_snapshot()) return false;

@@ -12,6 +12,7 @@
 #include "src/transfer/command_reader.h"
 #include "src/transfer/import_status.h"
 #include "src/transfer/importer.h"
+#include "src/transfer/source_claim.h"
 #include "src/transfer/transfer_context.h"
 
 namespace dyno {
@@ -27,6 +28,7 @@ class SourceSession {
     const TransferContext& context;
     Importer& importer;
     const Omissions& omissions;
+    SourceClaim& claim;
     SharedImportStatus& status;
     std::function<Wish()> wish;
     // Why writes that the importer has made may be lost, if so.

@@ -185,7 +185,7 @@ def random_writes(draw, prefix):
         ["MSETEX", 2, key("s"), 1, key("s"), 2, "EX", ttl],
         ["SADD", key("e"), word, *range(number // 5)], ["SPOP", key("e"), 2],
         ["SMOVE", key("e"), key("e"), 3], ["SUNIONSTORE", key("e"), key("e"), key("e")],
-        ["ZADD", key("z"), number / 4, word, number, number], ["ZPOPMIN", key("z")],
+        ["ZADD", key("z"), number / 4, word[:30], number, number], ["ZPOPMIN", key("z")],
         ["ZUNIONSTORE", key("z"), 2, key("z"), key("z"), "AGGREGATE", "MAX"],
         ["ZRANGESTORE", key("z"), key("z"), 0, 5], ["GEOADD", key("g"), 13.3, 38.1, word],
         ["PFADD", key("p"), number], ["PFMERGE", key("p"), key("p")], ["PFCOUNT", key("p")],
