@@ -28,6 +28,7 @@ enum Feature : uint64_t {
   kHasStreams = 256,     // Has had such facts, or has learnt that all nodes know them.
   kHasPrimaries = 512,   // Knows the level DC_PRIMARY, and sends kPrimaryTag.
   kKeepsCatalog = 1024,  // Has ring.scope = "ring", and exchanges kCatalog.
+  kLocksKeys = 2048,     // Takes part in transactions over several owners.
 
   kTellsFigures = 8192,     // Exchanges the messages of figure_messages.h.
   kChangesMembers = 16384,  // Knows the messages of change_messages.h.

@@ -115,7 +115,7 @@ Hello Lane::own_hello(uint16_t lane, uint64_t next) const {
   hello.topology = topology_.fingerprint();
   hello.features = kRelays | kSumsRanges | kRestores | kTellsAddresses | kDropsOld | kTellsDamage;
   hello.features |= store_.may_have_streams() ? kKnowsStreams | kHasStreams : kKnowsStreams;
-  hello.features |= kHasPrimaries | kTellsFigures;
+  hello.features |= kHasPrimaries | kLocksKeys | kTellsFigures;
   hello.features |= kChangesMembers;
   if (view_->takes_hints) hello.features |= kTakesHints;
   if (identity_.keeps_catalog) hello.features |= kKeepsCatalog;

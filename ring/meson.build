@@ -4,6 +4,7 @@ subdir('replication')
 subdir('membership')
 subdir('repair')
 subdir('change')
+subdir('transactions')
 subdir('coordinator')
 ring_sources += files(
   'lane.cc',

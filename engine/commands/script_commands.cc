@@ -4,7 +4,8 @@
 // its KEYS, and commit its writes atomically, like those of a transaction. A script can use the
 // keys that it was given, and those with the same hash tag: others are not locked, and may be on
 // another node. If this node has all keys, a script may use any of them, under the locks of all
-// slots, unless its session forbids it (ScriptReach).
+// slots, unless its session forbids it (ScriptReach). A script over several nodes holds no slot,
+// and passes its commands to RemoteCalls.
 #include <algorithm>
 #include <mutex>
 #include <optional>
@@ -16,6 +17,7 @@
 #include "engine/execution/command.h"
 #include "engine/execution/context.h"
 #include "engine/execution/executor.h"
+#include "engine/execution/key_locks.h"
 #include "engine/execution/permissions.h"
 #include "engine/script/lua_interpreter.h"
 #include "engine/script/shebang.h"
@@ -68,6 +70,7 @@ class KeyCommands : public ScriptCommands {
       : context_(context),
         run_(run),
         script_(script),
+        remote_(context.session.remote_calls),
         is_readonly_(is_readonly),
         told_(std::exchange(context.session.attempts.told_commands, 0)) {
     for (std::string_view key : keys) tokens_.push_back(context.keyspace.hash(key).token);
@@ -85,6 +88,7 @@ class KeyCommands : public ScriptCommands {
 
   void note_progress() noexcept override {
     const int64_t threshold_ms = context_.limits.script_busy_ms;
+    if (remote_ != nullptr) return;
     if (is_busy_ || threshold_ms == 0 || run_.elapsed_ms() < threshold_ms) return;
     is_busy_ = true;
     run_.count_as_long();
@@ -111,7 +115,7 @@ class KeyCommands : public ScriptCommands {
 
   // To be called when the script has ended.
   void note_keys() const {
-    if (!has_written_ || script_.reaches_all.load()) return;
+    if (remote_ != nullptr || !has_written_ || script_.reaches_all.load()) return;
     script_.keeps_to_keys.store(true);
     script_.is_careful.store(false);
   }
@@ -151,6 +155,10 @@ class KeyCommands : public ScriptCommands {
       stats().errors.add();
       reply.error(refusal);
       return true;
+    }
+    if (remote_ != nullptr) {
+      return ((spec->flags & kWrite) == 0 || run_.begin_writing()) &&
+             remote_->call(*spec, args, reply);
     }
     context_.ordinal = ran_ + 1;
     if (is_on_disk(*spec, args, reply)) return !context_.session.awaits_disk;
@@ -192,7 +200,7 @@ class KeyCommands : public ScriptCommands {
     if (lacks_memory(context_, script_) && !has_written_ && (spec->flags & kDenyOom) != 0) {
       return std::string(errors::kOutOfMemory);
     }
-    return refuse_keys(*spec, args);
+    return remote_ != nullptr ? "" : refuse_keys(*spec, args);
   }
 
   [[nodiscard]] std::string refuse_keys(const CommandSpec& spec, Args args) {
@@ -201,6 +209,7 @@ class KeyCommands : public ScriptCommands {
     const bool counts_part = spec.name == "DBSIZE" && !script_library().all_keys_here();
     if ((spec.flags & kNeedsOtherLocks) != 0 || locks_all || counts_part) {
       if (may_reach(std::nullopt)) return "";
+      script_.keys_used.store(ScriptKeys::kWide);
       return "ERR Script attempted to access non declared keys: " + to_lower(spec.name) +
              " looks at all there are";
     }
@@ -211,6 +220,7 @@ class KeyCommands : public ScriptCommands {
       const KeyHash hash = context_.keyspace.hash(name);
       if (std::binary_search(tokens_.begin(), tokens_.end(), hash.token)) continue;
       if (may_reach(hash.slot())) continue;
+      script_.keys_used.store(std::max(script_.keys_used.load(), ScriptKeys::kUndeclared));
       return "ERR Script attempted to access a non declared key '" + std::string(echo(name)) +
              "': pass it in KEYS";
     }
@@ -273,6 +283,7 @@ class KeyCommands : public ScriptCommands {
   Context& context_;
   ScriptRun& run_;
   const Script& script_;
+  RemoteCalls* const remote_;
   bool is_readonly_;
   const uint32_t told_;  // The script itself and its first commands (session.h).
   std::string last_error_;

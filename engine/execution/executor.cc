@@ -165,6 +165,7 @@ void Executor::run(Session& session, Args args, Reply& reply, int64_t now_ms,
   stats().commands.add();
   session.last_command = spec;
   session.awaits_disk = false;
+  session.awaits_lock = 0;
   if (refuse(session, spec, args, reply)) [[unlikely]] {
     stats().errors.add();
     session.attempts = {};
@@ -236,8 +237,9 @@ void Executor::call(Context& context) {
       // It has its error.
     } else if (slot.side == nullptr && context.db == keyspace_.physical_db(context.session.db))
         [[likely]] {
-      if (cold_gate_ != nullptr &&
-          cold_gate_->holds_command(context, context.db, /*awaits_pages=*/true)) [[unlikely]] {
+      if ((key_locks_ != nullptr && is_locked_out(context)) ||
+          (cold_gate_ != nullptr &&
+           cold_gate_->holds_command(context, context.db, /*awaits_pages=*/true))) [[unlikely]] {
         slot.lock.unlock();
       } else {
         announce(context);
@@ -295,6 +297,7 @@ void Executor::ask_ahead(const Session& session, Args args) const {
 }
 
 bool Executor::lacks_values(Context& context, const LockSet& locks) {
+  if (key_locks_ != nullptr && is_locked_out(context)) return true;
   if (cold_gate_ == nullptr) [[likely]]
     return false;
   // A command that locks slots itself asks the gate itself.
@@ -363,6 +366,7 @@ void Executor::run_locked(Context& context) {
 }
 
 bool Executor::queue_lacks_values(Context& exec, const LockSet& locks) {
+  if (key_locks_ != nullptr && is_locked_out(exec)) return true;
   if (cold_gate_ == nullptr) [[likely]]
     return false;
   bool lacks = cold_gate_->holds_waiters(exec, locks.slots);

@@ -12,9 +12,11 @@
 #include <memory>
 #include <mutex>
 #include <optional>
+#include <set>
 #include <span>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "engine/base/limits.h"
@@ -29,6 +31,7 @@
 
 namespace dyno {
 
+class KeyLocks;
 struct LockSet;
 
 // Reports commands to the process as they run.
@@ -146,6 +149,12 @@ class Executor {
   void set_cold_gate(ResidencyCheck* gate) { cold_gate_ = gate; }
   // Null where all values are in memory.
   [[nodiscard]] ResidencyCheck* cold_gate() const { return cold_gate_; }
+  // Lets transactions over several nodes lock keys. To be called before the first command runs.
+  void set_key_locks(KeyLocks* locks) { key_locks_ = locks; }
+  // Clients that wait for an element are not served while their keys are locked. Once
+  // has_deferred_waiters(), serve_deferred_waiters() catches up. REQUIRES: no slot is locked.
+  [[nodiscard]] bool has_deferred_waiters() const;
+  void serve_deferred_waiters(int64_t now_ms);
   // Shows the command to MONITOR's listeners. EXEC does so after its queued commands, which are
   // shown first.
   void show(const Context& context) const;
@@ -188,6 +197,10 @@ class Executor {
   [[nodiscard]] bool lacks_values(Context& context, const LockSet& locks);
   // The same for the commands of a transaction.
   [[nodiscard]] bool queue_lacks_values(Context& exec, const LockSet& locks);
+  // Under the slots' locks: true when the command, or the session's transaction, has to wait for a
+  // lock on one of its keys.
+  [[nodiscard]] bool is_locked_out(Context& context);
+  [[nodiscard]] bool defers(const Waiter& waiter, int db, const std::string& key);
   // Runs the body and attributes the effects that it records to one command.
   static void run_body(Context& context);
   void run_locked(Context& context);
@@ -235,6 +248,10 @@ class Executor {
   CommandObserver* observer_ = nullptr;
   EffectRecorder* recorder_ = nullptr;
   ResidencyCheck* cold_gate_ = nullptr;
+  KeyLocks* key_locks_ = nullptr;
+  std::mutex deferred_mutex_;
+  std::set<std::pair<int, std::string>> deferred_;  // Keys by physical database; guarded by it.
+  std::atomic<uint64_t> deferred_epoch_{0};         // The oldest of their KeyLocks::epoch(), or 0.
   int64_t (*clock_)() = nullptr;
   std::atomic<bool> monitored_{false};
   std::atomic<bool> refuses_writes_{false};

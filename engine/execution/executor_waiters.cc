@@ -129,7 +129,8 @@ void Executor::serve_key(Context& context, const std::vector<SlotIndex>& slots, 
     if (is_merge && waiter->takes_only_local && !only_reads) waiter->has_to_ask_again.store(true);
     const bool asks_again = waiter->has_to_ask_again.load();
     const bool takes_later = waiter->is_ready == nullptr && (asks_again || !takes);
-    if (is_overdue || !is_ready_for(*waiter, ready) || (takes_later && has_asker)) {
+    if (is_overdue || !is_ready_for(*waiter, ready) || (takes_later && has_asker) ||
+        (key_locks_ != nullptr && defers(*waiter, db, key))) {
       ++at;
       continue;
     }

@@ -4,6 +4,7 @@ engine_sources += files(
   'context.cc',
   'deadline.cc',
   'executor.cc',
+  'executor_key_locks.cc',
   'executor_locks.cc',
   'executor_waiters.cc',
   'key_events.cc',

@@ -22,6 +22,7 @@ struct CommandSpec;
 struct Waiter;
 class Draws;
 class Permissions;
+class RemoteCalls;
 using Args = std::span<const std::string_view>;
 
 struct WatchedKey {
@@ -95,6 +96,10 @@ struct Session {
 
   // The last command did not run: values of its keys are being read from disk (cold_gate.h).
   bool awaits_disk = false;
+  // Not the disk but a lock on one of its keys holds it up, as of this KeyLocks::epoch(); else 0.
+  uint64_t awaits_lock = 0;
+  bool owns_locks = false;  // Its commands are those of the transaction that has locked their keys.
+  RemoteCalls* remote_calls = nullptr;  // If set, its scripts run their commands through this.
   Attempts attempts;
 
   // Memory was over maxmemory when the last command began; set only while there is a limit.

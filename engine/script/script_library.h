@@ -16,6 +16,18 @@
 
 namespace dyno {
 
+// What a ring knows of the keys that a script uses (src/routing/script_keys.h).
+enum class ScriptKeys : uint8_t {
+  kUnexamined,
+  kDeclared,    // Its text shows that it uses no others.
+  kOpaque,      // Its text does not show which it uses.
+  kComputed,    // It takes names from elsewhere than KEYS.
+  kOpaqueSeen,  // As those two, and it has run with the hash tags of its declared keys only.
+  kComputedSeen,
+  kUndeclared,  // It has used others.
+  kWide,        // It looks at whole databases.
+};
+
 // A function (function_registry.h) is a script with a name of its own and no text.
 struct Script {
   std::string text;
@@ -27,6 +39,7 @@ struct Script {
   mutable std::atomic<bool> keeps_to_keys{false};
   // Until then it locks all slots, since it has met another script of which that is not known.
   mutable std::atomic<bool> is_careful{false};
+  mutable std::atomic<ScriptKeys> keys_used{ScriptKeys::kUnexamined};
 
   Script(std::string_view its_text, std::string its_name, uint32_t its_flags)
       : text(its_text), name(std::move(its_name)), flags(its_flags) {}

@@ -21,7 +21,7 @@ Coordinator::Coordinator(const Topology& topology, NodeIndex self, uint16_t lane
       operations_(options),
       replies_(operations_, log, outbox),
       forwarder_(replicas_, outbox, counts_),
-      primaries_(lane, replicas_, operations_, store, outbox),
+      primaries_(lane, replicas_, operations_, store, options.locks, outbox),
       drain_(lane, replicas_, operations_, store, outbox),
       throttle_(options.writes, replicas_, operations_, counts_),
       arbiter_(replicas_, store, leases, outbox, counts_),

@@ -78,6 +78,10 @@ class Coordinator {
     return replicas_.companions(token, write, level);
   }
   [[nodiscard]] NodeIndex origin(Token token) const { return replicas_.origin(token); }
+  // Where a write of the token is expected to run; kNoNode: nowhere.
+  [[nodiscard]] NodeIndex runner_of(Token token, Level level) const {
+    return replicas_.part_of(token, /*write=*/true, in_force(level));
+  }
   [[nodiscard]] bool is_quorum(Level level) const { return replicas_.is_quorum(level); }
   [[nodiscard]] Level in_force(Level level) const { return replicas_.in_force(level); }
   [[nodiscard]] NodeIndex sole_primary() const { return replicas_.sole_primary(); }

@@ -7,6 +7,7 @@
 #include "protocol/check.h"
 #include "ring/coordinator/error_replies.h"
 #include "ring/core/planted_fault.h"
+#include "ring/transactions/lock_order.h"
 
 namespace dyno {
 
@@ -110,6 +111,7 @@ Request Forwarder::request_of(Now now, const Forward& forward) const {
   Pinned pinned;
   if (read_extension(forward.extensions, kPinnedTag, &pinned) && pinned.is_pinned) {
     request.only_node = replicas_.self();
+    request.is_under_locks = has_lock_order(request.context);
     Inquiry marked;
     request.is_inquiry =
         read_extension(forward.extensions, kInquiryTag, &marked) && marked.is_inquiry;

@@ -12,6 +12,8 @@
 
 namespace dyno {
 
+class LockTable;
+
 // Of one request that compares versions.
 inline constexpr size_t kKeysPerCompareMax = 65536;
 
@@ -28,6 +30,7 @@ struct CoordinatorOptions {
   size_t request_bytes_max = size_t{256} << 20;
   size_t slow_state_bytes = size_t{32} << 10;  // See CompareWindow.
   WriteWindowLimits writes;
+  const LockTable* locks = nullptr;  // The node's; null: it grants none.
 };
 
 struct CoordinatorCounts {

@@ -6,6 +6,8 @@
 
 #include "protocol/contains.h"
 #include "ring/coordinator/error_replies.h"
+#include "ring/core/planted_fault.h"
+#include "ring/transactions/lock_table.h"
 
 namespace dyno {
 
@@ -60,6 +62,7 @@ void PrimaryRouter::want_primary(Now now) {
 std::vector<uint64_t> PrimaryRouter::follow_view() {
   if (std::exchange(handover_, replicas_.view().handovers) == replicas_.view().handovers) return {};
   is_yielding_ = true;
+  last_holder_.reset();
   yielding_since_ = store_.clock();
   std::vector<uint64_t> displaced;
   for (const uint64_t id : operations_.ids()) {
@@ -77,6 +80,10 @@ void PrimaryRouter::tell_steward() {
   if (!is_yielding_) return;
   std::erase_if(running_, [this](uint64_t id) { return !operations_.contains(id); });
   if (!running_.empty() || store_.runs_command_from(yielding_since_)) return;
+  if (locks_ != nullptr && !is_planted(PlantedFault::kYieldsLocks)) {
+    if (!last_holder_) last_holder_ = locks_->last_holder();
+    if (locks_->has_holder_up_to(*last_holder_)) return;
+  }
   is_yielding_ = false;
   outbox_.notes.emplace_back(LaneYielded{lane_, handover_});
 }

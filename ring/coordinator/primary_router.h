@@ -5,10 +5,11 @@
 // not settled as their primary sends them back unapplied.
 //
 // When this node stops being the primary of some keys, the lane tells the steward as soon as no
-// request on them runs here any more.
+// request on them runs here any more, and the transactions that held locks here have ended.
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <variant>
 #include <vector>
 
@@ -24,8 +25,13 @@ class PrimaryRouter {
   static constexpr int64_t kParkedUs = 10 * kMicrosPerMs;
 
   PrimaryRouter(uint16_t lane, const ReplicaSelector& replicas, OperationTable& operations,
-                Store& store, Outbox& outbox)
-      : lane_(lane), replicas_(replicas), operations_(operations), store_(store), outbox_(outbox) {}
+                Store& store, const LockTable* locks, Outbox& outbox)
+      : lane_(lane),
+        replicas_(replicas),
+        operations_(operations),
+        store_(store),
+        locks_(locks),
+        outbox_(outbox) {}
 
   // The node that runs the request, or else its next step.
   [[nodiscard]] std::variant<NodeIndex, NextStep> route(Now now, Operation& op);
@@ -50,11 +56,13 @@ class PrimaryRouter {
   const ReplicaSelector& replicas_;
   OperationTable& operations_;
   Store& store_;
+  const LockTable* const locks_;
   Outbox& outbox_;
   uint64_t handover_ = 0;  // View::handovers.
   bool is_yielding_ = false;
   Stamp yielding_since_ = 0;
-  std::vector<uint64_t> running_;  // The operations that it waits for.
+  std::vector<uint64_t> running_;        // The operations that it waits for.
+  std::optional<uint64_t> last_holder_;  // Once those have ended: see LockTable::last_holder().
   int64_t next_want_us_ = 0;
 };
 

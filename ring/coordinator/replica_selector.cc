@@ -66,6 +66,7 @@ bool ReplicaSelector::is_resting(NodeIndex node) const {
 }
 
 bool ReplicaSelector::accepts(NodeIndex node, const Request& request) const {
+  if (request.is_under_locks && (is_resting(node) || can_run(node, true))) return true;
   return can_run(node, request.write) || (request.is_inquiry && !request.write && is_resting(node));
 }
 

@@ -135,6 +135,8 @@ class ReplicaSelector {
   // same number for them: they run at the same node, and involve the same others. 0: begin the
   // request alone. Valid until the view or a link changes.
   [[nodiscard]] uint32_t companions(Token token, bool write, Level level) const;
+  // The node by which plan() groups the token; kNoNode: none can run it.
+  [[nodiscard]] NodeIndex part_of(Token token, bool write, Level level) const;
   // Where a request at another level than DC_PRIMARY may run next; kNoNode: nowhere.
   [[nodiscard]] NodeIndex next_node(const Request& request, std::span<const Token> tokens,
                                     std::span<const NodeIndex> tried) const;
@@ -156,8 +158,6 @@ class ReplicaSelector {
   [[nodiscard]] Plan plan_at_primary(std::span<const Token> tokens, bool write,
                                      bool may_split) const;
   [[nodiscard]] bool has_owner_of_all(std::span<const Token> tokens) const;
-  // The node by which split() groups the token; kNoNode: none can run it.
-  [[nodiscard]] NodeIndex part_of(Token token, bool write, Level level) const;
   [[nodiscard]] Plan split(std::span<const Token> tokens, bool write, Level level) const;
 
   const Topology& topology_;

@@ -80,6 +80,12 @@ enum class PlantedFault : uint8_t {
   kNoCleanup,            // A node keeps the keys of a range that it has lost.
   kFlushesUnclipped,     // A node's earlier flushes cover a range that it gains.
   kNoRerouting,          // A request that a former owner refuses is not routed again.
+  kLocksShared,          // Two transactions may hold a key to write it.
+  kIgnoresLocks,         // A command on one owner does not wait for a lock.
+  kAbortsInDoubt,        // An owner that has lost the coordinator does not ask the others.
+  kCommitsAfterNo,       // An owner that has said no accepts the coordinator's commit.
+  kLocksForEver,         // A lock whose coordinator has gone does not expire.
+  kYieldsLocks,          // A primary hands over while transactions hold locks on it.
 };
 
 #ifdef DYNO_PLANTED_FAULTS

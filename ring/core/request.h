@@ -69,6 +69,9 @@ struct Request {
   bool is_withdrawable = false;
   // It asks `only_node` about itself, which answers even while it leaves or is on standby.
   bool is_inquiry = false;
+  // It is for a transaction to which `only_node` has granted locks, and likewise runs there until
+  // that node ends.
+  bool is_under_locks = false;
   Level level = Level::kDcOne;
   uint8_t hops = 0;               // How often it was forwarded so far.
   NodeIndex only_node = kNoNode;  // The only node that may run it; kNoNode: any owner may.
@@ -79,7 +82,7 @@ struct Request {
 
   // A write for one node only is a flush. Its key merely leads there, so it needs neither a lease
   // nor a reservation for that key.
-  [[nodiscard]] bool is_flush() const { return write && only_node != kNoNode; }
+  [[nodiscard]] bool is_flush() const { return write && only_node != kNoNode && !is_under_locks; }
 };
 
 }  // namespace dyno

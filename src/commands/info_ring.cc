@@ -81,6 +81,21 @@ void add_hints(const LaneFigures& figures, Section* s) {
   s->add("ring_hint_slots", hints.dirty_slots);
 }
 
+void add_transactions(NodeLocks& locks, Section* s) {
+  const TransactionCounts& counts = locks.counts();
+  s->add("ring_cross_owner_commands", counts.begun.load());
+  s->add("ring_cross_owner_running", counts.running.load());
+  s->add("ring_cross_owner_round_trips", counts.round_trips.load());
+  s->add("ring_cross_owner_retries", counts.retries.load());
+  s->add("ring_cross_owner_unknown", counts.unknown.load());
+  s->add("ring_cross_owner_resolved", counts.resolved.load());
+  const LockTable::Counts table = locks.table().counts();
+  s->add("ring_lock_holders", table.holders);
+  s->add("ring_lock_waits", table.waits);
+  s->add("ring_lock_commands_held_up", table.held_up);
+  s->add("ring_locks_expired", table.expired);
+}
+
 void add_repairs(const AntiEntropyCounts& counts, Section* s) {
   s->add("ring_repairs", counts.pulls);
   s->add("ring_repairs_aborted", counts.aborted);
@@ -148,6 +163,7 @@ void add_ring(RingNode& ring, std::string* text) {
   s.add("ring_requests_await_disk", figures.parked_runs);
   s.add("ring_messages_awaited_disk", figures.held_messages);
   s.add("ring_messages_held_bytes", figures.held_bytes);
+  add_transactions(ring.locks(), &s);
   add_repairs(ring.repairs(), &s);
   add_conflicts(ring.replica(), &s);
   s.add("ring_old_data_dropped", ring.drops());

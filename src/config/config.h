@@ -154,6 +154,7 @@ struct Config {
     ConfigText key_groups;
     std::atomic<bool> redis_cluster{false};
     std::atomic<bool> redirect{false};
+    std::atomic<bool> refuses_cross_slot{false};
     SharedLevels levels;
     ConfigText primary_rack;
     std::atomic<RingScope> scope{RingScope::kNode};

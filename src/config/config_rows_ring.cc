@@ -199,6 +199,13 @@ void add_request_rows(std::vector<ConfigRow>& rows, Config& config) {
         .change = ConfigChange::kLive,
         .number = bind(ring.timeout_ms),
         .doc = "How long a request may wait for other nodes before it is answered with an error."},
+       {.name = "ring.refuse_cross_slot",
+        .shape = flag(),
+        .fallback = "no",
+        .change = ConfigChange::kLive,
+        .number = bind(ring.refuses_cross_slot),
+        .doc = "Return CROSSSLOT for a command whose keys have several owners, instead of locking "
+               "them. ring.redirect implies it."},
        {.name = "ring.shutdown_wait",
         .alias = "ring-shutdown-wait",
         .shape = duration(ConfigUnit::kSeconds, 0, kInt32Max),

@@ -92,7 +92,7 @@ NetworkThread::~NetworkThread() = default;
 void NetworkThread::join_ring(RingNode& node) {
   lane_ = node.make_lane(*this, loop_);
   gate_ = std::make_unique<RingGate>(node, node.replica(), context_.executor, context_.config,
-                                     lane_->lane(), *this);
+                                     lane_->lane(), *this, &node.locks());
   lane_->set_gate(*gate_);
   catalog_ = node.catalog();
   has_disk_or_ring_ = is_dormant_ = true;

@@ -5,6 +5,7 @@
 
 #include "src/clients/client.h"
 #include "src/peers/lane_driver.h"
+#include "src/routing/ring_gate.h"
 #include "src/storage/spill.h"
 #include "src/storage/storage.h"
 
@@ -38,6 +39,7 @@ void NetworkThread::resume_ready() {
 }
 
 void NetworkThread::ask_ahead(Client& client, Args args) {
+  if (client.awaits_lock != 0) return;
   context_.executor.ask_ahead(client, args);
   // Values arrive roughly in the order in which they were requested.
   client.awaited = Spill::wanted_by_thread();
@@ -63,6 +65,12 @@ void NetworkThread::end_request(Client& client, size_t size) {
   if (client.awaits_disk) [[unlikely]] {
     // The values may have been read before the disk knew that a client waits for them.
     await_disk();
+    if (client.awaits_lock != 0) {
+      client.awaited = {};
+      pause(client);
+      if (client.awaits_lock != gate_->lock_epoch()) disk_moved();
+      return;
+    }
     client.awaited = Spill::wanted_by_thread();
     if (client.shared_turn != client.attempts.disk_turn) {
       client.shared_turn = client.attempts.disk_turn;

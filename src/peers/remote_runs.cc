@@ -14,6 +14,7 @@
 #include "src/clients/key_slots.h"
 #include "src/clients/long_commands.h"
 #include "src/os/event_loop.h"
+#include "src/peers/request_text.h"
 #include "src/peers/ring_node.h"
 #include "src/peers/written_frames.h"
 #include "src/storage/disk_tier.h"
@@ -38,17 +39,6 @@ constexpr size_t kAwayMax = 4;
 constexpr std::string_view kTooManyReplies =
     "TRYAGAIN too many large replies at once: ask for less";
 constexpr std::string_view kTooLate = "TRYAGAIN the request has waited too long";
-
-// Calls visit(args) for the requests of a forwarded command.
-void for_each_request(std::string_view bytes, auto visit) {
-  const RequestLimits limits;
-  RequestParser parser;
-  while (!bytes.empty() && parser.parse(bytes, limits) == RequestParser::Status::kRequest) {
-    visit(parser.args());
-    bytes.remove_prefix(parser.size());
-    parser.next();
-  }
-}
 
 }  // namespace
 
@@ -133,6 +123,10 @@ size_t RemoteRuns::prefetch(std::span<const Outbox::Run> runs) {
 void RemoteRuns::start(Outbox::Run& run) {
   if (!current_) current_ = std::make_unique<Job>();
   current_->run = std::move(run);
+  current_->order.reset();
+  current_->is_admitted = false;
+  if (has_lock_order(current_->run.context)) [[unlikely]]
+    current_->order = take_lock_order(&current_->run.context);
   if (awaits_link(*current_)) {
     note_needs(*current_);
     return park_for_link(std::move(current_));
@@ -155,11 +149,13 @@ void RemoteRuns::retry(std::unique_ptr<Job> job) {
   }
   const bool is_late = ring_now().mono_us > job->run.begins_by_us;
   if (!is_late && awaits_link(*job)) return park_for_link(std::move(job));
-  if (job->progress.replies.empty() && has_too_many_replies(windows_.unsent(job->run.link))) {
+  if (job->progress.replies.empty() && !job->is_admitted &&
+      has_too_many_replies(windows_.unsent(job->run.link))) {
     // Keys may have been evicted for its first command.
     lane_.publish(std::move(job->progress.frames));
     return refuse(job->run, kTooManyReplies);
   }
+  job->progress.lock_epoch = 0;
   AwaitedValue& awaited = job->progress.awaited;
   if (awaited.request != 0 && !node_.context().disks.spill()->is_reading(awaited)) awaited = {};
   if (!is_late && (awaited.request != 0 || has_to_wait(*job))) return park(std::move(job));
@@ -175,6 +171,7 @@ void RemoteRuns::note_needs(Job& job) {
     const CommandSpec* spec = context.executor.commands().find(args);
     if (spec == nullptr) return;
     job.needs_memory |= (spec->flags & (kDenyOom | kRunsScript)) != 0;
+    if (job.order) return;
     std::ranges::copy(key_slots(context.keyspace, *spec, args), std::back_inserter(job.slots));
   });
 }
@@ -237,6 +234,10 @@ void RemoteRuns::park(std::unique_ptr<Job> job) {
   is_behind_ |= is_out_of_time();
   // What it waits for may have arrived before the disk knew that it waits.
   thread_.await_disk();
+  if (const uint64_t epoch = parked.progress.lock_epoch; epoch != 0) {
+    if (epoch != node_.locks().epoch()) thread_.disk_moved();
+    return;
+  }
   const AwaitedValue& awaited = parked.progress.awaited;
   const bool is_coming = awaited.request == 0 ? is_behind_ || is_full() || parked_.size() > 1 ||
                                                     LongCommands::are_crowded()
@@ -245,6 +246,8 @@ void RemoteRuns::park(std::unique_ptr<Job> job) {
 }
 
 void RemoteRuns::try_current(bool is_late) {
+  if ((current_->order || node_.locks().has_any()) && !passes_locks(&is_late)) [[unlikely]]
+    return;
   began_us_ = monotonic_us();
   if (!session_) session_ = make_session();
   if (!WrittenFrames::empty()) lane_.publish(WrittenFrames::take());
@@ -257,7 +260,10 @@ void RemoteRuns::try_current(bool is_late) {
   attempt.is_late = is_late;
   Progress& made = attempt.progress;
   made.before = store_.clock();
-  const auto facts = decode_session_facts(job.run.context);
+  auto facts = decode_session_facts(job.run.context);
+  session.queues_for_ring = false;
+  session.owns_locks = job.order.has_value();
+  if (facts && job.order) apply_order(*job.order, session, &*facts);
   if (!facts) {
     session.reply.error("ERR the forwarded request cannot be read");
   } else if (facts->only_node != kNoNode && facts->only_node != node_.self()) {
@@ -274,7 +280,10 @@ void RemoteRuns::try_current(bool is_late) {
   made.frames = WrittenFrames::take();
   made.is_logged = position != WriteLog::position_of_thread();
   made.attempts = session.attempts;
-  if (attempt.ran == Ran::kAwaitsDisk) made.awaited = Spill::wanted_by_thread();
+  if (attempt.ran == Ran::kAwaitsDisk) {
+    made.lock_epoch = session.awaits_lock;
+    if (made.lock_epoch == 0) made.awaited = Spill::wanted_by_thread();
+  }
   if (!attempt.has_loop) [[unlikely]] {
     return thread_.leave_loop([this, &job, attempt = std::move(attempt)]() mutable {
       take_back(job, std::move(attempt));
@@ -300,6 +309,7 @@ bool RemoteRuns::conclude(Job& job, Attempt attempt, std::unique_ptr<Client>& se
     if (earlier.before != 0) made.before = earlier.before;
   }
   if (attempt.ran == Ran::kDone) {
+    if (job.order) made.replies = conclude_order(*job.order, made.replies);
     lane_.ran(ring_now(), job.run.run, std::move(made.replies), std::move(made.frames),
               made.is_logged ? log_->end() : 0);
     return true;
@@ -442,7 +452,7 @@ void RemoteRuns::run_requests(Client& session, const SessionFacts& facts, const 
     if (!facts.is_transaction) attempt->ran_bytes = run.command.size() - requests.size();
   }
   // The session serves all peers, whatever one of them has left unfinished.
-  if (facts.is_transaction || session.in_multi) executor.end_multi(session);
+  if (facts.is_transaction || session.in_multi || session.owns_locks) executor.end_multi(session);
 }
 
 void RemoteRuns::run_command(Client& session, Args args, int64_t now_ms, Attempt* attempt) {
@@ -469,6 +479,7 @@ bool RemoteRuns::watches_hold(Client& session, const SessionFacts& facts, Attemp
 
 // See RING WATCH in commands/ring_commands.cc.
 bool RemoteRuns::is_unchanged(const WatchedVersion& watched) {
+  if (watched.version == Version{}) return true;
   if (node_.topology().is_single_replica()) {
     return node_.held_watches().holds(watched.db, watched.key, watched.version);
   }

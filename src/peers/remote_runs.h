@@ -11,6 +11,9 @@
 // one key run in the order in which they arrived. Those that are still parked when their sender
 // gives up are refused.
 //
+// So is a command whose key a transaction over several owners has locked. The runs of such
+// transactions come with an order for the lock table, and wait behind no others.
+//
 // Other nodes take this one for dead if its lanes are silent. So a run of several commands is also
 // parked until the next turn after a few milliseconds, and so are all runs once a turn has had its
 // share of them.
@@ -41,6 +44,7 @@
 #include <vector>
 
 #include "ring/lane.h"
+#include "ring/transactions/lock_order.h"
 #include "src/clients/client.h"
 #include "src/peers/lane_host.h"
 #include "src/peers/reply_windows.h"
@@ -91,6 +95,7 @@ class RemoteRuns {
     Stamp before = 0;        // All their writes have later stamps; 0: they have no frames.
     Attempts attempts;       // Of the command that waits.
     AwaitedValue awaited;
+    uint64_t lock_epoch = 0;  // See Session::awaits_lock.
     // From then on it does not begin if it is withdrawn, since pushes may have overtaken it.
     int64_t overtaken_us = kNever;
   };
@@ -114,6 +119,8 @@ class RemoteRuns {
     Outbox::Run run;
     Progress progress;
     std::optional<Away> away;
+    std::optional<LockOrder> order;
+    bool is_admitted = false;  // The lock table has carried out the order.
     // These are set by note_needs().
     std::vector<SlotIndex> slots;
     bool needs_memory = false;
@@ -138,6 +145,11 @@ class RemoteRuns {
   void park(std::unique_ptr<Job> job);
   // Runs current_, and parks it if it has to wait.
   void try_current(bool is_late);
+  // False if current_ was answered or parked instead.
+  [[nodiscard]] bool passes_locks(bool* is_late);
+  static void apply_order(const LockOrder& order, Session& session, SessionFacts* facts);
+  // The answer to an order whose commands have run.
+  [[nodiscard]] std::string conclude_order(const LockOrder& order, std::string_view replies);
   // Tells the lane the result. False: the job keeps the commands that have not run, and must wait.
   [[nodiscard]] bool conclude(Job& job, Attempt attempt, std::unique_ptr<Client>& session);
   void take_back(Job& job, Attempt attempt);

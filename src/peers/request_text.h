@@ -10,6 +10,8 @@
 #include <string_view>
 #include <vector>
 
+#include "protocol/resp_request.h"
+
 namespace dyno {
 
 // Appends a request as clients send it.
@@ -18,6 +20,17 @@ void append_request(std::string* out, const std::vector<std::string_view>& args)
 // without the rules and passwords that it sets.
 [[nodiscard]] std::vector<std::string_view> without_passwords(
     std::span<const std::string_view> args);
+
+// Calls visit(args) for the requests of a forwarded command.
+void for_each_request(std::string_view bytes, auto visit) {
+  const RequestLimits limits;
+  RequestParser parser;
+  while (!bytes.empty() && parser.parse(bytes, limits) == RequestParser::Status::kRequest) {
+    visit(parser.args());
+    bytes.remove_prefix(parser.size());
+    parser.next();
+  }
+}
 
 [[nodiscard]] std::optional<int64_t> integer_of_reply(std::string_view reply);
 [[nodiscard]] bool is_error_reply(std::string_view reply);

@@ -105,6 +105,7 @@ RingNode::RingNode(RingContext context, RingMembership membership, int lanes)
   replica_.set_ranges(topology().flushed_ranges(self()));
   replica_.set_near_racks(topology().dcs()[topology().node(self()).dc_index].racks);
   replica_.set_sink(&sink_);
+  context_.executor.set_key_locks(&locks_);
   replica_.stream_refusal = [this] {
     return stream_support_.refusal(*view(), replica_.has_had_stream());
   };
@@ -170,6 +171,7 @@ LaneOptions RingNode::lane_options(HintDisk& disk, LogDisk* log) const {
   options.coordinator.hash = identity_.hash;
   options.coordinator.request_bytes_max = static_cast<size_t>(ring.pending_bytes_max.load());
   options.coordinator.may_leave_dc = may_leave_dc(ring);
+  options.coordinator.locks = &locks_.table();
   options.compresses_wan = ring.wan_compression.load();
   int64_t rate = ring.wan_rate.load();
   // Each lane has its share.
@@ -193,6 +195,7 @@ std::unique_ptr<LaneDriver> RingNode::make_lane(LaneHost& thread, EventLoop& loo
   auto lane = std::make_unique<LaneDriver>(*this, thread, loop, number,
                                            number == 0 ? steward_.get() : nullptr);
   lanes_.push_back(lane.get());
+  locks_.add_thread(thread);
   return lane;
 }
 
@@ -212,6 +215,7 @@ void RingNode::deliver(const Note& note) {
     if (const auto* seen = std::get_if<PeerSeen>(&note)) {
       stream_support_.greeted(seen->node, seen->features);
       figure_exchange_.greeted(seen->node, seen->features);
+      locks_.greeted(seen->node, seen->features);
     }
     lanes_.front()->run_here([this, note] { steward_->handle_note(note); });
   }
@@ -398,7 +402,10 @@ void RingNode::hand_over_writes(bool hurries) {
   std::this_thread::sleep_for(kLook);
   // Other nodes get the writes of a command or group when it has ended. Scripts soon have to.
   LaneFigures sum = figures();
-  for (int i = 0; i < kCommandLooks && sum.long_commands + sum.parked_runs != 0; ++i) {
+  const auto is_busy = [&] {
+    return sum.long_commands + sum.parked_runs + locks_.table().counts().holders != 0;
+  };
+  for (int i = 0; i < kCommandLooks && is_busy(); ++i) {
     if (i == kScriptLooks && sum.long_commands != 0) ScriptRun::end_all();
     std::this_thread::sleep_for(kLook);
     sum = figures();

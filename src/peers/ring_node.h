@@ -33,6 +33,7 @@
 #include "src/peers/lane_driver.h"
 #include "src/peers/link_encryption.h"
 #include "src/peers/loading.h"
+#include "src/peers/node_locks.h"
 #include "src/peers/pull_tasks.h"
 #include "src/peers/ring_context.h"
 #include "src/peers/ring_state.h"
@@ -69,6 +70,7 @@ class RingNode final : public RingListener, public RingState {
   [[nodiscard]] Leases& leases() { return leases_; }
   [[nodiscard]] WriteBoard& write_board() { return write_board_; }
   [[nodiscard]] const StreamSupport& stream_support() const { return stream_support_; }
+  [[nodiscard]] NodeLocks& locks() { return locks_; }
   [[nodiscard]] Backlog& backlog() { return backlog_; }
   [[nodiscard]] FigureExchange& figure_exchange() { return figure_exchange_; }
   [[nodiscard]] const FigureExchange& figure_exchange() const { return figure_exchange_; }
@@ -158,6 +160,7 @@ class RingNode final : public RingListener, public RingState {
   Backlog backlog_;
   HeldWatches held_watches_;
   StreamSupport stream_support_{topology(), self()};
+  NodeLocks locks_{*this, context_.log, identity_.claim.draw};
   std::pair<Level, Level> logged_levels_;
   std::string logged_older_nodes_;
   std::unique_ptr<RingStore> store_;

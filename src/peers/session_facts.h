@@ -29,7 +29,7 @@ namespace dyno {
 
 struct WatchedVersion {
   uint8_t db = 0;
-  Version version;
+  Version version;  // All 0: the client's own session watches it here, and it need only expire.
   std::string key;
 };
 

@@ -13,6 +13,7 @@
 #include "protocol/check.h"
 #include "protocol/number.h"
 #include "src/peers/request_text.h"
+#include "src/routing/cross_owner.h"
 #include "src/routing/stream_read.h"
 
 namespace dyno {
@@ -96,8 +97,8 @@ struct BlockingPops::Blocking {
     for (const RequestKey& key : request.keys) all.push_back(key.token);
     return all;
   }
-  [[nodiscard]] std::vector<uint32_t> all_streams() const {
-    std::vector<uint32_t> all(request.keys.size());
+  [[nodiscard]] std::vector<uint32_t> all_sources() const {
+    std::vector<uint32_t> all(sources().size());
     std::iota(all.begin(), all.end(), 0);
     return all;
   }
@@ -126,7 +127,8 @@ void BlockingPops::begin(Client& client, const CommandSpec& spec, Args args,
   client.waits_on_ring = true;
   const bool is_time = timeout_s && *timeout_s >= 0 && *timeout_s <= kTimeoutSecondsMax;
   if (!is_time) {
-    // The owner knows the right error.
+    // The owner of any key knows the right error.
+    request.keys.resize(1);
     return in_flight_.forward(client.id, place, std::move(request));
   }
   int64_t end_us = kNever;
@@ -182,6 +184,7 @@ std::vector<std::string> BlockingPops::rest_of(const Waiter& waiter) {
 bool BlockingPops::waits_apart(const Blocking& blocking) const {
   const Coordinator& coordinator = lane_.coordinator();
   const RoutedRequest& request = blocking.request;
+  if (spans_owners(blocking)) return true;
   if (!coordinator.is_quorum(request.level)) return false;
   // The push that serves it would write a token that it has neither reserved nor shown to the other
   // lanes (ring/coordinator/write_board.h).
@@ -294,22 +297,52 @@ void BlockingPops::try_sources(const Blocked& blocked, size_t first, size_t end)
         first + 1 < end && client != nullptr && !(is_late && (client->has_sent_all || is_closed_));
     if (goes_on || waits_on(*blocked)) try_sources(blocked, first + 1, end);
   };
+  if (is_move(*blocked->spec) && spans_owners(*blocked)) {
+    return move_under_locks(blocked, std::move(then));
+  }
   begin_taking(blocked, blocked->attempt(blocked->sources()[first]), std::move(then));
+}
+
+bool BlockingPops::spans_owners(const Blocking& blocking) const {
+  const RoutedRequest& request = blocking.request;
+  return request.write && request.keys.size() > 1 && cross_ != nullptr && cross_->is_enabled() &&
+         cross_->spans_owners(blocking.tokens(), {true, request.level});
+}
+
+// It is not withdrawn: what it takes is in the destination, whether or not the client is there.
+void BlockingPops::move_under_locks(const Blocked& blocked, InFlightRequests::Then then) {
+  const Client* client = replies_.find_client(blocked->client);
+  if (client == nullptr) return answer(*blocked, {});
+  blocked->move(Blocking::Phase::kDeciding, Blocking::Phase::kAsking);
+  cross_->run_command(*client, *blocked->spec, blocked->words(), blocked->request,
+                      [this, blocked, then = std::move(then)](std::string reply) {
+                        blocked->move(Blocking::Phase::kAsking, Blocking::Phase::kDeciding);
+                        if (!sits_out(blocked, reply)) then(std::move(reply));
+                      });
 }
 
 void BlockingPops::wait_for_source(const Blocked& blocked) {
   const bool is_list = blocked->spec->group == CommandGroup::kList;
-  std::vector<std::string_view> words = {"RING", "AWAIT", is_list ? "LIST" : "ZSET"};
-  RoutedRequest request{.facts = blocked->request.facts, .blocks_us = kNever};
-  for (const RequestKey& source : blocked->sources()) {
-    words.push_back(source.name);
-    request.keys.push_back(source);
-  }
+  const std::span<const RequestKey> all = blocked->sources();
+  std::vector<Token> tokens = blocked->tokens();
+  tokens.resize(all.size());
+  Plan plan = planner_.plan_in_any_rack(tokens, false, true, Level::kDcOne);
+  if (plan.kind != Plan::Kind::kScatter) plan.groups = {blocked->all_sources()};
   const std::string slice = blocked->next_slice();
-  words.push_back(slice);
-  append_request(&request.command, words);
+  std::vector<RoutedRequest> requests;
+  for (const std::vector<uint32_t>& group : plan.groups) {
+    std::vector<std::string_view> words = {"RING", "AWAIT", is_list ? "LIST" : "ZSET"};
+    RoutedRequest& request =
+        requests.emplace_back(RoutedRequest{.facts = blocked->request.facts, .blocks_us = kNever});
+    for (const uint32_t source : group) {
+      words.push_back(all[source].name);
+      request.keys.push_back(all[source]);
+    }
+    words.push_back(slice);
+    append_request(&request.command, words);
+  }
   // An element wakes one client only, which must not be one that has gone.
-  begin_taking(blocked, std::move(request), [this, blocked](std::string reply) {
+  begin_taking(blocked, std::move(requests), [this, blocked](std::string reply) {
     if (is_error_reply(reply)) return answer(*blocked, std::move(reply));
     blocked->refused_us = kNever;
     if (!waits_on(*blocked)) return;
@@ -373,7 +406,7 @@ void BlockingPops::learn_ends(const Blocked& blocked, const std::vector<uint32_t
 
 void BlockingPops::try_streams(const Blocked& blocked) {
   const auto command = [&](uint32_t stream) { return blocked->streams->attempt(stream); };
-  ask_streams(blocked, blocked->all_streams(), blocked->request.only_reads, command,
+  ask_streams(blocked, blocked->all_sources(), blocked->request.only_reads, command,
               [this, blocked](const std::vector<std::string>& replies) {
                 std::string reply = StreamRead::merged(replies);
                 const bool blocks = blocked->streams->blocks();
@@ -387,7 +420,7 @@ void BlockingPops::try_streams(const Blocked& blocked) {
 
 void BlockingPops::wait_for_entry(const Blocked& blocked) {
   Plan plan = planner_.plan_in_any_rack(blocked->tokens(), false, true, Level::kDcOne);
-  if (plan.kind != Plan::Kind::kScatter) plan.groups = {blocked->all_streams()};
+  if (plan.kind != Plan::Kind::kScatter) plan.groups = {blocked->all_sources()};
   std::vector<RoutedRequest> probes;
   for (const std::vector<uint32_t>& streams : plan.groups) {
     RoutedRequest probe{.command = blocked->streams->probe(streams, blocked->next_slice_ms()),

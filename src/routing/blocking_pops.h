@@ -13,6 +13,9 @@
 // node than the origin, just after a failure: there it takes nothing that the origin has sent, but
 // ends its slice (Waiter::takes_only_local).
 //
+// A command whose keys have several owners does the same at any level. A move then takes its
+// element under locks (cross_owner.h).
+//
 // Reads of streams differ in their requests: see stream_read.h.
 #pragma once
 
@@ -31,19 +34,24 @@
 
 namespace dyno {
 
+class CrossOwner;
+
 // Network thread only.
 class BlockingPops {
  public:
   BlockingPops(ClientHome& home, const Lane& lane, const Config& config,
-               const RoutePlanner& planner, ClientReplies& replies, InFlightRequests& in_flight)
+               const RoutePlanner& planner, ClientReplies& replies, InFlightRequests& in_flight,
+               CrossOwner* cross = nullptr)
       : home_(home),
         lane_(lane),
         config_(config),
         planner_(planner),
         replies_(replies),
-        in_flight_(in_flight) {}
+        in_flight_(in_flight),
+        cross_(cross) {}
 
-  // `request` is the whole command. It may be a stream read without BLOCK that has several owners.
+  // `request` is the whole command. It may have several owners, and then be a stream read without
+  // BLOCK.
   // REQUIRES: nothing else of the client is pending.
   void begin(Client& client, const CommandSpec& spec, Args args, RoutedRequest request);
   // The client has gone or is unblocked: nothing must be taken from a queue for it any more.
@@ -81,6 +89,9 @@ class BlockingPops {
                     InFlightRequests::Then then);
   // Those from `first` up to, not including, `end`; then it waits.
   void try_sources(const Blocked& blocked, size_t first, size_t end);
+  // Whether the keys are locked apart.
+  [[nodiscard]] bool spans_owners(const Blocking& blocking) const;
+  void move_under_locks(const Blocked& blocked, InFlightRequests::Then then);
   void wait_for_source(const Blocked& blocked);
 
   void read_streams(const Blocked& blocked);
@@ -103,6 +114,7 @@ class BlockingPops {
   const RoutePlanner& planner_;
   ClientReplies& replies_;
   InFlightRequests& in_flight_;
+  CrossOwner* const cross_;  // May be null.
   // The unanswered requests of begin_taking(), by client.
   std::unordered_map<uint64_t, std::vector<uint64_t>> taking_;
   Alarms alarms_;  // One for each paused command.

@@ -6,6 +6,7 @@
 
 #include "engine/base/error_counts.h"
 #include "protocol/check.h"
+#include "src/routing/script_keys.h"
 
 namespace dyno {
 
@@ -28,6 +29,7 @@ void ClientReplies::settle(uint64_t client, const ReplyPlace& place, std::string
   DYNO_CHECK(!place->done);
   if (!is_counted && bytes.starts_with('-')) {
     count_error(std::string_view(bytes).substr(1, bytes.find("\r\n") - 1));
+    note_script_error(bytes);
   }
   place->settle(std::move(bytes));
   if (answered_.empty() || answered_.back() != client) answered_.push_back(client);

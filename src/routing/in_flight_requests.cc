@@ -91,6 +91,19 @@ uint64_t InFlightRequests::begin(Receiver&& receiver, RoutedRequest&& request) {
   return id;
 }
 
+void InFlightRequests::send(Request request, uint64_t writer, Then then) {
+  const Now now{monotonic_us(), unix_time_ms()};
+  request.id = unanswered_.add();
+  request.deadline_us = now.mono_us + config_.ring.timeout_ms.load() * kMicrosPerMs;
+  Unanswered& unanswered = *unanswered_.find(request.id);
+  unanswered.receiver = Step{writer, writer == 0, std::move(then), /*is_plain=*/true};
+  unanswered.since_us = request.write ? now.mono_us : kNever;
+  unanswered.level = request.level;
+  unanswered.write = request.write;
+  unanswered.kind = RoutedRequest::Kind::kCommand;
+  lane_.begin(now, std::move(request));
+}
+
 void InFlightRequests::withdraw(uint64_t id) {
   const Unanswered* unanswered = unanswered_.find(id);
   DYNO_CHECK(unanswered != nullptr && unanswered->kind == RoutedRequest::Kind::kPop);
@@ -149,7 +162,7 @@ void InFlightRequests::deliver(const std::vector<OwedReply>& group, NodeIndex wr
 
 void InFlightRequests::deliver(const Step& step, NodeIndex writer, Outbox::Answer& answer) {
   if (!step.only_reads) note_writer(step.client, writer);
-  step.then(reply_for(step.only_reads, std::move(answer.bytes)));
+  step.then(reply_for(step.only_reads && !step.is_plain, std::move(answer.bytes)));
 }
 
 void InFlightRequests::note_writer(uint64_t client, NodeIndex writer) {

@@ -46,6 +46,9 @@ class InFlightRequests {
   // Calls `then` with the replies, in the order of the requests, once all have come. REQUIRES: at
   // least one.
   void ask_all(uint64_t client, std::vector<RoutedRequest> requests, AllThen then);
+  // For a transaction over several owners: `then` gets the answer as it is. `writer` is the client
+  // for which it changes data, or 0.
+  void send(Request request, uint64_t writer, Then then);
   // See Coordinator::withdraw(). REQUIRES: an unanswered request of the kind kPop.
   void withdraw(uint64_t id);
 
@@ -67,6 +70,7 @@ class InFlightRequests {
     uint64_t client;
     bool only_reads;
     Then then;
+    bool is_plain = false;  // Its answer is not reworded.
   };
   using Receiver = std::variant<std::monostate, OwedReply, std::vector<OwedReply>, Step>;
   struct Unanswered {

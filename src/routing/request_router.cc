@@ -5,6 +5,7 @@
 
 #include "engine/execution/permissions.h"
 #include "protocol/words.h"
+#include "src/routing/cross_owner.h"
 #include "src/routing/stream_read.h"
 
 namespace dyno {
@@ -27,6 +28,9 @@ bool has_get_option(Args args) {
 Take RequestRouter::take(Client& client, const KeyedCommand& command) {
   const uint32_t flags = command.spec.flags;
   if (!client.pending.empty() && may_block(command.spec, command.args)) return park(client);
+  if ((flags & kRunsScript) != 0 && may_leave_owner(client, command)) {
+    return take_with_any_locks(client, command);
+  }
   return (flags & kRunsScript) != 0 && planner_.scripts_reach_keys(client)
              ? take_on_any_key(client, command)
              : take_on_named_keys(client, command);
@@ -43,6 +47,7 @@ Take RequestRouter::take_sort(Client& client, const KeyedCommand& command) {
     return Take::kHere;
   }
   if (!has_pattern) return take_on_named_keys(client, command);
+  if (may_leave_owner(client, command)) return take_with_any_locks(client, command);
   const Token token = planner_.token_of(args[1]);
   const auto [write, level] = planner_.route_of(client, spec, {&token, 1});
   const bool is_here = planner_.runs_here({&token, 1}, write, level);
@@ -54,6 +59,7 @@ Take RequestRouter::take_sort(Client& client, const KeyedCommand& command) {
 }
 
 Take RequestRouter::take_keyless_script(Client& client, const KeyedCommand& command) {
+  if (may_leave_owner(client, command)) return take_with_any_locks(client, command);
   if (client.script_reach != ScriptReach::kNone) return Take::kHere;
   const bool write = (command.spec.flags & kWrite) != 0;
   const std::optional<RequestKey> key = planner_.key_for_scripts(client, write);
@@ -85,8 +91,20 @@ Take RequestRouter::take_on_named_keys(Client& client, const KeyedCommand& comma
   // A command that will fail as a whole runs here, too, since its parts might succeed.
   if (lacks_last_value(spec, args)) return Take::kHere;
   planner_.note_streams(client, spec, tokens);
-  const auto [write, level] = planner_.route_of(client, spec, tokens);
-  Plan plan = planner_.plan_of(tokens, write, ScatterGather::may_scatter(spec), level);
+  Route route = planner_.route_of(client, spec, tokens);
+  bool needs_locks = tokens.size() > 1 && uses_locks() && !stays_unlocked(command, route);
+  if (needs_locks) {
+    route = cross_->route_of(client, route, tokens);
+    // A read that cannot go where writes run gains nothing by locks.
+    needs_locks =
+        cross_->spans_owners(tokens, route) &&
+        (route.write || !planner_.is_quorum(route.level) ||
+         !(ScatterGather::may_scatter(spec) || ScatterGather::may_gather(spec, args, indexes)));
+  }
+  const auto [write, level] = route;
+  Plan plan = needs_locks
+                  ? Plan{}
+                  : planner_.plan_of(tokens, write, ScatterGather::may_scatter(spec), level);
   if (client.pending.size() >= kPendingMax) return park(client, kPendingMax / 2);
   RequestBatcher::Member member{0, 0, write, level, &spec, args, indexes, tokens, command.bytes};
   if (plan.kind == Plan::Kind::kBegin) batcher_.find_companions(client, &member);
@@ -111,6 +129,10 @@ Take RequestRouter::take_on_named_keys(Client& client, const KeyedCommand& comma
   } else if (is_local) {
     return Take::kHere;
   }
+  if (needs_locks) {
+    return (spec.flags & kRunsScript) != 0 ? take_with_any_locks(client, command)
+                                           : take_with_locks(client, command, tokens, route);
+  }
   if (plan.kind == Plan::Kind::kRefuse) {
     return take_without_owner(client, command, tokens, {write, level}, std::move(plan.refusal));
   }
@@ -132,7 +154,7 @@ Take RequestRouter::take_on_named_keys(Client& client, const KeyedCommand& comma
 Take RequestRouter::take_without_owner(Client& client, const KeyedCommand& command,
                                        std::span<const Token> tokens, Route route,
                                        std::string refusal) {
-  if (is_stream_read(command.spec)) {
+  if (is_stream_read(command.spec) || ((command.spec.flags & kBlocking) != 0 && uses_locks())) {
     if (!client.pending.empty()) return park(client);
     RoutedRequest request{.level = route.level, .write = route.write};
     request.add_keys(command.spec, command.args, command.indexes, tokens, client.db);
@@ -147,6 +169,50 @@ Take RequestRouter::take_without_owner(Client& client, const KeyedCommand& comma
                             Plan::Kind::kRefuse);
   if (gathers) return scatter_gather_.gather(client, command.spec, command.args, command.indexes);
   replies_.settle(client.id, replies_.add_place(client, route.write, tokens), std::move(refusal));
+  return Take::kTaken;
+}
+
+bool RequestRouter::uses_locks() const {
+  return cross_ != nullptr && cross_->is_enabled();
+}
+
+bool RequestRouter::may_leave_owner(const Client& client, const KeyedCommand& command) const {
+  return uses_locks() && cross_->may_leave_owner(client, command.spec, command.args);
+}
+
+bool RequestRouter::stays_unlocked(const KeyedCommand& command, Route route) const {
+  const CommandSpec& spec = command.spec;
+  if (may_block(spec, command.args) || (spec.flags & kNoMulti) != 0) return true;
+  return route.level == Level::kDcOne &&
+         (ScatterGather::may_scatter(spec) || is_stream_read(spec) ||
+          ScatterGather::may_gather(spec, command.args, command.indexes));
+}
+
+Take RequestRouter::take_with_any_locks(Client& client, const KeyedCommand& command) {
+  if (!client.pending.empty()) return park(client);
+  std::vector<Token> tokens;
+  for (const int at : command.indexes) {
+    tokens.push_back(planner_.token_of(command.args[static_cast<size_t>(at)]));
+  }
+  Route route = planner_.route_of(client, command.spec, tokens);
+  if (planner_.is_quorum(route.level) && planner_.may_read_as_write(client) && !route.write) {
+    route.level = stronger(route.level, planner_.level_of(client, true));
+  }
+  hold_pipeline(client);
+  return take_with_locks(client, command, tokens, route);
+}
+
+Take RequestRouter::take_with_locks(Client& client, const KeyedCommand& command,
+                                    std::span<const Token> tokens, Route route) {
+  RoutedRequest request{.facts = planner_.facts_of(client),
+                        .level = route.level,
+                        .only_reads = is_read_only(command.spec)};
+  request.add_keys(command.spec, command.args, command.indexes, tokens, client.db);
+  const ReplyPlace place = replies_.add_place(client, !request.only_reads, tokens);
+  cross_->run_command(client, command.spec, command.args, std::move(request),
+                      [this, place, id = client.id](std::string reply) {
+                        replies_.settle(id, place, std::move(reply));
+                      });
   return Take::kTaken;
 }
 

@@ -1,12 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Sends a command to the owners of its keys, or lets it run here. It goes in a group with others if
-// it can (request_batcher.h), and is split or gathered if it has several owners (scatter_gather.h).
+// it can (request_batcher.h). With several owners it runs under locks (cross_owner.h), or is split
+// or gathered (scatter_gather.h).
 //
 // A pipeline continues meanwhile, except where order could show. A request for a key of a pending
 // one waits, unless both go in one group, or only read at a level that is not safe. Blocking
 // commands wait until nothing is pending. So do commands that may use keys which they do not name:
-// scripts, and SORT with patterns. These reach such keys only on a node that has all.
+// scripts, and SORT with patterns.
 #pragma once
 
 #include <span>
@@ -34,13 +35,15 @@ struct KeyedCommand {
 class RequestRouter {
  public:
   RequestRouter(const RoutePlanner& planner, ClientReplies& replies, InFlightRequests& in_flight,
-                RequestBatcher& batcher, BlockingPops& pops, ScatterGather& scatter_gather)
+                RequestBatcher& batcher, BlockingPops& pops, ScatterGather& scatter_gather,
+                CrossOwner* cross = nullptr)
       : planner_(planner),
         replies_(replies),
         in_flight_(in_flight),
         batcher_(batcher),
         pops_(pops),
-        scatter_gather_(scatter_gather) {}
+        scatter_gather_(scatter_gather),
+        cross_(cross) {}
 
   // REQUIRES: the command has keys.
   [[nodiscard]] Take take(Client& client, const KeyedCommand& command);
@@ -56,6 +59,14 @@ class RequestRouter {
   [[nodiscard]] Take take_without_owner(Client& client, const KeyedCommand& command,
                                         std::span<const Token> tokens, Route route,
                                         std::string refusal);
+  [[nodiscard]] bool uses_locks() const;
+  [[nodiscard]] bool may_leave_owner(const Client& client, const KeyedCommand& command) const;
+  // Whether a command whose keys have several owners does without locks.
+  [[nodiscard]] bool stays_unlocked(const KeyedCommand& command, Route route) const;
+  // Nothing else of the client runs meanwhile.
+  [[nodiscard]] Take take_with_any_locks(Client& client, const KeyedCommand& command);
+  [[nodiscard]] Take take_with_locks(Client& client, const KeyedCommand& command,
+                                     std::span<const Token> tokens, Route route);
   // For both, `request` has the keys and the route.
   void complete(const Client& client, const KeyedCommand& command, RoutedRequest* request) const;
   void begin_alone(Client& client, const KeyedCommand& command, std::span<const Token> tokens,
@@ -67,6 +78,7 @@ class RequestRouter {
   RequestBatcher& batcher_;
   BlockingPops& pops_;
   ScatterGather& scatter_gather_;
+  CrossOwner* const cross_;    // May be null.
   std::vector<Token> tokens_;  // Of the command that is being taken; keeps its capacity.
 };
 

@@ -8,11 +8,12 @@
 #include "engine/execution/permissions.h"
 #include "engine/replica/replica.h"
 #include "src/peers/cluster_map.h"
+#include "src/routing/cross_owner.h"
 
 namespace dyno {
 
 RingGate::RingGate(const RingState& ring, Replica& replica, Executor& executor,
-                   const Config& config, Lane& lane, ClientHome& home)
+                   const Config& config, Lane& lane, ClientHome& home, NodeLocks* locks)
     : ring_(ring),
       executor_(executor),
       config_(config),
@@ -21,13 +22,20 @@ RingGate::RingGate(const RingState& ring, Replica& replica, Executor& executor,
       writers_(ring, lane, replica.clock()),
       replies_(home, planner_),
       in_flight_(lane, config, replies_, writers_),
+      cross_(locks == nullptr
+                 ? nullptr
+                 : std::make_unique<CrossOwner>(ring, lane, home, executor, config, *locks,
+                                                specials_, planner_, in_flight_)),
       batcher_(lane, planner_, replies_, in_flight_),
-      pops_(home, lane, config, planner_, replies_, in_flight_),
+      pops_(home, lane, config, planner_, replies_, in_flight_, cross_.get()),
       scatter_gather_(home, executor, config, planner_, replies_, in_flight_),
-      router_(planner_, replies_, in_flight_, batcher_, pops_, scatter_gather_),
-      transactions_(ring, executor, replica, specials_, planner_, replies_, in_flight_),
+      router_(planner_, replies_, in_flight_, batcher_, pops_, scatter_gather_, cross_.get()),
+      transactions_(ring, executor, replica, specials_, planner_, replies_, in_flight_,
+                    cross_.get()),
       waits_(ring, lane, replica.clock(), planner_, writers_, replies_, in_flight_),
       wide_(ring, executor, config, planner_, replies_, in_flight_, waits_) {}
+
+RingGate::~RingGate() = default;
 
 Take RingGate::take(Client& client, Args args, std::string_view bytes, const KeyHash* hash) {
   if (is_closed_) [[unlikely]]
@@ -146,6 +154,20 @@ void RingGate::look_at_waits() {
   const int64_t now_us = monotonic_us();
   pops_.alarms().call_due(now_us);
   waits_.alarms().call_due(now_us);
+  if (cross_) cross_->timers().look(now_us);
+}
+
+int64_t RingGate::next_look_us() const {
+  return std::min({pops_.alarms().next_us(), waits_.alarms().next_us(),
+                   cross_ ? cross_->timers().next_look_us() : kNever});
+}
+
+uint64_t RingGate::lock_epoch() const {
+  return cross_->lock_epoch();
+}
+
+bool RingGate::is_closed() const {
+  return is_closed_ && (!cross_ || cross_->is_idle());
 }
 
 void RingGate::close() {

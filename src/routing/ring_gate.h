@@ -6,8 +6,9 @@
 //   RequestRouter        commands with keys; it passes some on to
 //     RequestBatcher       small ones that go to the same nodes
 //     BlockingPops         those that wait for an element
-//     ScatterGather        those with several owners
+//     ScatterGather        those with several owners, at DC_ONE
 //   TransactionRouter    WATCH and EXEC
+//   CrossOwner           what both find to need locks at several owners
 //   ReplicaWaits         WAIT and WAITAOF
 //   ClusterWideCommands  commands over all keys or all nodes, and cursors
 //
@@ -21,6 +22,7 @@
 
 #include <algorithm>
 #include <cstdint>
+#include <memory>
 #include <span>
 #include <string>
 #include <string_view>
@@ -33,13 +35,17 @@
 
 namespace dyno {
 
+class NodeLocks;
+
 // Network thread only.
 class RingGate final : public LaneGate {
  public:
   using Take = dyno::Take;
 
+  // Without `locks`, commands over several owners are refused.
   RingGate(const RingState& ring, Replica& replica, Executor& executor, const Config& config,
-           Lane& lane, ClientHome& home);
+           Lane& lane, ClientHome& home, NodeLocks* locks = nullptr);
+  ~RingGate();
 
   // `bytes` is the request as it was sent; `hash` is the hash of args[1], or null.
   [[nodiscard]] Take take(Client& client, Args args, std::string_view bytes, const KeyHash* hash);
@@ -61,6 +67,9 @@ class RingGate final : public LaneGate {
   // Whether the client reads the key at its primary, and every change that follows comes here too.
   [[nodiscard]] bool follows_primary(const Client& client, std::string_view key) const;
 
+  // See Session::awaits_lock.
+  [[nodiscard]] uint64_t lock_epoch() const;
+
   // LaneGate.
   void begin_groups() override { batcher_.begin_groups(); }
   void answer(Outbox::Answer& answer, int64_t now_us) override {
@@ -68,11 +77,9 @@ class RingGate final : public LaneGate {
   }
   void flush_answered() override { replies_.flush(); }
   void look_at_waits() override;
-  [[nodiscard]] int64_t next_look_us() const override {
-    return std::min(pops_.alarms().next_us(), waits_.alarms().next_us());
-  }
+  [[nodiscard]] int64_t next_look_us() const override;
   void close() override;
-  [[nodiscard]] bool is_closed() const override { return is_closed_; }
+  [[nodiscard]] bool is_closed() const override;
   [[nodiscard]] int64_t pending_bytes() const override { return in_flight_.pending_bytes(); }
   [[nodiscard]] const RequestTimes& request_times() const override { return in_flight_.times(); }
 
@@ -91,6 +98,7 @@ class RingGate final : public LaneGate {
   const ClientWriters writers_;
   ClientReplies replies_;
   InFlightRequests in_flight_;
+  std::unique_ptr<CrossOwner> cross_;  // May be null.
   RequestBatcher batcher_;
   BlockingPops pops_;
   ScatterGather scatter_gather_;

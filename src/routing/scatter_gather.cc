@@ -10,7 +10,7 @@
 #include "protocol/check.h"
 #include "src/peers/request_text.h"
 #include "src/routing/copied_keys.h"
-#include "src/routing/merged_replies.h"
+#include "src/routing/split_command.h"
 
 namespace dyno {
 namespace {
@@ -44,19 +44,9 @@ const Gathered* find_gathered(const CommandSpec& spec) {
   return found == std::end(kGathered) ? nullptr : found;
 }
 
-constexpr std::string_view kTooLarge =
-    "-ERR no node owns all keys, and copies of them take more than ring.pending_limit: "
-    "give them a common hash tag\r\n";
 // The size of copies is known only when they arrive. So with this many commands of a thread on
 // their way, pipelines wait.
 constexpr size_t kGatheringsMax = 16;
-
-std::string reply_of_parts(std::string_view command,
-                           const std::vector<std::vector<uint32_t>>& groups,
-                           const std::vector<std::string>& replies) {
-  if (command == "MGET") return interleaved_reply(groups, replies);
-  return merged_reply(command == "MSET" ? Merging::kAllOk : Merging::kSum, replies);
-}
 
 }  // namespace
 
@@ -114,15 +104,11 @@ void ScatterGather::scatter(Client& client, const CommandSpec& spec, Args args,
   std::vector<RoutedRequest> parts(plan.groups.size());
   for (size_t i = 0; i < parts.size(); ++i) {
     RoutedRequest& request = parts[i];
-    std::vector<std::string_view> part = {args[0]};
     for (uint32_t key : plan.groups[i]) {
       auto at = static_cast<size_t>(indexes[key]);
-      for (size_t j = 0; j < static_cast<size_t>(spec.keys.step); ++j) {
-        if (at + j < args.size()) part.push_back(args[at + j]);
-      }
       request.keys.push_back({static_cast<uint8_t>(client.db), std::string(args[at]), tokens[key]});
     }
-    append_request(&request.command, part);
+    append_request(&request.command, part_of_command(spec, args, indexes, plan.groups[i]));
     request.facts = planner_.facts_of(client);
     request.level = route.level;
     request.write = route.write;
@@ -145,6 +131,13 @@ bool ScatterGather::may_gather(const CommandSpec& spec, Args args,
   return std::none_of(indexes.begin(), indexes.end(), [&](int index) {
     return index != at && args[static_cast<size_t>(index)] == destination;
   });
+}
+
+int ScatterGather::destination_of(const CommandSpec& spec, const std::vector<int>& indexes) {
+  const Gathered* gathered = find_gathered(spec);
+  if (gathered == nullptr || gathered->destination == Destination::kNone || indexes.size() < 2)
+    return 0;
+  return gathered->destination == Destination::kFirst ? indexes.front() : indexes.back();
 }
 
 Take ScatterGather::gather(Client& client, const CommandSpec& spec, Args args,

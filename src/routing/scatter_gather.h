@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Commands over the keys of several owners, without locks.
+// Commands over the keys of several owners, without locks: at DC_ONE, or where locks are not
+// in use (cross_owner.h).
 //
 // Those whose keys are independent (MGET, MSET, DEL, UNLINK, EXISTS, TOUCH) are scattered: each
 // owner gets its part, and the replies are merged.
@@ -33,6 +34,10 @@ class CopiedKeys;
 // Network thread only.
 class ScatterGather {
  public:
+  static constexpr std::string_view kTooLarge =
+      "-ERR no node owns all keys, and copies of them take more than ring.pending_limit: "
+      "give them a common hash tag\r\n";
+
   // Commands on copies get the table, the limits and the hash rule of the node's `executor`.
   ScatterGather(ClientHome& home, Executor& executor, const Config& config,
                 const RoutePlanner& planner, ClientReplies& replies, InFlightRequests& in_flight);
@@ -48,6 +53,8 @@ class ScatterGather {
 
   [[nodiscard]] static bool may_gather(const CommandSpec& spec, Args args,
                                        const std::vector<int>& indexes);
+  // The argument that names the key which such a command replaces; 0: there is none.
+  [[nodiscard]] static int destination_of(const CommandSpec& spec, const std::vector<int>& indexes);
   // REQUIRES: may_gather().
   [[nodiscard]] Take gather(Client& client, const CommandSpec& spec, Args args,
                             std::vector<int> indexes);

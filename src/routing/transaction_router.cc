@@ -12,6 +12,7 @@
 #include "protocol/number.h"
 #include "src/acl/acl.h"
 #include "src/peers/request_text.h"
+#include "src/routing/cross_owner.h"
 
 namespace dyno {
 namespace {
@@ -31,6 +32,11 @@ bool is_of_node(const QueuedCommand& queued) {
       name.starts_with("FUNCTION") || (name.starts_with("SCRIPT") && name != "SCRIPT|LOAD");
   return (queued.spec->flags & kAdmin) != 0 || is_of_scripts || name == "ACL|WHOAMI" ||
          name == "LASTSAVE" || (queued.spec->group == CommandGroup::kConnection && !is_anywhere);
+}
+
+std::string why_not_elsewhere(const QueuedCommand& of_node) {
+  return std::string(of_node.spec->name) +
+         " is for this node and connection, and the ring runs the rest";
 }
 
 bool runs_script(const QueuedCommand& queued) {
@@ -75,14 +81,18 @@ std::optional<int> TransactionRouter::selected_db(const QueuedCommand& select) c
   return db && *db >= 0 && *db < count ? std::optional(static_cast<int>(*db)) : std::nullopt;
 }
 
+// This node decides how many databases its clients have: see select().
+bool TransactionRouter::selects_too_much(const QueuedCommand& queued) const {
+  const auto index = queued.spec->name == "SELECT" ? parse_int64(queued.args[1]) : std::nullopt;
+  return index && std::in_range<int32_t>(*index) && !selected_db(queued);
+}
+
 bool TransactionRouter::append_transaction(const Client& client, std::string* out) const {
   SentScripts sent;
   std::vector<int> indexes;
   append_request(out, {"MULTI"});
   for (const QueuedCommand& queued : client.queue) {
-    // This node decides how many databases its clients have: see select().
-    const auto index = queued.spec->name == "SELECT" ? parse_int64(queued.args[1]) : std::nullopt;
-    if (index && std::in_range<int32_t>(*index) && !selected_db(queued)) {
+    if (selects_too_much(queued)) {
       append_request(out, {"SELECT", "-1"});
       continue;
     }
@@ -109,11 +119,12 @@ std::string TransactionRouter::exec_keys(Client& client, RoutedRequest* request,
       return permission_error(client, *queued.spec, queued.args, Permissions::When::kInExec);
     }
     Special special = specials_.of(*queued.spec);
-    if (is_wide(queued) && (planner_.own_rack().size() > 1 || special == Special::kSwap)) {
+    const bool is_for_node = is_wide(queued) && !may_leave_owner(client, queued);
+    if (is_for_node && (planner_.own_rack().size() > 1 || special == Special::kSwap)) {
       return std::string(queued.spec->name) + " needs other nodes";
     }
     // SORT has a key, by which it finds another rack.
-    const bool runs_here = is_wide(queued) && special != Special::kSort;
+    const bool runs_here = is_for_node && special != Special::kSort;
     if (runs_here && !planner_.may_ask(ring_.self(), special == Special::kFlush)) {
       return "a node of this rack is away";
     }
@@ -158,9 +169,7 @@ std::string TransactionRouter::why_only_here(const Client& client,
   const bool keys_differ = planner_.has_divided_rack() || replica_.keyspace().is_redis_cluster();
   for (const QueuedCommand& queued : client.queue) {
     const std::string_view name = queued.spec->name;
-    if (is_of_node(queued)) {
-      return std::string(name) + " is for this node and connection, and the ring runs the rest";
-    }
+    if (is_of_node(queued)) return why_not_elsewhere(queued);
     if (keys_differ && request.facts.only_node == kNoNode && is_wide(queued)) {
       return std::string(name) + " needs other nodes";
     }
@@ -189,25 +198,57 @@ bool TransactionRouter::pass_watches(const Client& client, RoutedRequest* reques
   return !client.watch->touched.load();
 }
 
+bool TransactionRouter::uses_locks() const {
+  return cross_ != nullptr && cross_->is_enabled();
+}
+
+bool TransactionRouter::may_leave_owner(const Client& client, const QueuedCommand& queued) const {
+  return uses_locks() && cross_->may_leave_owner(client, *queued.spec, queued.args);
+}
+
+Take TransactionRouter::take_with_locks(Client& client, RoutedRequest request,
+                                        std::span<const Token> tokens, int db) {
+  const auto of_node = std::ranges::find_if(client.queue, is_of_node);
+  if (of_node != client.queue.end()) return discard(client, why_not_elsewhere(*of_node));
+  for (QueuedCommand& queued : client.queue) {
+    if (selects_too_much(queued)) queued.args[1] = "-1";
+  }
+  const ReplyPlace place = replies_.add_place(client, !request.only_reads, tokens);
+  const bool may_use_any = std::ranges::any_of(
+      client.queue, [this](const auto& each) { return runs_script(each) || is_wide(each); });
+  if (db != client.db || may_use_any) hold_pipeline(client);
+  const bool selects = db != client.db;
+  cross_->run_transaction(
+      client, std::move(request),
+      selects ? selecting(client.id, place, db) : [this, place, id = client.id](std::string reply) {
+        replies_.settle(id, place, std::move(reply));
+      });
+  leave_multi(client);
+  return Take::kTaken;
+}
+
+void TransactionRouter::leave_multi(Client& client) {
+  executor_.end_multi(client);
+  client.forget_remote_watches();
+}
+
+Take TransactionRouter::discard(Client& client, const std::string& why) {
+  leave_multi(client);
+  return replies_.refuse(client, "EXECABORT Transaction discarded because of: " + why);
+}
+
 Take TransactionRouter::take_exec(Client& client) {
   if (!client.in_multi || client.multi_failed) {
     if (client.in_multi) client.forget_remote_watches();
     return Take::kHere;
   }
-  auto leave = [&] {
-    executor_.end_multi(client);
-    client.forget_remote_watches();
-  };
-  auto discard = [&](const std::string& why) {
-    leave();
-    return replies_.refuse(client, "EXECABORT Transaction discarded because of: " + why);
-  };
   RoutedRequest request;
   request.facts = planner_.facts_of(client);
   request.facts.is_transaction = true;
   request.facts.user = Acl::describe_for(client);
   int db = 0;
-  if (const std::string why = exec_keys(client, &request, &db); !why.empty()) return discard(why);
+  if (const std::string why = exec_keys(client, &request, &db); !why.empty())
+    return discard(client, why);
   client.failed_watches.clear();  // The executor, which may run it, knows nothing of them.
   const bool has_all_keys =
       std::ranges::any_of(client.queue, [this](const auto& queued) { return is_wide(queued); });
@@ -215,6 +256,19 @@ Take TransactionRouter::take_exec(Client& client) {
   if (request.only_reads && planner_.may_read_as_write(client) &&
       planner_.needs_quorum(client, true)) {
     request.level = stronger(request.level, planner_.level_of(client, false));
+  }
+  std::vector<Token> tokens;
+  for (const RequestKey& key : request.keys) tokens.push_back(key.token);
+  if (uses_locks()) {
+    const Route route = cross_->route_of(client, {request.write, request.level}, tokens);
+    request.write = route.write;
+    request.level = route.level;
+    const auto leaves = [&](const QueuedCommand& each) { return may_leave_owner(client, each); };
+    const auto stays = [&](const QueuedCommand& each) { return is_wide(each) && !leaves(each); };
+    if ((cross_->spans_owners(tokens, route) && std::ranges::none_of(client.queue, stays)) ||
+        std::ranges::any_of(client.queue, leaves)) {
+      return take_with_locks(client, std::move(request), tokens, db);
+    }
   }
   const bool has_script = std::ranges::any_of(client.queue, runs_script);
   if (has_script) client.script_reach = planner_.script_reach(client, request.write);
@@ -232,8 +286,7 @@ Take TransactionRouter::take_exec(Client& client) {
     if (!has_all_keys || !request.write || !planner_.needs_quorum(client, true)) return Take::kHere;
     planner_.address(ring_.self(), client, &request);
   }
-  std::vector<Token> tokens;
-  for (const RequestKey& key : request.keys) tokens.push_back(key.token);
+  if (tokens.empty()) tokens.push_back(request.keys.front().token);
   if (!has_script && !has_all_keys && client.used_streams.has_all(tokens) &&
       std::ranges::none_of(client.queue, is_of_node)) {
     request.level = planner_.level_for_streams(client, request.level);
@@ -242,21 +295,22 @@ Take TransactionRouter::take_exec(Client& client) {
   bool is_here = plan.kind == Plan::Kind::kLocal;
   if (is_here && client.remote_watches.empty()) return Take::kHere;
   if (plan.kind == Plan::Kind::kRefuse) {
-    leave();
+    leave_multi(client);
     replies_.settle(client.id, replies_.add_place(client, request.write, tokens),
                     std::move(plan.refusal));
     return Take::kTaken;
   }
   if (const std::string why = is_here ? "" : why_only_here(client, request); !why.empty())
-    return discard(why);
+    return discard(client, why);
   if (!append_transaction(client, &request.command)) {
-    return discard("the ring would have to carry more than 64 MiB of scripts and libraries");
+    return discard(client,
+                   "the ring would have to carry more than 64 MiB of scripts and libraries");
   }
   ReplyPlace place = replies_.add_place(client, request.write, tokens);
   // The keys were watched at one owner, and the transaction would run at another: whether they have
   // changed is unknown.
   if (is_here || (!client.watched.empty() && (request.write || !pass_watches(client, &request)))) {
-    leave();
+    leave_multi(client);
     replies_.settle(client.id, place, client.protocol == 3 ? "_\r\n" : "*-1\r\n");
     return Take::kTaken;
   }
@@ -264,7 +318,7 @@ Take TransactionRouter::take_exec(Client& client) {
   // whatever its keys, and is meant for the database that SELECT chooses there.
   const bool reaches_keys = has_script && request.facts.scripts_reach_keys;
   if (db != client.db || has_all_keys || reaches_keys) hold_pipeline(client);
-  leave();
+  leave_multi(client);
   if (db == client.db) {
     in_flight_.forward(client.id, place, std::move(request));
   } else {

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Transactions of a ring. Commands are queued on the node where the client is connected. EXEC needs
-// one owner for all their keys: if that is this node, the transaction runs here; otherwise it is
-// forwarded as a whole.
+// Transactions of a ring. Commands are queued on the node where the client is connected. If this
+// node owns all their keys, the transaction runs here; if another does, it is forwarded as a whole.
+// Otherwise it runs under locks (cross_owner.h).
 //
 // WATCH of a key that another node owns stores the key's version there. EXEC sends it along, and
 // the owner runs nothing if the key's version has changed.
@@ -22,6 +22,7 @@
 
 namespace dyno {
 
+class CrossOwner;
 class Replica;
 
 // The queue and the watched keys are those of the client. Network thread only.
@@ -29,14 +30,16 @@ class TransactionRouter {
  public:
   TransactionRouter(const RingState& ring, Executor& executor, Replica& replica,
                     const SpecialCommands& specials, const RoutePlanner& planner,
-                    ClientReplies& replies, InFlightRequests& in_flight)
+                    ClientReplies& replies, InFlightRequests& in_flight,
+                    CrossOwner* cross = nullptr)
       : ring_(ring),
         executor_(executor),
         replica_(replica),
         specials_(specials),
         planner_(planner),
         replies_(replies),
-        in_flight_(in_flight) {}
+        in_flight_(in_flight),
+        cross_(cross) {}
 
   // Both REQUIRE that all earlier requests of the client are answered.
   [[nodiscard]] Take take_watch(Client& client, Args args);
@@ -48,11 +51,19 @@ class TransactionRouter {
   }
   // The database that a SELECT names, if this node has it.
   [[nodiscard]] std::optional<int> selected_db(const QueuedCommand& select) const;
+  [[nodiscard]] bool selects_too_much(const QueuedCommand& queued) const;
+  void leave_multi(Client& client);
+  [[nodiscard]] Take discard(Client& client, const std::string& why);
   [[nodiscard]] std::string exec_keys(Client& client, RoutedRequest* request, int* db) const;
   [[nodiscard]] std::string why_only_here(const Client& client, const RoutedRequest& request) const;
   // False if the texts of its scripts make it too large.
   [[nodiscard]] bool append_transaction(const Client& client, std::string* out) const;
   [[nodiscard]] bool pass_watches(const Client& client, RoutedRequest* request) const;
+  [[nodiscard]] bool uses_locks() const;
+  [[nodiscard]] bool may_leave_owner(const Client& client, const QueuedCommand& queued) const;
+  // `db` is the database that it leaves selected.
+  [[nodiscard]] Take take_with_locks(Client& client, RoutedRequest request,
+                                     std::span<const Token> tokens, int db);
   // Passes the reply on, and leaves the client in the database that its transaction has selected.
   [[nodiscard]] InFlightRequests::Then selecting(uint64_t client, ReplyPlace place, int db);
 
@@ -63,6 +74,7 @@ class TransactionRouter {
   const RoutePlanner& planner_;
   ClientReplies& replies_;
   InFlightRequests& in_flight_;
+  CrossOwner* const cross_;  // May be null.
 };
 
 }  // namespace dyno

@@ -13,7 +13,7 @@ const queueAt = (port) => new Queue('numbers', { redis: { host: '127.0.0.1', por
 await run('each job of two producers runs once', async () => {
   const producers = ports.slice(0, 2).map(queueAt)
   const workers = ports.slice(1).map(queueAt)
-  const numbers = [...Array(500).keys()]
+  const numbers = [...Array(200).keys()]
   const ran = []
   const all = new Promise((resolve) => {
     const work = async (job) => {

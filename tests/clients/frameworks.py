@@ -15,8 +15,8 @@ from clients import library
 from server_process import ServerProcess
 
 # The rings that are tried unless options say otherwise.
-NODES_PER_RACK = 1
-LEVELS = ["dc_primary"]
+NODES_PER_RACK = 2
+LEVELS = ["dc_primary", "dc_quorum"]
 
 LIBRARIES = {
     "redis-py": lambda ports: programs.python("redis_py_jobs.py", "redis", ports),

@@ -11,6 +11,7 @@ import command_grammar
 import command_scenes
 import reply_comparison
 import ring_side
+import script_scene
 from command_grammar import Command, of
 
 FULL_READ = {
@@ -70,6 +71,8 @@ class CommandStream:
         chance = self.rand()
         if self.scenes and (0.01 <= chance < 0.016 or not self.grammar.sources):
             return self.scene()
+        if self.is_ring and self.scenes and 0.016 <= chance < 0.022:
+            return [CLEAR_ERRNO] + script_scene.scene(self.grammar.random)
         if self.transactions and chance < 0.01:
             return self.transaction()
         if chance > 0.995:

@@ -220,6 +220,7 @@ def main():
     )
     parser.add_argument("--seconds", type=float, help="stop after this time")
     parser.add_argument("--ring", metavar="LEVEL", help="test a ring at this consistency level")
+    parser.add_argument("--spread", action="store_true", help="over two owners in each rack")
     parser.add_argument("--self-check", action="store_true", help="test this test")
     options = parser.parse_args()
     options.families = options.families.split(",")
@@ -232,7 +233,7 @@ def main():
         result.finish()
     tested = ServerProcess(options.server)
     if options.ring:
-        tested = RingSide(options.server, options.ring)
+        tested = RingSide(options.server, options.ring, options.spread)
         reply_comparison.allow_ring()
         if options.ring.lower() != "dc_one":
             reply_comparison.allow_other_replicas()

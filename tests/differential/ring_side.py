@@ -2,7 +2,8 @@
 """A ring of three racks with two nodes each, in place of the server under test.
 
 The client's node owns so few tokens that the keys belong to the other node of its rack, and need
-no hash tag to have one owner. Only those of the pool "near" are its own.
+no hash tag to have one owner. Only those of the pool "near" are its own. If the keys are `spread`,
+each node of a rack has half of them instead, and commands on several of them need locks.
 """
 
 import os
@@ -10,19 +11,13 @@ import shlex
 
 import argument_pools
 import local_ring
-from tally import ALLOWANCE, same
+from tally import ALLOWANCE, require, same
 
 FAR_TOKEN = 1 << 20
 
 
 def is_left_out(command, is_queued):
     """The commands that a ring refuses or answers in its own way."""
-    if command.name in (b"SORT", b"SORT_RO"):
-        # Patterns name keys that other nodes may own.
-        words = [word.upper() for word in command.args()[2:]]
-        return any(a in (b"BY", b"GET") and b"*" in b for a, b in zip(words, words[1:]))
-    if is_queued and command.name in (b"KEYS", b"SCAN", b"RANDOMKEY"):
-        return True  # A transaction runs at one node, which has not all keys.
     if is_queued and command.name in (b"XADD", b"XGROUP", b"XCLAIM"):
         # At a quorum level it may run in another rack than the stream's other commands. A group
         # that was set beyond the end delivers the entries of other racks, whatever their IDs.
@@ -39,12 +34,13 @@ def is_left_out(command, is_queued):
 class RingSide:
     """Has what the comparison uses of a ServerProcess."""
 
-    def __init__(self, command, level):
+    def __init__(self, command, level, spread):
         program, *options = shlex.split(command)
         local_ring.SERVER[:] = [os.path.abspath(program)]
         options.append("--ring-timeout=%ds" % (10 * ALLOWANCE))
         self.ring = local_ring.Ring(racks=3, nodes=2, options=options)
-        for node in self.ring.nodes:
+        self.is_spread = spread
+        for node in [] if spread else self.ring.nodes:
             node.token = min(node.token, FAR_TOKEN)
         self.entry = self.ring.nodes[0]
         self.level = level
@@ -73,6 +69,10 @@ class RingSide:
     def check_replicas(self, keys):
         """They are equal, and the keys are where this test means them to be."""
         near = argument_pools.POOLS["near"]
-        same([key for key in keys + near if self.entry in self.ring.holders(key)], near)
+        own = [key for key in keys + near if self.entry in self.ring.holders(key)]
+        if self.is_spread:
+            require(len(near) < len(own) < len(keys), "the keys have one owner")
+        else:
+            same(own, near)
         # The bytes of a HyperLogLog may differ between replicas.
         self.ring.assert_equal([key for key in keys if not key.startswith(b"hyperloglog")])

@@ -69,6 +69,9 @@ class HeldLink:
     def release(self):
         self.hold(False, False)
 
+    def has_trapped(self):
+        return any(flow.is_trapped for flow in list(self._flows))
+
     def sever(self):
         """Closes all connections; what was held of them is lost."""
         self._breaking.set()

@@ -21,6 +21,7 @@ process_tests = [
   ['ring_verify', with_bench],
   ['differential', ['--ring', 'dc_one', '--commands', '10000'], 'differential_dc_one'],
   ['differential', ['--ring', 'dc_quorum', '--commands', '5000'], 'differential_dc_quorum'],
+  ['differential', ['--ring', 'dc_primary', '--spread', '--commands', '8000'], 'differential_spread'],
 ]
 foreach name : [
   'acl',
@@ -33,6 +34,7 @@ foreach name : [
   'configuration_page',
   'config_as_typed',
   'console',
+  'cross_owner',
   'differential',
   'doc_commands',
   'doc_links',
@@ -107,7 +109,7 @@ endforeach
 undisturbed = ['placement', 'stalls']
 # These wait for timeouts, and leave the processors to the others.
 waiting = [
-  'bench_failures', 'environment', 'long_absence', 'replace', 'ring_clock', 'ring_counters',
+  'bench_failures', 'cross_owner', 'environment', 'long_absence', 'replace', 'ring_clock', 'ring_counters',
   'ring_namespaces', 'ring_rot', 'ring_salvage', 'ring_wait', 'ring_wide', 'salvage', 'scrub',
   'tls', 'wrong_list',
 ]

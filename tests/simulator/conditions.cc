@@ -206,6 +206,22 @@ void set_handovers(Conditions& c, Random& random) {
   c.sync_every_us = 100 * kMs;
 }
 
+// The other clients are few.
+void set_calm_transfers(Conditions& c, Random& random) {
+  c.hurry = 10;
+  c.lanes = static_cast<int>(random.between(1, 2));
+  c.op_every_us = 100 * kMs;
+  c.primary_rack = random.below(4);
+}
+
+void set_transfers(Conditions& c, Random& random) {
+  set_calm_transfers(c, random);
+  c.fault_every_us = random.between(1000, 3000) * kMs;
+  c.reset_per_million = random.percent(30) ? random.between(10, 300) : 0;
+  c.partition_percent = c.crash_percent = 30;
+  c.pause_percent = c.clog_percent = 20;
+}
+
 constexpr SceneSetting kSettings[] = {
     {Scene::kLateAnswers, "late", set_late},
     {Scene::kLostWithMemory, "lost", set_lost},
@@ -233,6 +249,9 @@ constexpr SceneSetting kSettings[] = {
     {Scene::kPartings, "partings", set_partings, 2, 0x9a28},
     {Scene::kOrphans, "orphans", set_orphans, 1, 0x0294},
     {Scene::kHandovers, "handovers", set_handovers, 4, 0x4a01},
+    {Scene::kTransfers, "transfers", set_transfers, 4, 0x7e00},
+    {Scene::kLostCoordinators, "coordinators", set_calm_transfers, 2, 0x8200},
+    {Scene::kLockedHandovers, "locked-handovers", set_calm_transfers, 2, 0x8600},
 };
 
 }  // namespace

@@ -103,6 +103,9 @@ enum class Scene : uint8_t {
   kPartings,
   kOrphans,
   kHandovers,
+  kTransfers,
+  kLostCoordinators,
+  kLockedHandovers,
 };
 
 struct SceneSetting {

@@ -304,6 +304,7 @@ void World::make_outage() {
 void World::end_drained(NodeIndex node) {
   Process& process = processes_[node];
   if (calm_ || process.steward->own_state() != NodeState::kLeaving || !blocked_.empty()) return;
+  if (transfers_ && transfers_->is_busy(node)) return;
   for (NodeIndex peer : topology_.node(node).sharers) {
     const bool is_well = processes_[peer].up && !processes_[peer].paused &&
                          processes_[peer].steward->own_state() == NodeState::kNormal;

@@ -21,6 +21,7 @@ simulator_sources = files(
   'processes.cc',
   'rot.cc',
   'scenes.cc',
+  'transfers.cc',
   'waits.cc',
   'workload.cc',
   'world.cc',

@@ -140,6 +140,7 @@ void World::make_machines(NodeIndex node) {
   options.coordinator.may_leave_dc = conditions_.fails_over;
   options.coordinator.hash = NodeEngine::kHashSeed;
   options.coordinator.slow_state_bytes = 64;
+  if (transfers_) options.coordinator.locks = transfers_->start(node);
   if (conditions_.queues_writes) {
     options.coordinator.writes = {.large_bytes = 1, .bytes_min = 30, .bytes_max = 120};
   }
@@ -310,6 +311,7 @@ void World::settle(NodeIndex node, uint16_t lane) {
     }
     for (const Note& note : box.notes) route(node, note);
     for (const Outbox::Answer& answer : box.answers) {
+      if (transfers_ && transfers_->take_answer(answer)) continue;
       answered(answer.request, answer.outcome, answer.bytes);
     }
     for (uint64_t run : box.withdrawn) withdraw_run(node, lane, run);
@@ -391,6 +393,7 @@ void World::run_command(NodeIndex node, uint16_t lane, const Outbox::Run& run) {
   std::vector<Frame> frames;
   Process& process = processes_[node];
   if (has_lies && is_made_up(run)) return process.lanes[lane]->ran(now_of(node), run.run, "", {});
+  if (transfers_ && transfers_->take_run(node, lane, run)) return;
   const uint64_t id = std::stoull(run.context);
   const bool blocks = ledger_.ops.at(id).blocks();
   if (blocks) {

@@ -32,6 +32,7 @@ World::World(uint64_t seed, bool verbose, std::span<const Simplify> simplify)
   draw_conditions();
   build_topology();
   draw_keys();
+  if (Transfers::are_in(scene_) && !has_lies) transfers_ = std::make_unique<Transfers>(*this, seed);
   for (const Simplify each : simplify) each(conditions_);
 }
 
@@ -167,6 +168,7 @@ void World::build_topology() {
       int64_t nodes = churn_ || random_.percent(50) ? 1 : random_.between(1, nodes_max);
       if (scene_ == Scene::kUnevenRacks) nodes = random_.between(rack == 0 ? 1 : 2, 3);
       if (scene_ == Scene::kHandovers && seed_ % 2 == 0) nodes = random_.between(1, 2);
+      if (Transfers::are_in(scene_)) nodes = seed_ % 5 == 0 ? random_.between(1, 2) : 2;
       if (may_be_uneven && dcs == 1) nodes = random_.between(1, 2);
       for (int64_t node = 0; node < nodes; ++node) {
         auto port = static_cast<uint16_t>(1000 + specs.size());
@@ -307,6 +309,7 @@ bool World::run() {
     next_op();
   });
   look();
+  if (transfers_) transfers_->begin();
   // Leaves time for all to start; bursts begin at whole multiples of their period.
   at(6 * kSecond, [this] { play_scene(); });
   if (conditions_.grows) at(6 * kSecond, [this] { grow(0); });
@@ -321,6 +324,7 @@ bool World::run() {
     run_until(now_us_ + 10 * kSecond);
     return true;
   }
+  if (transfers_ && failures_.empty()) transfers_->check_end();
   // Everything must come to rest, and stay so.
   std::string why = "nothing was looked at";
   // A very slow line between data centers takes long to drain.

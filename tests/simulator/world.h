@@ -21,6 +21,7 @@
 //   partings.cc  a data center that is given up
 //   orphans.cc   stale nodes that are left alone
 //   handovers.cc primaries that change in order
+//   transfers.cc transactions over several owners, with checks of their own
 //   lies.cc      hostile messages
 //   checks.cc, checks_end.cc    what must hold, always and at the end
 #pragma once
@@ -44,6 +45,7 @@
 #include "tests/simulator/node_engine.h"
 #include "tests/simulator/probes.h"
 #include "tests/simulator/random.h"
+#include "tests/simulator/transfers.h"
 #include "tests/support/model_hint_disk.h"
 
 namespace dyno::simulator {
@@ -78,6 +80,8 @@ class World {
   [[nodiscard]] std::string history() const;
 
  private:
+  friend class Transfers;
+
   struct Event {
     int64_t at_us;
     uint64_t number;
@@ -423,6 +427,7 @@ class World {
   Random turn_random_;
   Random move_random_;
   Random flush_random_;
+  std::unique_ptr<Transfers> transfers_;  // Null unless the scene has them.
   Conditions conditions_;
   Scene scene_ = Scene::kNone;
   bool churn_ = false;  // Much happens to few keys of a small ring.

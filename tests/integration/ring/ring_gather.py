@@ -114,7 +114,8 @@ class GatherTest(unittest.TestCase):
                     self.assertIn(b"wrong number", client.call("MSETNX", "k0", 1, key))
                     odd = [("MULTI",), ("MSET", "k0", 1, key), ("EXEC",)]
                     self.assertIn(b"wrong number", client.pipeline(odd)[-1][0])
-                # What changes a value that it reads needs one owner.
+                # What changes a value that it reads needs locks, or one owner.
+                client.must("CONFIG", "SET", "ring.refuse_cross_slot", "yes")
                 for line in (
                     "PFMERGE p0 p1 k9 k8",
                     "RENAME k0 k1",
@@ -136,6 +137,7 @@ class GatherTest(unittest.TestCase):
     def test_a_node_of_another_data_center_that_owns_all_keys_is_not_used(self):
         with Ring(2, lambda dc, _: 1 + dc, dcs=2, options=["--ring-failover=all"]) as ring:
             with ring.client(ring.nodes[-1]) as client:
+                client.must("CONFIG", "SET", "ring.refuse_cross_slot", "yes")
                 for level in "DC_QUORUM", "DC_ONE":
                     client.must("CLIENT", "CONSISTENCY", "WRITE", level)
                     pairs = [word for key in KEYS for word in (key, 1)]

@@ -181,6 +181,7 @@ class WatchTest(unittest.TestCase):
         with Ring(racks=2, nodes=lambda _, rack: rack + 1, options=options) as ring:
             with ring.client(ring.nodes[0]) as client:
                 self.assertEqual(client.must("SORT_RO", "list", "GET", "v*"), [])
+                client.must("CONFIG", "SET", "ring.refuse_cross_slot", "yes")
                 client.must("WATCH", "other")
                 self.assertIn(b"other nodes own", client.call("SORT_RO", "list", "GET", "v*"))
 

@@ -46,7 +46,7 @@ class OrderTest(unittest.TestCase):
             client.must("WATCH", far)
             client.must("MULTI")
             client.must("SET", key, 1)
-            self.assertIn(client.call("EXEC")[:9], ([b"OK"], b"CROSSSLOT"))
+            self.assertEqual(client.call("EXEC"), [b"OK"])
 
     def check_stray_ends(self, client, other, key):
         """They are errors, and the key is still watched."""

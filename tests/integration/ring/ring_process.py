@@ -181,11 +181,8 @@ class RingTest(unittest.TestCase):
         self.assertEqual(client.must("EXISTS", *keys), 40)
         self.assertEqual(client.must("DEL", *keys[:30]), 30)
         self.assertEqual(client.must("UNLINK", *keys), 10)
-        refused = [client.call("PFMERGE", "d%d" % i, "a", "b", "c", "e") for i in range(4)]
-        self.assertTrue(any(isinstance(r, resp_client.Error) for r in refused), refused)
-        for reply in refused:
-            if isinstance(reply, resp_client.Error):
-                self.assertTrue(reply.startswith(b"CROSSSLOT"), reply)
+        for i in range(4):
+            self.assertEqual(client.must("PFMERGE", "d%d" % i, "a", "b", "c", "e"), b"OK")
         self.assertEqual(client.must("SADD", "{t}a", "1"), 1)
         self.assertEqual(client.must("SUNIONSTORE", "{t}d", "{t}a", "{t}b"), 1)
 
@@ -246,7 +243,7 @@ class RingTest(unittest.TestCase):
         client.must("MULTI")
         for i in range(8):
             client.must("INCR", "tx%d" % i)
-        self.assertTrue(client.call("EXEC").startswith(b"CROSSSLOT"))
+        self.assertEqual(client.call("EXEC"), [10] * 8)
         self.assertEqual(client.must("PING"), b"PONG")
 
     def check_blocking(self, client, other):

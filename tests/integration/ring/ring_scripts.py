@@ -41,6 +41,7 @@ class ScriptsTest(unittest.TestCase):
                     self.assertEqual(b.must("EXEC"), [8, b"8"])
                 self.assertEqual(a.must("EVAL", "return 'anywhere'", 0), b"anywhere")
                 # Another node may have it.
+                a.must("CONFIG", "SET", "ring.refuse_cross_slot", "yes")
                 refused = a.call("EVAL", "return redis.call('GET', 'not given')", 1, KEYS[0])
                 self.assertIn(b"non declared key", refused)
                 refused = [a.call("EVAL", ADD, 2, key, "other", 1) for key in KEYS]
@@ -105,6 +106,7 @@ class ScriptsTest(unittest.TestCase):
                 self.assertEqual(client.must("EXEC"), [b"OK"])
                 ring.assert_equal(KEYS)
                 # Other nodes would have to know of it.
+                client.must("CONFIG", "SET", "ring.refuse_cross_slot", "yes")
                 for what in ("READ", "WRITE"):
                     client.must("CLIENT", "CONSISTENCY", what, "DC_QUORUM")
                     for text in (write, read):

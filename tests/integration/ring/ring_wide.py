@@ -39,7 +39,7 @@ class UnequalRacksTest(unittest.TestCase):
     def test_a_script_does_not_count_a_part_of_the_keys(self):
         count = ("EVAL", "return redis.call('DBSIZE')", 0)
         self.assertEqual(self.alone.must(*count), len(self.keys))
-        self.assertIn("looks at all there are", str(self.shared.call(*count)))
+        self.assertEqual(self.shared.must(*count), len(self.keys))
 
     def test_a_cursor_is_good_on_any_node(self):
         for pool in itertools.permutations(self.clients[:4], 2):
@@ -76,15 +76,16 @@ class UnequalRacksTest(unittest.TestCase):
     def test_no_command_sees_a_part_of_the_keys_as_all(self):
         sort = ("SORT", "list", "GET", "w_*")
         self.alone.must("RPUSH", "list", *range(8))
+        self.assertEqual(self.alone.must("WAIT", 2, 0), 2)
         self.assertEqual(self.alone.must(*sort), self.keys[:8])
         self.assertEqual(self.alone.pipeline([MULTI, sort, EXEC])[-1], [self.keys[:8]])
-        self.assertIn(b"other nodes", self.shared.call(*sort))
-        self.assertIn(b"other nodes", self.shared.pipeline([MULTI, sort, EXEC])[-1])
-        # Now the origin of the key runs it, which may have a part of the keys only.
+        self.assertEqual(self.shared.must(*sort), self.keys[:8])
+        self.assertEqual(self.shared.pipeline([MULTI, sort, EXEC])[-1], [self.keys[:8]])
+        # Now the origins of the keys run it, which may have a part of the keys only.
         self.alone.must("CLIENT", "CONSISTENCY", "WRITE", "dc_quorum")
-        self.assertIn(b"other nodes", self.alone.call(*sort))
+        self.assertEqual(self.alone.must(*sort), self.keys[:8])
         count = [MULTI, ("SET", "key", 1), ("DBSIZE",), EXEC]
-        self.assertIn(b"other nodes", self.alone.pipeline(count)[-1])
+        self.assertEqual(self.alone.pipeline(count)[-1], [b"OK", len(self.keys) + 2])
 
 
 class SettingsTest(unittest.TestCase):

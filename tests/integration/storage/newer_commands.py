@@ -57,8 +57,9 @@ def they_replicate(replies, held):
                 with ring.client(node) as own:
                     same(durable_node.content(own, key), held[key], key)
         near, far = (ring.keys_of(node, 2) for node in ring.nodes[:2])
-        refused = client.call("MSETEX", 2, near[0], 1, far[0], 1, "EX", 100)
-        require(refused.startswith(b"CROSSSLOT"), "%r" % refused)
+        same(client.must("MSETEX", 2, near[0], 1, far[0], 1, "NX", "EX", 100), 1)
+        same(client.must("MSETEX", 2, near[1], 1, far[0], 1, "NX"), 0)
+        require(all(client.must("TTL", key) > 0 for key in (near[0], far[0])), "no deadlines")
         client.must("MSET", near[0], b"\x0f", far[0], b"\x3c")
         same(client.must("BITOP", "DIFF", far[1], near[0], far[0]), 1)
         same(client.must("GET", far[1]), b"\x03")

@@ -8,6 +8,9 @@
 #include <string>
 #include <vector>
 
+#include "protocol/link_messages.h"
+#include "src/peers/node_locks.h"
+#include "src/stats/log.h"
 #include "tests/support/routing_rig.h"
 
 namespace dyno::ring_gate_test {
@@ -43,6 +46,30 @@ TEST_CASE_FIXTURE(Rig, "what the executor will refuse or queue stays here") {
   client.authenticated = client.in_multi = true;
   CHECK(take(get) == Take::kHere);
   CHECK(client.queues_for_ring);
+}
+
+TEST_CASE_FIXTURE(Rig,
+                  "keys of several owners are locked only if all nodes and the settings allow") {
+  const Log log(config.log);
+  NodeLocks locks(state, log, 1);
+  RingGate locking(state, replica, executor, config, lane, home, &locks);
+  const TestCommand rename = command("RENAME " + here + " " + there);
+  const auto is_refused = [&] {
+    CHECK(locking.take(client, rename.args, rename.bytes, nullptr) == Take::kTaken);
+    locking.flush_answered();
+    return received(client).starts_with("-CROSSSLOT");
+  };
+  locks.greeted(2, kHasPrimaries);
+  CHECK(is_refused());
+  locks.greeted(2, kLocksKeys);
+  config.ring.refuses_cross_slot = true;
+  CHECK(is_refused());
+  config.ring.refuses_cross_slot = false;
+  config.ring.redirect = true;
+  CHECK(is_refused());
+  config.ring.redirect = false;
+  CHECK_FALSE(is_refused());
+  CHECK(locks.counts().running == 1);
 }
 
 TEST_CASE_FIXTURE(Rig, "a command without keys waits until nothing is pending") {

@@ -1,0 +1,73 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The executor's part for keys that a transaction over several nodes has locked (key_locks.h).
+#include <algorithm>
+#include <utility>
+
+#include "engine/execution/executor.h"
+#include "engine/execution/key_locks.h"
+
+namespace dyno {
+
+bool Executor::is_locked_out(Context& context) {
+  Session& session = context.session;
+  if (session.owns_locks || !key_locks_->has_any()) [[likely]]
+    return false;
+  const uint64_t epoch = key_locks_->epoch();
+  std::vector<Token> tokens;
+  std::vector<int> indexes;
+  bool may_use_any = false;
+  const auto add = [&](const CommandSpec& spec, Args args) {
+    may_use_any |= context.holds_all && (spec.flags & kRunsScript) != 0;
+    indexes.clear();
+    if (!CommandTable::key_indexes(spec, args, &indexes)) return;
+    for (const int at : indexes)
+      tokens.push_back(context.hash(args[static_cast<size_t>(at)]).token);
+  };
+  add(*context.spec, context.args);
+  if (context.spec->name == "EXEC") {
+    for (const QueuedCommand& queued : session.queue) add(*queued.spec, queued.args);
+    for (const WatchedKey& each : session.watched) tokens.push_back(context.hash(each.key).token);
+  }
+  const bool writes = is_writing(session, *context.spec, context.args);
+  if (!may_use_any && !key_locks_->holds_up(tokens, writes)) return false;
+  session.awaits_disk = true;
+  session.awaits_lock = epoch;
+  return true;
+}
+
+bool Executor::defers(const Waiter& waiter, int db, const std::string& key) {
+  if (!key_locks_->has_any()) [[likely]]
+    return false;
+  const uint64_t epoch = key_locks_->epoch();
+  const auto is_locked = [this](const std::string& name) {
+    return key_locks_->is_locked(keyspace_.hash(name).token);
+  };
+  if (!is_locked(key) && !(waiter.has_destination && is_locked(waiter.destination))) return false;
+  const std::lock_guard lock(deferred_mutex_);
+  deferred_.emplace(db, key);
+  const uint64_t oldest = deferred_epoch_.load();
+  deferred_epoch_.store(oldest == 0 ? epoch : std::min(oldest, epoch));
+  return true;
+}
+
+bool Executor::has_deferred_waiters() const {
+  const uint64_t epoch = deferred_epoch_.load();
+  return epoch != 0 && epoch != key_locks_->epoch();
+}
+
+void Executor::serve_deferred_waiters(int64_t now_ms) {
+  std::unique_lock lock(deferred_mutex_);
+  const auto deferred = std::exchange(deferred_, {});
+  deferred_epoch_.store(0);
+  lock.unlock();
+  for (const auto& each : deferred) {
+    const SlotIndex index = keyspace_.hash(each.second).slot();
+    run_under_locks({index}, /*all=*/false, now_ms, [&] {
+      const Slot& slot = keyspace_.slot(index);
+      if (slot.side != nullptr) slot.side->changed(each.first, each.second);
+    });
+  }
+}
+
+}  // namespace dyno

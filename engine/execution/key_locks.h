@@ -1,0 +1,40 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// What the engine knows of transactions over several nodes (ring/transactions/): they lock keys
+// between commands, and their scripts call commands that run elsewhere.
+#pragma once
+
+#include <cstdint>
+#include <span>
+
+#include "engine/execution/session.h"
+#include "protocol/resp_reply.h"
+#include "protocol/token.h"
+
+namespace dyno {
+
+// Thread-safe. Asked while the slots of the keys are locked, so a transaction that is granted its
+// lock after the answer finds the command done.
+class KeyLocks {
+ public:
+  virtual ~KeyLocks() = default;
+
+  // False: no key is locked.
+  [[nodiscard]] virtual bool has_any() const = 0;
+  // Grows whenever a command that was held up may be able to run.
+  [[nodiscard]] virtual uint64_t epoch() const = 0;
+  // Whether a command on keys with these tokens has to wait. It then goes before later locks.
+  [[nodiscard]] virtual bool holds_up(std::span<const Token> tokens, bool writes) = 0;
+  [[nodiscard]] virtual bool is_locked(Token token) const = 0;
+};
+
+// Runs the commands of a script that holds no slot.
+class RemoteCalls {
+ public:
+  virtual ~RemoteCalls() = default;
+
+  // Appends the reply. False: the script must be aborted without one.
+  [[nodiscard]] virtual bool call(const CommandSpec& spec, Args args, Reply& reply) = 0;
+};
+
+}  // namespace dyno

@@ -1,0 +1,98 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "ring/transactions/lock_order.h"
+
+#include <cstring>
+#include <utility>
+
+#include "protocol/peer_codec.h"
+
+namespace dyno {
+namespace {
+
+constexpr size_t kOrderHeadBytes = 1 + sizeof(uint32_t);
+constexpr size_t kVerdictBytes = 1 + sizeof(NodeIndex);
+constexpr int64_t kLockTimeoutMaxUs = 3'600'000'000;
+
+struct OwnerBody {
+  NodeIndex node = 0;
+  Token token = 0;
+  std::string_view key;
+
+  void visit(auto& codec) { codec(node, token, key); }
+};
+
+struct OrderBody {
+  LockOrder& order;
+  uint8_t verb = 0;
+  uint8_t level = 0;
+  std::vector<OwnerBody> others = {};
+
+  void visit(auto& codec) {
+    codec(verb, order.id.process, order.id.number, order.is_exclusive, order.is_whole,
+          order.is_patient, order.prepares, order.extends, level, order.age, order.timeout_us,
+          others);
+    codec.require(verb <= static_cast<uint8_t>(LockOrder::Verb::kResolve) && level < kLevelCount &&
+                  order.timeout_us > 0 && order.timeout_us <= kLockTimeoutMaxUs);
+  }
+};
+
+}  // namespace
+
+std::string with_lock_order(const LockOrder& order, std::string_view context) {
+  LockOrder fields = order;
+  OrderBody body{fields, static_cast<uint8_t>(order.verb), static_cast<uint8_t>(order.level)};
+  for (const Owner& other : order.others) {
+    body.others.push_back({other.node, other.key.token, other.key.name});
+  }
+  std::string out(kOrderHeadBytes, '\2');
+  BodyWriter writer(&out);
+  body.visit(writer);
+  const auto size = static_cast<uint32_t>(out.size() - kOrderHeadBytes);
+  std::memcpy(&out[1], &size, sizeof size);
+  return out.append(context);
+}
+
+std::optional<LockOrder> take_lock_order(std::string* context) {
+  uint32_t size = 0;
+  if (context->size() < kOrderHeadBytes) return std::nullopt;
+  std::memcpy(&size, &(*context)[1], sizeof size);
+  if (size > context->size() - kOrderHeadBytes) return std::nullopt;
+  LockOrder order;
+  OrderBody body{order};
+  if (!read_body(std::string_view(*context).substr(kOrderHeadBytes, size), &body)) {
+    return std::nullopt;
+  }
+  order.verb = static_cast<LockOrder::Verb>(body.verb);
+  order.level = static_cast<Level>(body.level);
+  for (const OwnerBody& other : body.others) {
+    order.others.push_back({other.node, {0, std::string(other.key), other.token}});
+  }
+  context->erase(0, kOrderHeadBytes + size);
+  return order;
+}
+
+std::string with_verdict(Verdict verdict, NodeIndex node, std::string_view replies) {
+  std::string out(kVerdictBytes, static_cast<char>(verdict));
+  std::memcpy(&out[1], &node, sizeof node);
+  return out.append(replies);
+}
+
+LockReply read_verdict(std::string answer) {
+  const auto verdict = answer.size() < kVerdictBytes ? Verdict::kUnknown : Verdict{answer.front()};
+  if (verdict == Verdict::kRefused) {
+    answer = answer.substr(0, answer.find("\r\n")) + "\r\n";
+    // See coordinator.h.
+    const bool is_unknown = answer.starts_with("-UNKNOWN") || answer.starts_with("-ERR Dynomite");
+    return {is_unknown ? Verdict::kUnknown : Verdict::kRefused, kNoNode, std::move(answer)};
+  }
+  if (verdict != Verdict::kDone && verdict != Verdict::kBusy && verdict != Verdict::kGone &&
+      verdict != Verdict::kCommitted) {
+    return {Verdict::kUnknown, kNoNode, "-UNKNOWN an owner's answer cannot be understood\r\n"};
+  }
+  NodeIndex node = kNoNode;
+  std::memcpy(&node, &answer[1], sizeof node);
+  answer.erase(0, kVerdictBytes);
+  return {verdict, node, std::move(answer)};
+}
+
+}  // namespace dyno

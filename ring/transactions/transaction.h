@@ -1,0 +1,153 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The coordinator of one transaction over several owners, by two-phase locking. Each key is locked
+// where a write of it would run (lock_table.h). Commands and their contexts are opaque.
+//
+// lock() asks all owners at once. If one is busy, it releases the others, waits for that one, and
+// then asks the others again. It keeps its age, so it is the oldest in the end. Then one of these:
+//
+//   release()            the commands only read, and ran when their locks were granted
+//   commit()             they were prepared, and run now
+//   step()... release()  each command depends on earlier replies; extend() locks further keys
+//
+// A transaction that has written cannot start again, so it has to wait while it holds locks. One
+// that may come to this first takes the *turn*, a lock that only one can have, and then counts as
+// the oldest of all.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <memory>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "ring/transactions/transaction_host.h"
+
+namespace dyno {
+
+// For the host's thread, one call at a time. Errors are in RESP.
+class Transaction : public std::enable_shared_from_this<Transaction> {
+ public:
+  // The name of the key whose token stands for the turn.
+  static constexpr std::string_view kTurnKey = "dyno:turn";
+  // The error of extend() if the transaction has to start again, with the turn.
+  static constexpr std::string_view kNeedsTurn = "-TRYAGAIN the transaction needs the turn\r\n";
+  static constexpr std::string_view kUnknownError =
+      "-UNKNOWN a command on several owners was interrupted; a part may have been applied\r\n";
+
+  // The keys of one owner.
+  struct Part {
+    NodeIndex node = kNoNode;
+    std::vector<RequestKey> keys;
+    std::string reply;  // To its commands.
+  };
+  struct Work {
+    std::string context;
+    std::string commands;
+  };
+  struct Wish {
+    std::vector<RequestKey> keys;
+    bool writes = false;
+    bool prepares = false;
+    std::optional<RequestKey> turn;  // Given if it takes the turn.
+    // What goes with the request for a part's locks. Called anew for each attempt.
+    std::function<Work(const Part&)> work;
+  };
+  // Gets an error, or an empty text.
+  using Then = std::function<void(std::string)>;
+
+  Transaction(TransactionHost& host, Level level, uint64_t client);
+  ~Transaction();
+  Transaction(const Transaction&) = delete;
+  Transaction& operator=(const Transaction&) = delete;
+
+  // Releases any earlier locks first. After an error nothing is locked. REQUIRES: !has_written().
+  void lock(Wish wish, Then then);
+  // Those of lock(), with the replies to it or to commit().
+  [[nodiscard]] const std::vector<Part>& parts() const { return parts_; }
+  // kNoNode: the token is not locked.
+  [[nodiscard]] NodeIndex node_of(Token token) const;
+
+  // Ends the transaction. REQUIRES: it has prepared.
+  void commit(Then then);
+
+  void extend(std::vector<RequestKey> keys, Then then);
+  // Locks all keys of these nodes.
+  void extend_to_nodes(const std::vector<Owner>& nodes, bool writes, Then then);
+  struct Step {
+    NodeIndex node = kNoNode;
+    std::vector<RequestKey> keys;
+    Work work;
+    bool writes = false;
+    bool is_whole = false;  // Its key only leads to the node.
+  };
+  // The verdict is kDone, or else `bytes` is the error for the whole transaction.
+  void step(Step step, std::function<void(LockReply)> then);
+  // Whether a step that writes may have run.
+  [[nodiscard]] bool has_written() const { return has_written_; }
+  // It has had an effect by other means.
+  void note_written() { has_written_ = true; }
+  // The error for a transaction that cannot go on because of `cause`.
+  [[nodiscard]] std::string failure(std::string cause);
+
+  // Nobody waits for the answers.
+  void release();
+
+ private:
+  // A node that was asked for locks.
+  struct Asked {
+    RequestKey key;
+    int64_t sure_until_us =
+        kNever;  // Its locks hold at least so long; kNever: it has granted none.
+  };
+  // Requests for locks that are on their way together.
+  struct Round;
+  using Parts = std::vector<Part*>;
+  // kDone, or the first other reply, with the node that was asked.
+  using RoundThen = std::function<void(LockReply)>;
+
+  void attempt();
+  void lock_parts();
+  void end_attempt(LockReply reply);
+  // Groups the keys that are not locked yet.
+  [[nodiscard]] std::vector<Part> place(const std::vector<RequestKey>& keys);
+  [[nodiscard]] NodeIndex runner_of(Token token) const;
+  [[nodiscard]] LockOrder order(LockOrder::Verb verb) const;
+  [[nodiscard]] LockOrder lock_order(bool is_patient) const;
+  void begin_round(const Parts& parts, LockOrder order, bool has_work, RoundThen then);
+  void ask(const std::shared_ptr<Round>& round, Part* part);
+  // `part` is valid only until the round has ended.
+  void answered(const std::shared_ptr<Round>& round, Part* part, const Owner& expected,
+                int64_t asked_us, LockReply reply);
+  void lock_further(std::vector<Part> parts, LockOrder order, Then then);
+  void end_commit(const std::vector<LockReply>& replies, const Then& then);
+  void renew_later();
+  [[nodiscard]] bool has_lost_locks() const;
+
+  TransactionHost& host_;
+  TransactionCounts& counts_;  // They outlive the host.
+  const Level level_;
+  const uint64_t client_;
+  const int64_t timeout_us_;
+  const uint64_t age_;
+  Wish wish_;
+  Then locked_;
+  int64_t began_us_ = 0;                    // Of lock(),
+  int64_t troubled_us_ = kNever;            // and since when its attempts have met errors.
+  NodeIndex busy_node_ = kNoNode;           // The last attempt has given way there.
+  std::map<NodeIndex, NodeIndex> detours_;  // Requests for these nodes have run at others.
+  bool has_written_ = false;
+
+  // Of the present attempt.
+  TransactionId id_;
+  bool has_turn_ = false;
+  std::vector<Part> parts_;
+  std::vector<Part> further_;
+  std::map<Token, NodeIndex> placed_;
+  std::map<NodeIndex, Asked> asked_;
+};
+
+}  // namespace dyno

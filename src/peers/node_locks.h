@@ -1,0 +1,76 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// What the threads of a node share of transactions over several owners: the lock table, which the
+// executor sees through this, the counts, and whether the other nodes know locks. Thread-safe.
+#pragma once
+
+#include <atomic>
+#include <cstdint>
+#include <mutex>
+#include <set>
+#include <string_view>
+#include <vector>
+
+#include "engine/execution/key_locks.h"
+#include "ring/transactions/lock_table.h"
+#include "ring/transactions/transaction_host.h"
+
+namespace dyno {
+
+class LaneHost;
+class Log;
+class RingState;
+
+class NodeLocks final : public KeyLocks {
+ public:
+  // `process` tells this process' transactions from all others.
+  NodeLocks(const RingState& ring, const Log& log, uint64_t process);
+
+  // The thread is woken when locks change, as when the disk has progressed. Call before it starts.
+  void add_thread(LaneHost& thread) { threads_.push_back(&thread); }
+
+  [[nodiscard]] LockTable& table() { return table_; }
+  [[nodiscard]] const LockTable& table() const { return table_; }
+  [[nodiscard]] TransactionCounts& counts() { return counts_; }
+  [[nodiscard]] TransactionId next_id() { return {process_, ++last_number_}; }
+
+  // The node has said hello, with these bits of Feature.
+  void greeted(NodeIndex node, uint64_t features);
+  // No member of the ring was last seen with a release that lacks locks.
+  [[nodiscard]] bool is_everywhere() const;
+
+  // This node has coordinated a transaction, or has been asked for a lock.
+  void note_use() { used_us_.store(clock_us(), std::memory_order_relaxed); }
+  [[nodiscard]] bool was_used_lately() const;
+  // A script with this key has needed several owners. Now and then, the log suggests a key group.
+  void note_script_across(std::string_view key);
+
+  // KeyLocks.
+  [[nodiscard]] bool has_any() const override { return table_.is_active(); }
+  [[nodiscard]] uint64_t epoch() const override { return table_.epoch(); }
+  [[nodiscard]] bool holds_up(std::span<const Token> tokens, bool writes) override {
+    return table_.holds_up(tokens, writes);
+  }
+  [[nodiscard]] bool is_locked(Token token) const override { return table_.is_locked(token); }
+
+ private:
+  [[nodiscard]] static int64_t clock_us();
+
+  const RingState& ring_;
+  const Log& log_;
+  const uint64_t process_;
+  std::vector<LaneHost*> threads_;
+  LockTable table_;
+  TransactionCounts counts_;
+  std::atomic<uint64_t> last_number_{0};
+  std::atomic<int64_t> used_us_{0};  // 0: never.
+  std::atomic<bool> has_older_{false};
+
+  mutable std::mutex mutex_;
+  std::set<NodeIndex> older_;  // Guarded by mutex_, as is what follows.
+  int64_t scripts_since_us_ = 0;
+  int64_t scripts_ = 0;
+  int64_t next_hint_us_ = 0;
+};
+
+}  // namespace dyno

@@ -1,0 +1,96 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Commands, scripts and transactions whose keys no single node runs. They lock their keys at the
+// owners (ring/transactions/transaction.h), and then run in one of two ways:
+//
+//   prepared   each owner gets its share with the request for the locks (prepared_commands.h). That
+//              takes two round trips, or one if nothing is written.
+//   by steps   a worker thread runs them here, one call after another (step_program.h).
+//
+// At a quorum level, a key is locked at its origin, so keys with several origins count as having
+// several owners. Where each rack is one node, that holds only while scripts with undeclared keys
+// make use of locks: otherwise one node stands in for the other origins.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <span>
+#include <string>
+#include <unordered_map>
+#include <vector>
+
+#include "src/routing/lane_transactions.h"
+#include "src/routing/locked_steps.h"
+#include "src/routing/special_commands.h"
+
+namespace dyno {
+
+// Network thread only.
+class CrossOwner {
+ public:
+  using Then = InFlightRequests::Then;
+
+  CrossOwner(const RingState& ring, const Lane& lane, ClientHome& home, Executor& executor,
+             const Config& config, NodeLocks& locks, const SpecialCommands& specials,
+             const RoutePlanner& planner, InFlightRequests& in_flight);
+  ~CrossOwner();
+
+  // The settings allow locks, and all nodes know them.
+  [[nodiscard]] bool is_enabled() const {
+    return !config_.ring.refuses_cross_slot && !config_.ring.redirect && locks_.is_everywhere();
+  }
+  // The next three REQUIRE is_enabled().
+  // A quorum read of several keys goes where their locks are.
+  [[nodiscard]] Route route_of(const Client& client, Route usual,
+                               std::span<const Token> tokens) const;
+  // Whether a request on these keys needs locks.
+  [[nodiscard]] bool spans_owners(std::span<const Token> tokens, Route route) const;
+  // Whether the command may use keys that it does not name, and could not do so at one owner.
+  [[nodiscard]] bool may_leave_owner(const Client& client, const CommandSpec& spec,
+                                     Args args) const;
+
+  // Neither calls `then`, with the reply, before it returns. `request` has the keys, the facts, the
+  // level, and whether it only reads.
+  void run_command(const Client& client, const CommandSpec& spec, Args args, RoutedRequest request,
+                   Then then);
+  // Takes the queue and the watches from the client.
+  void run_transaction(Client& client, RoutedRequest request, Then then);
+
+  [[nodiscard]] LaneTransactions& timers() { return host_; }
+  [[nodiscard]] const LaneTransactions& timers() const { return host_; }
+  [[nodiscard]] uint64_t lock_epoch() const { return locks_.epoch(); }
+  [[nodiscard]] bool is_idle() const { return jobs_.empty(); }
+
+ private:
+  struct Job;
+
+  [[nodiscard]] bool locks_origins() const;
+  [[nodiscard]] bool is_tagged(const CommandSpec& spec, Args args) const;
+  [[nodiscard]] bool needs_steps(const QueuedCommand& command) const;
+  [[nodiscard]] bool needs_turn(const QueuedCommand& command) const;
+  Job& add_job(const Client& client, RoutedRequest request, Then then);
+  void begin(Job& job);
+  void lock(Job& job, bool takes_turn);
+  [[nodiscard]] Transaction::Work work_of(const Job& job, NodeIndex node) const;
+  // The reply if the owners' answers to the locks end the job; else empty.
+  [[nodiscard]] std::string obstacle(const Job& job) const;
+  void run_prepared(Job& job);
+  void run_steps(Job& job);
+  void run_program(Job& job, StepWorkers::Worker& worker) const;  // On the worker's thread.
+  void finish(Job& job, std::string reply);
+
+  const RingState& ring_;
+  ClientHome& home_;
+  Executor& executor_;
+  const Config& config_;
+  NodeLocks& locks_;
+  const SpecialCommands& specials_;
+  const RoutePlanner& planner_;
+  LaneTransactions host_;
+  const StepContext step_context_;
+  std::unordered_map<const Job*, std::unique_ptr<Job>> jobs_;
+  StepWorkers workers_;  // They end first.
+};
+
+}  // namespace dyno
