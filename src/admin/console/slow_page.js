@@ -87,7 +87,7 @@ function detours(ring) {
     ['Per second', ([figure]) => rate(ring.total(figure)), 'number'],
     ['Most at', ([figure]) => ring.total(figure) ? node_link(ring.worst(figure)) : soft(kDash),
       'tight.host'],
-  ], rows);
+  ], rows.filter(([figure]) => ring.has(figure)), 'No node has reported.');
 }
 
 function differing_settings(ring, { settings }) {
