@@ -155,18 +155,20 @@ struct Petition {
   void visit(auto& codec) { codec(epoch, edit); }
 };
 
+struct RingSetting {
+  std::string name;
+  std::string value;
+  void visit(auto& codec) { codec(name, value); }
+};
 // Sent in place of a hello, again and again on new links until the answer is final.
 struct Join {
   uint32_t magic = kPeerMagic;
   std::string_view cluster;  // Empty: any.
   uint64_t ring_id = 0;      // Of the ring that it has been in; 0: none.
   Applicant applicant;
-  void visit(auto& codec) { codec(magic, cluster, ring_id, applicant); }
-};
-struct RingSetting {
-  std::string name;
-  std::string value;
-  void visit(auto& codec) { codec(name, value); }
+  std::vector<RingSetting> settings = {};  // Those that the ring must have, too.
+  bool has_data = false;                   // So it can only be a member already.
+  void visit(auto& codec) { codec(magic, cluster, ring_id, applicant, settings, has_data); }
 };
 struct JoinAnswer {
   enum class Result : uint8_t { kJoined, kAskAgain, kRefused };

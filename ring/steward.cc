@@ -83,8 +83,15 @@ bool Steward::is_of_known_epoch(NodeIndex from, const Standing& standing) {
 }
 
 JoinAnswer Steward::answer_join(const Join& join) {
+  std::vector<RingSetting> settings = settings_ ? settings_() : std::vector<RingSetting>();
+  for (const auto& [name, value] : join.settings) {
+    const auto own = std::ranges::find(settings, name, &RingSetting::name);
+    if (own == settings.end() || own->value == value) continue;
+    return {JoinAnswer::Result::kRefused, name + ": expected the ring's '" + own->value +
+                                              "', or no setting; got '" + value + "'"};
+  }
   JoinAnswer answer = changes_.petitions().answer(join);
-  if (answer.result == JoinAnswer::Result::kJoined && settings_) answer.settings = settings_();
+  if (answer.result == JoinAnswer::Result::kJoined) answer.settings = std::move(settings);
   return answer;
 }
 

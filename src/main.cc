@@ -15,6 +15,7 @@
 #include <string>
 #include <string_view>
 #include <system_error>
+#include <utility>
 #include <vector>
 
 #include "engine/base/limits.h"
@@ -27,33 +28,14 @@
 #include "src/config/config.h"
 #include "src/delta_dump.h"
 #include "src/import_program.h"
-#include "src/network/open_files.h"
+#include "src/os/control_group.h"
 #include "src/os/daemon.h"
 #include "src/os/systemd.h"
+#include "src/server/ring_start.h"
 #include "src/server/server.h"
 #include "src/stats/log.h"
 
 namespace {
-
-// Each client needs a file descriptor. The start lowers maxclients to what the kernel allows; a
-// CONFIG SET beyond that is refused.
-void bound_clients_by_files(dyno::Config& config, dyno::ConfigTable& table) {
-  const int64_t own_files = dyno::own_files(config, dyno::thread_count(config));
-  const int64_t wanted = config.client.maxclients;
-  const int64_t possible = dyno::raise_open_files(wanted, own_files);
-  if (possible < wanted) {
-    std::fprintf(stderr, "client.maxclients is lowered from %lld to %lld: see ulimit -n\n",
-                 static_cast<long long>(wanted), static_cast<long long>(possible));
-    config.client.maxclients = possible;
-  }
-  table.on_change("maxclients", [&config, own_files]() -> std::optional<std::string> {
-    const int64_t changed = config.client.maxclients;
-    const int64_t fitting = dyno::raise_open_files(changed, own_files);
-    if (fitting >= changed) return std::nullopt;
-    return "The operating system is not able to handle the specified number of clients, try with " +
-           std::to_string(fitting);
-  });
-}
 
 // The bounds of a script's recursion count on this size. The default follows `ulimit -s`, and is
 // only 2 MiB where that is unlimited.
@@ -179,7 +161,6 @@ int main(int argc, char** argv) {
   for (const std::string& warning : loaded.warnings) {
     dyno::Log(config.log).write(dyno::LogLevel::kWarning, warning);
   }
-  bound_clients_by_files(config, table);
   set_stack_of_threads();
   dyno::memory::reserve_span_range();
   std::set_terminate(explain_exception);
@@ -187,7 +168,15 @@ int main(int argc, char** argv) {
   std::signal(SIGPIPE, SIG_IGN);
   std::signal(SIGXFSZ, SIG_IGN);  // Likewise for a file that grows too large.
   std::signal(SIGHUP, SIG_IGN);   // As in Redis: tools that rotate logs send it.
-  dyno::Server server(config, table, limits, dyno::all_commands());
+  limits.machine_bytes = dyno::usable_memory_bytes();
+  dyno::RingStart start = dyno::find_ring(config, table, limits);
+  if (!start.error.empty()) {
+    const dyno::Log log(config.log);
+    log.write(dyno::LogLevel::kWarning, "cannot start: " + start.error);
+    log.flush(/*patience_ms=*/1000);
+    return start.exit_code;
+  }
+  dyno::Server server(config, table, limits, dyno::all_commands(), std::move(start.membership));
   Companions companions(server, daemon);
   const int exit_code = server.run(companions);
   server.log().flush(/*patience_ms=*/1000);

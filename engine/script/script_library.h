@@ -53,9 +53,9 @@ class ScriptLibrary {
   void clear();
 
   // Allows scripts to use any key, as in Redis, because this node has them all. Otherwise, they may
-  // use only the keys that they are given. Called before the threads start.
-  void set_all_keys_here() { all_keys_here_ = true; }
-  [[nodiscard]] bool all_keys_here() const { return all_keys_here_; }
+  // use only the keys that they are given.
+  void set_all_keys_here(bool are_here = true) { all_keys_here_.store(are_here); }
+  [[nodiscard]] bool all_keys_here() const { return all_keys_here_.load(); }
 
   // Changes when scripts are dropped: whoever caches scripts must drop them, too.
   [[nodiscard]] uint64_t edition() const { return edition_.load(std::memory_order_relaxed); }
@@ -70,7 +70,7 @@ class ScriptLibrary {
   std::deque<std::string> names_;  // In order of arrival.
   size_t text_bytes_ = 0;
   std::atomic<uint64_t> edition_{0};
-  bool all_keys_here_ = false;
+  std::atomic<bool> all_keys_here_{false};
 };
 
 // The library of this process.

@@ -63,6 +63,10 @@ JoinAnswer Petitions::answer(const Join& join) {
     return {document.epoch == 0 ? Result::kAskAgain : Result::kRefused,
             "the node belongs to another ring"};
   }
+  if (join.has_data && member_for(join.applicant, members_.facts(), document) == kNoNode) {
+    return {Result::kRefused,
+            "the node has data, and is no member: expected an empty storage.path"};
+  }
   auto [is_made, refusal] = pursue({.joins = {join.applicant}});
   if (!is_made) {
     const bool is_final = refusal && !refusal.may_pass;

@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "protocol/contains.h"
 #include "protocol/peer_message.h"
 
 namespace dyno {
@@ -11,7 +12,12 @@ namespace dyno {
 CatalogExchange::CatalogExchange(Catalog& catalog, uint64_t process,
                                  const std::vector<NodeIndex>& peers)
     : catalog_(catalog), process_(process) {
-  for (NodeIndex node : peers) peers_[node] = {};
+  set_peers(peers);
+}
+
+void CatalogExchange::set_peers(const std::vector<NodeIndex>& peers) {
+  std::erase_if(peers_, [&](const auto& each) { return !contains(peers, each.first); });
+  for (NodeIndex node : peers) peers_.try_emplace(node);
 }
 
 void CatalogExchange::greeted(NodeIndex node, bool shares) {

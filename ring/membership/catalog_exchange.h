@@ -34,6 +34,8 @@ class CatalogExchange {
   // `process` differs from that of all earlier processes of this node, and from 0.
   CatalogExchange(Catalog& catalog, uint64_t process, const std::vector<NodeIndex>& peers);
 
+  // The members of the ring have changed.
+  void set_peers(const std::vector<NodeIndex>& peers);
   // A link to or from the peer has come up. `shares`: it keeps a catalog.
   void greeted(NodeIndex node, bool shares);
   void set_up(NodeIndex node, bool is_up) { peers_.at(node).is_up = is_up; }

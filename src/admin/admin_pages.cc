@@ -40,8 +40,7 @@ AdminPage metrics_page(Server& server, const AdminRequest& request) {
 AdminPage ready_page(Server& server) {
   RingNode* ring = server.ring();
   if (ring == nullptr) return {.body = "ready\n"};
-  const std::string state(node_state_name(ring->view()->nodes[ring->self()].state));
-  return {.status = ring->is_ready() ? 200 : 503, .body = state + "\n"};
+  return {.status = ring->is_ready() ? 200 : 503, .body = ring->standing() + "\n"};
 }
 
 AdminPage levels_page(Server& server) {
@@ -75,16 +74,17 @@ AdminPage alone_page() {
 
 // RING STATUS for programs: one object per node.
 AdminPage ring_json_page(const RingNode& ring) {
-  const Topology& topology = ring.topology();
-  const std::vector<NodeStatus> statuses = ring.statuses();
-  const std::vector<PeerAddress> addresses = ring.addresses();
-  const std::vector<HeldWrites> backlogs = ring.figure_exchange().backlogs(*ring.view());
+  const SharedView view = ring.view();
+  const Topology& topology = *view->epoch;
+  const std::vector<NodeStatus> statuses = ring.statuses(*view);
+  const std::vector<PeerAddress> addresses = addresses_in(*view);
+  const std::vector<HeldWrites> backlogs = ring.figure_exchange().backlogs(*view);
   std::string body;
   auto add = [&body](std::string_view name, const std::string& json) {
     body += (body.ends_with('{') ? "" : ",") + json_quoted(name) + ":" + json;
   };
   for (NodeIndex index = 0; index < statuses.size(); ++index) {
-    if (topology.is_retired(index)) continue;
+    if (!topology.is_listed(index)) continue;
     const Topology::Node& node = topology.node(index);
     std::string remarks;
     for (const std::string& remark : statuses[index].remarks) {
@@ -95,7 +95,7 @@ AdminPage ring_json_page(const RingNode& ring) {
     add("dc", json_quoted(node.dc));
     add("rack", json_quoted(node.rack));
     add("address", json_quoted(addresses[index].text()));
-    add("token", std::to_string(node.tokens.front()));
+    add("token", node.tokens.empty() ? "null" : std::to_string(node.tokens.front()));
     add("tokens", std::to_string(node.tokens.size()));
     add("owns_percent", topology.owned_percent(index));
     add("is_this_node", index == ring.self() ? "true" : "false");
@@ -173,13 +173,14 @@ AdminPage admin_page(Server& server, const AdminRequest& request) {
   if (const auto map = dynomite_token_map(server, request)) return json_page(*map);
   if (path == "/cluster_describe") {
     if (server.ring() == nullptr) return alone_page();
-    const RingNode& node = *server.ring();
-    return json_page(node.topology().describe_json(node.addresses()));
+    const SharedView view = server.ring()->view();
+    return json_page(view->epoch->describe_json(addresses_in(*view)));
   }
   if (path == "/ring") {
     if (server.ring() == nullptr) return alone_page();
-    const RingNode& node = *server.ring();
-    return {.body = node.topology().describe_status(node.statuses(), node.addresses())};
+    const SharedView view = server.ring()->view();
+    return {.body =
+                view->epoch->describe_status(server.ring()->statuses(*view), addresses_in(*view))};
   }
   if (path == "/ring.json") {
     return server.ring() == nullptr ? alone_page() : ring_json_page(*server.ring());

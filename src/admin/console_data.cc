@@ -46,12 +46,11 @@ void add_report(const RingRecord& record, NodeIndex node, std::string_view silen
 
 void add_ring_nodes(const RingNode& ring, const RingRecord& record, JsonWriter& json) {
   const SharedView view = ring.view();
-  const std::vector<NodeStatus> statuses = ring.statuses();
+  const std::vector<NodeStatus> statuses = ring.statuses(*view);
   const std::vector<HeldWrites> backlogs = ring.figure_exchange().backlogs(*view);
-  const Topology& topology = ring.topology();
-  const size_t count = std::min({view->nodes.size(), statuses.size(), topology.nodes().size()});
-  for (NodeIndex index = 0; index < count; ++index) {
-    if (topology.is_retired(index)) continue;
+  const Topology& topology = *view->epoch;
+  for (NodeIndex index = 0; index < view->nodes.size(); ++index) {
+    if (!topology.is_listed(index)) continue;
     const Topology::Node& node = topology.node(index);
     const View::NodeView& seen = view->nodes[index];
     json.open('{').add("number", index).add("dc", node.dc).add("rack", node.rack);

@@ -38,7 +38,7 @@ std::string object_of(const JsonMembers& members) {
 class TokenMap {
  public:
   TokenMap(const RingNode& ring, std::string_view host_header)
-      : topology_(ring.topology()), known_(*ring.view()->addresses) {
+      : view_(ring.view()), topology_(*view_->epoch), known_(*view_->addresses) {
     const std::string host(host_header);
     auto asked = parse_listen_address(host);
     if (!asked) asked = parse_listen_address(host + ":80");
@@ -107,6 +107,7 @@ class TokenMap {
     return servers;
   }
 
+  const SharedView view_;
   const Topology& topology_;
   std::vector<NodeAddresses> known_;
 };

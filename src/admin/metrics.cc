@@ -99,9 +99,9 @@ void add_peers(const RingNode& ring, const LaneFigures& figures, std::string* pa
   const SharedView view = ring.view();
   const std::vector<PeerAddress> addresses = ring.addresses();
   std::vector<Peer> peers;
-  for (NodeIndex index = 0; index < view->nodes.size(); ++index) {
-    if (index == ring.self() || ring.topology().is_retired(index)) continue;
-    const Topology::Node& node = ring.topology().node(index);
+  for (NodeIndex index = 0; index < std::min(view->nodes.size(), figures.peers.size()); ++index) {
+    if (index == ring.self() || !view->epoch->is_listed(index)) continue;
+    const Topology::Node& node = view->epoch->node(index);
     peers.push_back({place_labels(node) + "," + metric_label("peer", addresses[index].text()),
                      view->nodes[index], figures.peers[index]});
   }
@@ -136,7 +136,7 @@ void add_identity(Server& server, std::string* page) {
            "1");
   const RingNode* ring = server.ring();
   MetricFamily(page, "node_info", "gauge", "1, with the place of the node if it is of a ring.")
-      .add(ring == nullptr ? "" : place_labels(ring->topology().node(ring->self())), "1");
+      .add(ring == nullptr ? "" : place_labels(ring->topology()->node(ring->self())), "1");
 }
 
 void add_keys_and_limits(Server& server, std::string* page) {

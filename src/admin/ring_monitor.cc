@@ -219,10 +219,9 @@ EventLog::Ring RingMonitor::ring_now() const {
   EventLog::Ring ring{.levels = to_lower(level_name(levels.read.get())) + " " +
                                 to_lower(level_name(levels.write.get()))};
   const SharedView view = node->view();
-  const Topology& topology = node->topology();
-  for (NodeIndex index = 0; index < std::min(view->nodes.size(), topology.nodes().size());
-       ++index) {
-    if (!topology.is_retired(index)) ring.states[index] = view->nodes[index].state;
+  const Topology& topology = *view->epoch;
+  for (NodeIndex index = 0; index < view->nodes.size(); ++index) {
+    if (topology.is_listed(index)) ring.states[index] = view->nodes[index].state;
   }
   return ring;
 }

@@ -26,19 +26,22 @@ void add_conflicts(Replica& replica, Section* s) {
   s->add("ring_conflicts_type", counts.type_conflicts.load());
 }
 
+// In the order of Role.
+constexpr std::string_view kRoleNames[] = {"spare", "active",  "leaving",
+                                           "left",  "removed", "departed"};
+
 void add_nodes(const Topology& topology, const View& view, Section* s) {
   int64_t nodes_up = 0;
   int64_t nodes_normal = 0;
-  for (const View::NodeView& node : view.nodes) {
-    nodes_up += node.state != NodeState::kDown;
-    nodes_normal += node.state == NodeState::kNormal;
-  }
   size_t nodes = 0;
-  std::set<uint16_t> dcs;
-  for (const Topology::Rack& rack : topology.racks()) {
-    nodes += rack.nodes.size();
-    dcs.insert(rack.dc_index);
+  for (NodeIndex node = 0; node < view.nodes.size(); ++node) {
+    if (!topology.is_listed(node)) continue;
+    ++nodes;
+    nodes_up += view.nodes[node].state != NodeState::kDown;
+    nodes_normal += view.nodes[node].state == NodeState::kNormal;
   }
+  std::set<uint16_t> dcs;
+  for (const Topology::Rack& rack : topology.racks()) dcs.insert(rack.dc_index);
   s->add("ring_nodes", nodes);
   s->add("ring_nodes_up", nodes_up);
   s->add("ring_nodes_normal", nodes_normal);
@@ -109,9 +112,9 @@ void add_repairs(const AntiEntropyCounts& counts, Section* s) {
 
 void add_ring(RingNode& ring, std::string* text) {
   Section s(text, "Ring");
-  const Topology& topology = ring.topology();
+  const SharedView view = ring.view();
+  const Topology& topology = *view->epoch;
   const Topology::Node& own = topology.node(ring.self());
-  SharedView view = ring.view();
   LaneFigures figures = ring.figures();
   s.add("ring_state", node_state_name(view->nodes[ring.self()].state));
   s.add("ring_primary", primary_role(topology, ring.self(), *view));
@@ -121,6 +124,10 @@ void add_ring(RingNode& ring, std::string* text) {
   s.add("ring_rack", own.rack);
   s.add("ring_address", ring.addresses()[ring.self()].text());
   s.add("ring_incarnation", ring.identity().incarnation);
+  s.add("ring_node", topology.member(ring.self()).name);
+  s.add("ring_role", kRoleNames[static_cast<size_t>(topology.member(ring.self()).role)]);
+  s.add("ring_epoch", topology.epoch());
+  s.add("ring_phase", phase_name(topology.phase()));
   add_catalog(ring.catalog(), &s);
   add_nodes(topology, *view, &s);
   add_hints(figures, &s);

@@ -27,14 +27,18 @@ RingNode* ring_of(Context& c) {
 }
 
 void describe_ring(Context& c) {
-  if (RingNode* node = ring_of(c)) c.reply.verbatim(node->topology().describe(node->addresses()));
+  RingNode* node = ring_of(c);
+  if (node == nullptr) return;
+  const SharedView view = node->view();
+  c.reply.verbatim(view->epoch->describe(addresses_in(*view)));
 }
 
 void owners(Context& c) {
   RingNode* node = ring_of(c);
   if (node == nullptr) return;
   Token token = c.keyspace.hash(c.args[2]).token;
-  std::string text = node->topology().describe_owners(token, node->addresses());
+  const SharedView view = node->view();
+  std::string text = view->epoch->describe_owners(token, addresses_in(*view));
   if (const std::string_view group = key_group_of(c.args[2], c.keyspace.hash_rule());
       !group.empty()) {
     text.append("key group ").append(group).append("\n");
@@ -45,7 +49,8 @@ void owners(Context& c) {
 void status(Context& c) {
   RingNode* node = ring_of(c);
   if (node == nullptr) return;
-  c.reply.verbatim(node->topology().describe_status(node->statuses(), node->addresses()));
+  const SharedView view = node->view();
+  c.reply.verbatim(view->epoch->describe_status(node->statuses(*view), addresses_in(*view)));
 }
 
 // No stream has what an earlier process has left on disk. A peer claims nothing beyond this one's
@@ -60,12 +65,12 @@ const char* link_state(Server& server, const View::NodeView& peer) {
 void hints(Context& c) {
   RingNode* node = ring_of(c);
   if (node == nullptr) return;
-  LaneFigures figures = node->figures();
   const SharedView view = node->view();
+  LaneFigures figures = node->figures();
   std::vector<PeerAddress> addresses = node->addresses();
   std::string text;
-  for (NodeIndex index : node->topology().node(node->self()).sharers) {
-    const Topology::Node& peer = node->topology().node(index);
+  for (NodeIndex index : view->epoch->node(node->self()).sharers) {
+    const Topology::Node& peer = view->epoch->node(index);
     const LaneFigures::Peer& hint = figures.peers[index];
     const char* linked = link_state(server_of(c), view->nodes[index]);
     text += peer.dc + " " + peer.rack + " " + addresses[index].text() + " writes " +
@@ -105,7 +110,7 @@ void forget(Context& c) {
   if (node == nullptr) return;
   const std::vector<PeerAddress> addresses = node->addresses();
   for (NodeIndex index = 0; index < addresses.size(); ++index) {
-    if (addresses[index].text() != c.args[2] || node->topology().is_retired(index)) continue;
+    if (addresses[index].text() != c.args[2] || node->topology()->is_retired(index)) continue;
     if (node->view()->nodes[index].state != NodeState::kDown) {
       return c.error("ERR that node is there");
     }
@@ -152,7 +157,7 @@ void watch(Context& c) {
   const std::string_view name = c.args[2];
   // Removes an expired key now, so that its later removal does not count as a change.
   static_cast<void>(Key(c, name, Key::Use::kPeek));
-  if (node->topology().is_single_replica()) {
+  if (node->topology()->is_single_replica()) {
     return answer_version(c, node->held_watches().watch(c, name));
   }
   Replica& replica = node->replica();
@@ -194,7 +199,8 @@ void applied(Context& c) {
   if (*stamp == 0) stamp = node->replica().clock().last();
   RackSet racks = node->racks_with(*stamp);
   std::vector<int64_t> numbers = {static_cast<int64_t>(*stamp)};
-  for (const Topology::Rack& rack : node->topology().racks()) {
+  const SharedTopology topology = node->topology();
+  for (const Topology::Rack& rack : topology->racks()) {
     if (racks.contains(rack.number)) numbers.push_back(rack.number);
   }
   c.reply.array(numbers.size());

@@ -102,7 +102,7 @@ void client_tracking(Context& c) {
   if (!refusal.empty()) return c.error(refusal);
   // The node sees the changes of all keys only if it has them all.
   RingNode* ring = server_of(c).ring();
-  if (request.broadcasts && ring != nullptr && !ring->topology().owns_all(ring->self())) {
+  if (request.broadcasts && ring != nullptr && !ring->topology()->owns_all(ring->self())) {
     return c.error("ERR BCAST needs a node that has all keys, but this rack has several nodes");
   }
   request.options.mode = request.mode();

@@ -79,8 +79,8 @@ void transfer_begin(Context& c) {
   if (ring != nullptr) {
     if (const auto why = ring->why_not_level(Level::kDcPrimary)) return c.error("ERR " + *why);
     client.read_level = client.write_level = Level::kDcPrimary;
-    const Topology& topology = ring->topology();
-    other_racks = std::ssize(topology.dcs()[topology.node(ring->self()).dc_index].racks) - 1;
+    const SharedTopology topology = ring->topology();
+    other_racks = std::ssize(topology->dcs()[topology->node(ring->self()).dc_index].racks) - 1;
   } else if (!client.is_internal && server.replica_mode().get() != ReplicaMode::State::kOff) {
     return c.error("READONLY the node is loading a file, or follows a source");
   }

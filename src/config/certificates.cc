@@ -22,15 +22,19 @@ const std::string& path_of(const TlsFiles& files, TlsFile file) {
   return file == TlsFile::kKey ? files.key : files.authority;
 }
 
+}  // namespace
+
 // The others would refuse it, but only when they dial again, perhaps weeks later.
-std::string judge_own(const Config::Ring& ring, std::span<const std::string> uris) {
-  std::vector<Token> tokens;
-  if (std::string why = read_tokens(ring, &tokens); !why.empty()) return why;
+std::string Certificates::judge_own(std::span<const std::string> uris) const {
+  const Config::Ring& ring = config_.ring;
+  std::vector<Token> tokens = own_tokens_.value_or(std::vector<Token>());
+  if (!own_tokens_) {
+    if (!ring.join.empty()) return "";  // It does not know the name of its ring yet.
+    if (std::string why = read_tokens(ring, &tokens); !why.empty()) return why;
+  }
   return judge_names(uris, {ring.cluster.get(), ring.dc.get(), ring.rack.get(), tokens},
                      /*requires_name=*/false);
 }
-
-}  // namespace
 
 std::optional<std::string> Certificates::read(const char* section, const TlsFiles& files,
                                               TlsDemand demand, Context* context,
@@ -88,7 +92,7 @@ std::optional<std::string> Certificates::read_for_peers() {
     return std::nullopt;
   }
   return read("peer", files, TlsDemand::kRequired, &for_peers_,
-              [this](auto uris) { return judge_own(config_.ring, uris); });
+              [this](auto uris) { return judge_own(uris); });
 }
 
 std::optional<std::string> Certificates::follow(ConfigTable& table) {

@@ -8,8 +8,12 @@
 #include <memory>
 #include <mutex>
 #include <optional>
+#include <span>
 #include <string>
+#include <utility>
+#include <vector>
 
+#include "protocol/token.h"
 #include "src/config/config.h"
 #include "src/os/tls_stream.h"
 
@@ -19,6 +23,8 @@ class Certificates {
  public:
   explicit Certificates(const Config& config) : config_(config) {}
 
+  // Says which tokens the node was founded with; otherwise ring.tokens does. Before follow().
+  void name_own(std::vector<Token> tokens) { own_tokens_ = std::move(tokens); }
   // Read the files again. On failure the answer names the wrong setting and the reason, and the
   // previous certificates stay in use.
   [[nodiscard]] std::optional<std::string> read_for_clients();
@@ -44,7 +50,10 @@ class Certificates {
   // When each file was last written, as a text that is only good for comparing.
   [[nodiscard]] std::string times() const;
 
+  [[nodiscard]] std::string judge_own(std::span<const std::string> uris) const;
+
   const Config& config_;
+  std::optional<std::vector<Token>> own_tokens_;
   std::string seen_times_;  // times(), as of the last renew().
   mutable std::mutex mutex_;
   Context for_clients_;  // Guarded by mutex_, as is what follows.

@@ -231,6 +231,7 @@ bool ConfigTable::is_shared(std::string_view name) const {
                                                       "memory.maxmemory_samples",
                                                       "notify.",
                                                       "ring.log_conflicts",
+                                                      "ring.move_rate",
                                                       "ring.redirect",
                                                       "ring.timeout",
                                                       "server.active_expire_effort",
@@ -240,6 +241,19 @@ bool ConfigTable::is_shared(std::string_view name) const {
   if (row == nullptr || row->change != ConfigChange::kLive || row->sensitive) return false;
   return std::ranges::any_of(kSharedHeads,
                              [row](auto head) { return row->name.starts_with(head); });
+}
+
+bool ConfigTable::is_given(std::string_view name) const {
+  return contains(given_, name);
+}
+
+bool ConfigTable::adopt(std::string_view name, std::string_view text) {
+  const std::lock_guard lock(mutex_);
+  const ConfigRow* const row = find(name);
+  if (row == nullptr) return false;
+  const ParsedConfigValue parsed = parse(*row, text, "");
+  if (!parsed.refusal) write(*row, parsed.value);
+  return !parsed.refusal;
 }
 
 const ConfigRow* ConfigTable::find(std::string_view name) const {

@@ -147,6 +147,9 @@ struct Config {
     ConfigText seeds;   // joined with spaces; src/config/ring_membership.h reads them
     ConfigText dcs;     // likewise
     ConfigText retired;
+    ConfigText join;  // likewise
+    ConfigText node;
+    std::atomic<int64_t> move_rate{0};  // bytes per second; 0: no limit
     std::atomic<RingHash> hash{RingHash::kXxhash};
     std::atomic<int64_t> hash_seed{0};
     ConfigText hash_tag;
@@ -294,6 +297,12 @@ class ConfigTable {
   // With ring.scope = "ring", a CONFIG SET of it holds for all nodes.
   [[nodiscard]] bool is_shared(std::string_view name) const;
 
+  // The file, the environment or a flag has set it. REQUIRES: a name of the table, as section.key.
+  [[nodiscard]] bool is_given(std::string_view name) const;
+  // Sets a value that comes from the node's ring, also one that CONFIG SET could not, and calls
+  // nobody. False if there is no such setting, or no such value.
+  [[nodiscard]] bool adopt(std::string_view name, std::string_view text);
+
   // The whole table as a TOML file in which every key is a comment with its doc and default.
   [[nodiscard]] std::string print() const;
 
@@ -342,6 +351,7 @@ class ConfigTable {
   std::vector<ConfigView> views_;
   std::vector<std::pair<const ConfigRow*, Apply>> callbacks_;
   std::vector<std::pair<const ConfigRow*, std::function<void()>>> followers_;
+  std::vector<std::string> given_;  // Constant after load().
   std::string file_path_;
   ConfigFormat file_format_ = ConfigFormat::kToml;
   std::vector<ConfigValue> values_in_file_;  // By row, of a redis.conf: what it has given.

@@ -408,10 +408,15 @@ std::optional<std::string> replace_config_file(const std::string& name, std::str
   const std::string& path = file.native();
   struct stat status {};
   if (::stat(path.c_str(), &status) != 0) return std::strerror(errno);
+  return replace_file(path, content, status.st_mode & 07777);
+}
+
+std::optional<std::string> replace_file(const std::string& path, std::string_view content,
+                                        unsigned mode) {
   std::string beside = path + ".XXXXXX";
   const int fd = ::mkostemp(beside.data(), O_CLOEXEC);
   if (fd < 0) return std::strerror(errno);
-  bool ok = ::fchmod(fd, status.st_mode & 07777) == 0;
+  bool ok = ::fchmod(fd, mode) == 0;
   while (ok && !content.empty()) {
     const ssize_t count = ::write(fd, content.data(), content.size());
     ok = count > 0;
@@ -421,7 +426,7 @@ std::optional<std::string> replace_config_file(const std::string& name, std::str
   int error = errno;
   ok = ::close(fd) == 0 && ok;
   if (ok && ::rename(beside.c_str(), path.c_str()) == 0) {
-    const std::error_code synced = sync_folder(file.parent_path());
+    const std::error_code synced = sync_name(path);
     // A folder may be writable and not readable, and some file systems sync none.
     const bool is_excused =
         synced == std::errc::permission_denied || synced == std::errc::invalid_argument;

@@ -68,4 +68,8 @@ inline constexpr size_t kConfigFileBytesMax = size_t{1} << 20;
 [[nodiscard]] std::optional<std::string> replace_config_file(const std::string& name,
                                                              std::string_view content);
 
+// The same for a file that need not exist, and gets this mode.
+[[nodiscard]] std::optional<std::string> replace_file(const std::string& path,
+                                                      std::string_view content, unsigned mode);
+
 }  // namespace dyno

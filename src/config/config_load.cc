@@ -111,7 +111,8 @@ void append_comment(std::string& out, std::string_view text) {
 std::string check_without_replication(const Config& config, const RingMembership& membership) {
   constexpr std::string_view kWhy = ": this build has no replication (-Dreplication=false)\n";
   std::string errors;
-  if (!membership.alone) errors.append("ring.seeds").append(kWhy);
+  if (!membership.alone)
+    errors.append(config.ring.join.empty() ? "ring.seeds" : "ring.join").append(kWhy);
   if (config.storage.mode.load() == StorageMode::kDurable) {
     errors.append("storage.mode = durable").append(kWhy);
   }
@@ -164,6 +165,8 @@ ConfigTable::LoadResult ConfigTable::load(std::span<const char* const> args,
   }
   load_environment(env, load);
   load_flags(line, load);
+  for (const auto& [name, place] : load.places) given_.emplace_back(name);
+  if (!config_.ring.join.empty() && !is_given("ring.tokens")) config_.ring.tokens.set("auto");
   if (!load.ignored.empty()) load.notices.push_back(tell_ignored(load.ignored));
 
   LoadResult result{.secrets = std::move(load.secrets)};
@@ -193,7 +196,7 @@ ConfigTable::LoadResult ConfigTable::load(std::span<const char* const> args,
 
 // A node of a ring whose list was forgotten serves like any other, and replicates nothing.
 std::optional<std::string> ConfigTable::warn_of_loneliness() const {
-  if (!config_.ring.seeds.empty()) return std::nullopt;
+  if (!config_.ring.seeds.empty() || !config_.ring.join.empty()) return std::nullopt;
   for (const std::string_view name : {"ring.rack", "ring.dc"}) {
     const ConfigRow& row = *find(name);
     if (row.text->get() == row.fallback) continue;

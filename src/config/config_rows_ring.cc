@@ -87,11 +87,21 @@ void add_place_rows(std::vector<ConfigRow>& rows, Config& config) {
                  "replication factor of a datacenter."),
        ring_text("ring.tokens", "ring-tokens", ConfigKind::kList, "0", ring.tokens,
                  "Tokens of this node, from 0 to 4294967295, in ascending order. The node owns the "
-                 "range from each token up to the next token in its rack."),
+                 "range from each token up to the next token in its rack. With ring.join: auto, "
+                 "the default there, for an even share of the rack, or none for a spare."),
+       ring_text("ring.join", "ring-join", ConfigKind::kList, "", ring.join,
+                 "Peer addresses of nodes of a running ring, as host:port; a name may have several "
+                 "addresses. The node asks them until one admits it, and takes its members and "
+                 "settings from the ring. ring.seeds is then not needed."),
+       ring_text("ring.node", "ring-node", ConfigKind::kText, "", ring.node,
+                 "Name of a node with ring.join. A node with the name of a dead member replaces "
+                 "it. A name of the form host:port is also the address at which the others dial "
+                 "the node. Empty: its peer address."),
        ring_text("ring.seeds", "ring-seeds", ConfigKind::kList, "", ring.seeds,
                  "All nodes, as host:port:rack:dc:token, with one entry per token. This node's own "
                  "entry is optional, so all nodes can share one list. Empty: a single node without "
-                 "replication."),
+                 "replication. Once the members have changed, the list that the node has stored "
+                 "outranks this one."),
        ring_text("ring.dcs", "ring-dcs", ConfigKind::kList, "", ring.dcs,
                  "The datacenters in the order in which they joined, if that is not alphabetical. "
                  "The order numbers their racks, and must never change."),
@@ -214,6 +224,14 @@ void add_request_rows(std::vector<ConfigRow>& rows, Config& config) {
         .number = bind(ring.shutdown_wait_s),
         .doc = "How long a node that is told to stop keeps serving while a bootstrapping replica "
                "copies data from it. A second signal ends the wait."},
+       {.name = "ring.move_rate",
+        .alias = "ring-move-rate",
+        .shape = bytes(0, int64_t{1} << 40),
+        .fallback = "32mb",
+        .change = ConfigChange::kLive,
+        .number = bind(ring.move_rate),
+        .doc = "Bytes per second that this node copies from another one when ranges move to it. 0: "
+               "no limit."},
        {.name = "ring.hint_limit",
         .alias = "ring-hint-limit",
         .shape = bytes(1 << 20, int64_t{1} << 40),

@@ -63,7 +63,7 @@ void add_peer_rows(std::vector<ConfigRow>& rows, Config::Peer& peer) {
         .fallback = "127.0.0.1:8101",
         .text = &peer.listen,
         .doc = "Address for the other nodes, as host:port. Without peer.encrypt = all, keep this "
-               "port inside a network that you trust. Not opened by a node without seeds."},
+               "port inside a network that you trust. Not opened by a single node."},
        {.name = "peer.encrypt",
         .alias = "peer-encrypt",
         .shape = one_of(kEncryptNames),

@@ -182,7 +182,8 @@ Translation RedisTranslator::end_all(const Config& config, const ConfigPlaces& p
   }
   // Every node of a former cluster would serve all slots by itself.
   const auto cluster = places.find("ring.redis_cluster");
-  if (cluster != places.end() && cluster->second == cluster_enabled_ && config.ring.seeds.empty()) {
+  if (cluster != places.end() && cluster->second == cluster_enabled_ && config.ring.seeds.empty() &&
+      config.ring.join.empty()) {
     out.refuse(cluster->second, "cluster-enabled",
                "a node cannot join a Redis Cluster; use ring.seeds to list the nodes of a ring, or "
                "the flag --ring-redis-cluster yes for a single node");
@@ -201,7 +202,8 @@ void RedisTranslator::choose_persistence(const Config& config, const ConfigPlace
                "expected no, since storage.mode is not durable at " + places.at("storage.mode"));
   }
   // Redis keeps its data over a restart unless it is told not to.
-  if (!file_.empty() && !places.contains("rdb.save") && !is_durable && config.ring.seeds.empty()) {
+  if (!file_.empty() && !places.contains("rdb.save") && !is_durable && config.ring.seeds.empty() &&
+      config.ring.join.empty()) {
     out.set(file_, "save", std::string(kSaveRulesOfRedis));
   }
   const bool persists_as_redis = !has_mode && (append_only_ || !save_rules_.empty());

@@ -23,8 +23,7 @@ bool is_taken(const ListenAddress& address, const std::string& others) {
   });
 }
 
-// This node as its own settings describe it.
-std::string read_self(const Config& config, NodeSpec* self) {
+std::string read_listener(const Config& config, NodeSpec* self) {
   std::string listen = config.peer.listen.get();
   auto address = parse_listen_address(listen);
   if (!address || !address->unix_path.empty() || address->port == 0) {
@@ -41,6 +40,12 @@ std::string read_self(const Config& config, NodeSpec* self) {
   }
   self->host = address->host;
   self->port = address->port;
+  return "";
+}
+
+// This node as its own settings describe it.
+std::string read_self(const Config& config, NodeSpec* self) {
+  if (std::string why = read_listener(config, self); !why.empty()) return why;
   self->dc = config.ring.dc.get();
   self->rack = config.ring.rack.get();
   if (std::string why = read_tokens(config.ring, &self->tokens); !why.empty()) return why;
@@ -101,7 +106,50 @@ std::string check_key_groups(const Config& config) {
   return "";
 }
 
+std::optional<PeerAddress> parse_peer_address(std::string_view text) {
+  const auto address = parse_listen_address(text);
+  if (!address || address->port == 0 || host_of_listener(address->host).empty()) return {};
+  return PeerAddress{address->host, address->port};
+}
+
+std::string read_contacts(const Config& config, RingMembership* membership) {
+  const Config::Ring& ring = config.ring;
+  for (const std::string& text : split_config_list(ring.join.get())) {
+    const std::optional<PeerAddress> contact = parse_peer_address(text);
+    if (!contact) return "ring.join: expected host:port, a node's peer.listen; got '" + text + "'";
+    membership->contacts.push_back(*contact);
+  }
+  if (const std::string tokens = ring.tokens.get(); tokens != "auto" && tokens != "none") {
+    return "ring.tokens: expected auto or none, since the ring chooses the tokens of a node with "
+           "ring.join; got '" +
+           tokens + "'";
+  }
+  if (std::string why = bad_name("data center", ring.dc.get()); !why.empty())
+    return "ring.dc: " + why;
+  if (std::string why = bad_name("rack", ring.rack.get()); !why.empty()) return "ring.rack: " + why;
+  constexpr size_t kNodeBytesMax = 200;  // It is part of the name of a file.
+  const std::string name = ring.node.get();
+  if (!name.empty() && (!may_be_host(name) || name.size() > kNodeBytesMax)) {
+    return "ring.node: expected at most 200 bytes, without blanks and quotes";
+  }
+  membership->alone = false;
+  return read_claim(config, &membership->claim);
+}
+
 }  // namespace
+
+std::string read_claim(const Config& config, PlaceClaim* claim) {
+  NodeSpec self;
+  if (std::string why = read_listener(config, &self); !why.empty()) return why;
+  claim->listens = {host_of_listener(self.host), self.port};
+  claim->listed = parse_peer_address(config.ring.node.get()).value_or(claim->listed);
+  claim->clients = client_address_of(config);
+  if (config.ring.redis_cluster && claim->clients.port == 0) {
+    return "client.listen: expected host:port with a port from 1 to 65535, since "
+           "ring.redis_cluster is set, and other nodes tell it to clients; or client.announce";
+  }
+  return "";
+}
 
 ClientAddress client_address_of(const Config& config) {
   ClientAddress clients;
@@ -121,6 +169,7 @@ ClientAddress client_address_of(const Config& config) {
 std::string read_tokens(const Config::Ring& ring, std::vector<Token>* tokens) {
   for (const std::string& text : split_config_list(ring.tokens.get())) {
     auto token = parse_token(text);
+    if (text == "auto" || text == "none") return "ring.tokens: '" + text + "' needs ring.join";
     if (!token) return "ring.tokens: expected numbers from 0 to 4294967295; got '" + text + "'";
     // A token out of order has probably lost or gained a digit.
     if (!tokens->empty() && *token < tokens->back()) {
@@ -142,17 +191,12 @@ std::string read_membership(const Config& config, RingMembership* membership) {
     return "ring.hash: expected none, since ring.redis_cluster hashes keys as Redis Cluster does";
   }
   if (std::string why = check_key_groups(config); !why.empty()) return why;
+  if (!config.ring.join.empty()) return read_contacts(config, membership);
   std::vector<std::string> seeds = split_config_list(config.ring.seeds.get());
   if (seeds.empty()) return "";
   NodeSpec self;
   if (std::string why = read_self(config, &self); !why.empty()) return why;
-
-  membership->claim.listens = {host_of_listener(self.host), self.port};
-  membership->claim.clients = client_address_of(config);
-  if (config.ring.redis_cluster && membership->claim.clients.port == 0) {
-    return "client.listen: expected host:port with a port from 1 to 65535, since "
-           "ring.redis_cluster is set, and other nodes tell it to clients; or client.announce";
-  }
+  if (std::string why = read_claim(config, &membership->claim); !why.empty()) return why;
 
   const NodeSpec listener = self;
   const DataCenterPlan plan{split_config_list(config.ring.dcs.get()),

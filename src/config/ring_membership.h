@@ -1,12 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Which nodes the ring has and which of them this process is, as the configuration says: the seeds
-// and this node itself, whose own entry may or may not be among the seeds.
+// and this node itself, whose own entry may or may not be among the seeds. A node with ring.join
+// knows only whom to ask (src/server/ring_start.h).
 #pragma once
 
 #include <string>
 #include <vector>
 
+#include "protocol/change_messages.h"
 #include "ring/core/address_book.h"
 #include "ring/core/topology.h"
 #include "src/config/config.h"
@@ -14,11 +16,14 @@
 namespace dyno {
 
 struct RingMembership {
-  // Without seeds: no topology, no peer port, nothing is replicated or forwarded.
+  // Without seeds and contacts: no topology, no peer port, nothing is replicated or forwarded.
   bool alone = true;
   Topology topology;
   NodeIndex self = kNoNode;
-  PlaceClaim claim;  // But for the draw.
+  PlaceClaim claim;                   // But for the draw.
+  std::vector<PeerAddress> contacts;  // Those of ring.join.
+  std::vector<RingSetting> settings;  // See ring_settings.h.
+  std::string record_path;            // See member_record.h.
 };
 
 // Where clients reach this process: without a host when it listens everywhere.
@@ -27,6 +32,7 @@ struct RingMembership {
 // These return what was expected of the configuration instead; empty if it is good. The tokens are
 // this node's own.
 [[nodiscard]] std::string read_tokens(const Config::Ring& ring, std::vector<Token>* tokens);
+[[nodiscard]] std::string read_claim(const Config& config, PlaceClaim* claim);
 [[nodiscard]] std::string read_membership(const Config& config, RingMembership* membership);
 
 }  // namespace dyno

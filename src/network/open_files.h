@@ -3,19 +3,31 @@
 // The kernel's limit on open files, which bounds how many clients can be connected.
 #pragma once
 
+#include <atomic>
+#include <cstddef>
 #include <cstdint>
 
 #include "src/config/config.h"
 
 namespace dyno {
 
-// The files that clients must leave to a node with so many network threads.
-[[nodiscard]] int64_t own_files(const Config& config, int threads);
+// Each client needs a file descriptor. Lowers maxclients to what the kernel allows; a CONFIG SET
+// beyond that is refused.
+class OpenFiles {
+ public:
+  // `nodes`: those of its ring, or 1.
+  OpenFiles(Config& config, ConfigTable& table, int threads, size_t nodes);
 
-// Raises the process' soft limit as far as possible, since a large data set on disk and links to
-// other nodes need files, however many clients there are. Also tries to raise the hard limit if
-// `maxclients` connections do not fit. Returns the number of clients that fit, at most
-// `maxclients`. Never lowers a limit.
-[[nodiscard]] int64_t raise_open_files(int64_t maxclients, int64_t own_files);
+  // The ring has so many nodes now. Any thread.
+  void follow(size_t nodes);
+
+ private:
+  // The files that clients must leave to the node.
+  [[nodiscard]] int64_t own_files() const;
+
+  Config& config_;
+  const int threads_;
+  std::atomic<size_t> nodes_{0};
+};
 
 }  // namespace dyno

@@ -28,8 +28,9 @@ std::string_view record_of_entry(const CatalogEntry& entry) {
 
 std::vector<NodeIndex> other_nodes_of(const RingState& ring) {
   std::vector<NodeIndex> nodes;
-  for (NodeIndex node = 0; node < ring.topology().nodes().size(); ++node) {
-    if (node != ring.self() && !ring.topology().is_retired(node)) nodes.push_back(node);
+  const SharedTopology topology = ring.topology();
+  for (NodeIndex node = 0; node < topology->nodes().size(); ++node) {
+    if (node != ring.self() && !topology->is_gone(node)) nodes.push_back(node);
   }
   return nodes;
 }
@@ -44,7 +45,8 @@ CatalogKeeper::CatalogKeeper(const RingState& ring, uint64_t process, const Log&
     : ring_(ring),
       log_(log),
       send_(std::move(send)),
-      shares_(ring.topology().nodes().size()),
+      shares_(kNodesMax),
+      epoch_(ring.topology()->epoch()),
       peers_(other_nodes_of(ring)),
       exchange_(catalog_, process, peers_),
       thread_("catalog") {}
@@ -79,21 +81,29 @@ void CatalogKeeper::post(std::function<void()> task) {
   thread_.post([this, task = std::move(task)] {
     const std::lock_guard lock(mutex_);
     if (!is_running_) return;
+    follow_members();
     task();
     conclude();
   });
 }
 
+void CatalogKeeper::follow_members() {
+  const uint32_t epoch = ring_.topology()->epoch();
+  if (std::exchange(epoch_, epoch) == epoch) return;
+  peers_ = other_nodes_of(ring_);
+  exchange_.set_peers(peers_);
+}
+
 void CatalogKeeper::greeted(NodeIndex node, bool shares) {
-  if (!contains(peers_, node)) return;
   shares_[node].store(shares);
-  post([this, node, shares] { exchange_.greeted(node, shares); });
+  post([this, node, shares] {
+    if (contains(peers_, node)) exchange_.greeted(node, shares);
+  });
 }
 
 void CatalogKeeper::received(NodeIndex from, std::string body) {
-  if (!contains(peers_, from)) return;
   post([this, from, body = std::move(body)] {
-    if (exchange_.received(catalog_now(), from, body)) return;
+    if (!contains(peers_, from) || exchange_.received(catalog_now(), from, body)) return;
     log_.write(LogLevel::kWarning, "a node has sent a broken catalog",
                {{"node", ring_.addresses()[from].text()}});
   });

@@ -84,6 +84,8 @@ class CatalogKeeper {
   };
 
   void post(std::function<void()> task);
+  // Precedes each task.
+  void follow_members();
   // Follows each task.
   void conclude();
   void store();
@@ -101,7 +103,8 @@ class CatalogKeeper {
 
   std::mutex mutex_;  // Held while a task runs; guards what follows.
   bool is_running_ = false;
-  const std::vector<NodeIndex> peers_;
+  uint32_t epoch_;  // Of peers_.
+  std::vector<NodeIndex> peers_;
   Catalog catalog_;
   CatalogExchange exchange_;
   std::optional<uint64_t> stored_edition_;

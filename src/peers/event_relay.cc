@@ -31,7 +31,7 @@ class LaneEventRelay final : public EventRelay {
 };
 
 NodeIndex LaneEventRelay::writer_of(const View& view, uint16_t dc, Token token) const {
-  const Topology& topology = node_.topology();
+  const Topology& topology = *view.epoch;
   const Level level = node_.context().config.ring.levels.write.get();
   if (level == Level::kDcPrimary) return view.primary_of(topology, dc, token);
   if (level == Level::kDcOne) return kNoNode;
@@ -44,8 +44,8 @@ bool LaneEventRelay::announces_expiry(Token token) const {
     return node != kNoNode && view->nodes[node].may_read() &&
            (node == node_.self() || node_.catalog()->is_shared_by(node));
   };
-  for (const Topology::Rack& rack : node_.topology().racks()) {
-    const NodeIndex owner = node_.topology().owner(rack.number, token);
+  for (const Topology::Rack& rack : view->epoch->racks()) {
+    const NodeIndex owner = view->epoch->owner(rack.number, token);
     if (!may_announce(owner)) continue;
     const NodeIndex writer = writer_of(*view, rack.dc_index, token);
     return (may_announce(writer) ? writer : owner) == node_.self();
@@ -67,7 +67,8 @@ void LaneEventRelay::flush() {
   const std::string messages = std::exchange(waiting_, {});
   const size_t count = std::exchange(waiting_count_, 0);
   lock.unlock();
-  for (NodeIndex node = 0; node < node_.topology().nodes().size(); ++node) {
+  const size_t nodes = node_.lane_of(0).lane().topology().nodes().size();
+  for (NodeIndex node = 0; node < nodes; ++node) {
     if (node_.catalog()->is_shared_by(node) && !node_.lane_of(0).offer(node, messages)) {
       node_.context().channels.note_dropped(count);
     }

@@ -50,20 +50,19 @@ LaneDriver::LaneDriver(RingNode& node, LaneHost& thread, EventLoop& loop, uint16
       thread_(thread),
       loop_(loop),
       number_(number),
-      store_(node.replica(), node.topology(), node.self(), unix_time_ms),
+      store_(node.replica(), *node.topology(), node.self(), unix_time_ms),
       collector_(node.replica(), store_, number, node.identity().lanes),
       hint_file_(node.context().config.storage.path.get(), node.context().log,
                  [&loop] { loop.post([] {}); }),
       log_(node.context().config.storage.mode.load() == StorageMode::kDurable
                ? std::make_unique<LaneLog>(node.context().disks, thread)
                : nullptr),
-      lane_(std::make_unique<Lane>(node.topology(), node.identity(), number,
+      lane_(std::make_unique<Lane>(*node.topology(), node.identity(), number,
                                    node.lane_options(hint_file_, log_.get()), store_, node.leases(),
                                    node.write_board(), steward)),
       runs_(node, thread, loop, *lane_, store_, log_.get(),
-            [this](LinkId id) { return unsent_on(id); }),
-      dials_(node.topology().nodes().size()) {
-  figures_.peers.resize(node.topology().nodes().size());
+            [this](LinkId id) { return unsent_on(id); }) {
+  figures_.peers.resize(lane_->topology().nodes().size());
   store_.set_do_all_know_streams([&node] { return node.stream_support().is_everywhere(); });
 }
 
@@ -99,7 +98,11 @@ void LaneDriver::tell(const Note& note) {
       view_ = changed->view;
       horizon_.store(view_->horizon);
     }
+    const uint32_t epoch = lane_->topology().epoch();
     lane_->handle_note(ring_now(), note);
+    if (lane_->topology().epoch() == epoch) return;
+    publish_written();
+    take_held();
   });
 }
 
@@ -453,7 +456,7 @@ void LaneDriver::renew_figures() {
   figures.held_messages = lane_->held_messages();
   figures.forwards = lane_->forwards();
   figures.held_bytes = lane_->held_bytes();
-  figures.peers.resize(node_.topology().nodes().size());
+  figures.peers.resize(lane_->topology().nodes().size());
   const Stamp watermark = store_.watermark();
   for (auto& [node, sender] : lane_->streams().all()) {
     figures.peers[node] = {sender.last() - sender.acked(),

@@ -179,7 +179,7 @@ class LaneDriver {
   // What was logged about a node since it was last linked; for links that others opened, at
   // kNoNode.
   std::map<NodeIndex, std::set<std::string>> troubles_;
-  std::vector<uint32_t> dials_;           // Attempts at a looked up address, by node.
+  std::map<NodeIndex, uint32_t> dials_;   // Attempts at a looked up address, by node.
   std::set<NodeIndex> wants_encryption_;  // Nodes that have just refused an unencrypted link.
   LinkId next_link_ = 1;
   uint64_t closed_greetings_ = 0;

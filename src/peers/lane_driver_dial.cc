@@ -72,11 +72,12 @@ void LaneDriver::connected(PeerLink& link) {
   int error = link.finish_connecting();
   NodeIndex node = link.node;
   if (error == 0) {
-    const Topology::Node& peer = node_.topology().node(node);
+    const Topology::Node& peer = lane_->topology().node(node);
     const LinkEncryption& encryption = node_.encryption();
     const bool is_wanted = wants_encryption_.erase(node) != 0 && encryption.context() != nullptr;
     if (is_wanted || encryption.is_demanded(peer.dc, peer.rack)) {
-      link.encrypt(*encryption.context(), TlsStream::Side::kDials, encryption.vet_of(peer));
+      link.encrypt(*encryption.context(), TlsStream::Side::kDials,
+                   encryption.vet_of(lane_->topology(), node));
     }
     return lane_->dialed(ring_now(), node);
   }

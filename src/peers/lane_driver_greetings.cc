@@ -67,7 +67,8 @@ void LaneDriver::read_greeting(PeerLink& link) {
     return;
   }
   const std::string why = link.is_encrypted()
-                              ? encryption.refusal_of(link.in.view(), link.certified_uris())
+                              ? encryption.refusal_of(link.in.view(), link.certified_uris(),
+                                                      lane_->topology().document())
                               : encryption.refusal_of(link.in.view());
   if (!why.empty()) return refuse(link, why);
   std::string bytes(link.in.view());

@@ -21,9 +21,9 @@ namespace dyno {
 
 class LinkEncryption {
  public:
-  // All three must outlive this object.
+  // The first two must outlive this object.
   LinkEncryption(const Certificates& certificates, const Config& config, const Topology::Node& own)
-      : certificates_(certificates), config_(config), own_(own) {}
+      : certificates_(certificates), config_(config), dc_(own.dc), rack_(own.rack) {}
 
   // The beginning of the refusal of an unencrypted link.
   static constexpr std::string_view kDemand = "peer.encrypt of this node demands encryption";
@@ -32,13 +32,13 @@ class LinkEncryption {
   [[nodiscard]] bool is_demanded(std::string_view dc, std::string_view rack) const;
   // Whether a link that begins with these bytes uses TLS.
   [[nodiscard]] static bool is_tls(std::string_view bytes);
-  // Why an unencrypted link that begins with this hello is refused; empty if it is accepted.
+  // Why an unencrypted link that begins with this hello or request to join is refused; empty if it is accepted.
   [[nodiscard]] std::string refusal_of(std::string_view hello) const;
   // The same for an encrypted link, whose dialer has shown a certificate with these URIs.
-  [[nodiscard]] std::string refusal_of(std::string_view hello,
-                                       std::span<const std::string> uris) const;
-  // For a link that is dialed to this node, which must outlive it.
-  [[nodiscard]] TlsStream::Vet vet_of(const Topology::Node& dialed) const;
+  [[nodiscard]] std::string refusal_of(std::string_view hello, std::span<const std::string> uris,
+                                       const RingDocument& document) const;
+  // For a link that is dialed to this node.
+  [[nodiscard]] TlsStream::Vet vet_of(const Topology& topology, NodeIndex dialed) const;
   // Null if this node has no certificate.
   [[nodiscard]] std::shared_ptr<const TlsContext> context() const {
     return certificates_.for_peers();
@@ -47,7 +47,8 @@ class LinkEncryption {
  private:
   const Certificates& certificates_;
   const Config& config_;
-  const Topology::Node& own_;
+  const std::string dc_;
+  const std::string rack_;
 };
 
 }  // namespace dyno

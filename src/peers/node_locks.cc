@@ -51,7 +51,7 @@ bool NodeLocks::is_everywhere() const {
   const SharedView view = ring_.view();
   const std::lock_guard lock(mutex_);
   return std::ranges::all_of(older_, [&](NodeIndex node) {
-    return ring_.topology().is_retired(node) ||
+    return ring_.topology()->is_retired(node) ||
            (node < view->nodes.size() && view->nodes[node].is_given_up);
   });
 }

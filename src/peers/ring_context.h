@@ -7,6 +7,7 @@
 #include <string_view>
 
 #include "engine/execution/executor.h"
+#include "ring/core/topology.h"
 #include "src/config/config.h"
 #include "src/stats/log.h"
 
@@ -32,6 +33,8 @@ struct RingContext {
   Channels& channels;
   // Any thread: ends the process, for this reason.
   std::function<void(std::string_view why, int exit_code)> fail;
+  // Called at the start, and by the steward's thread before any lane knows another epoch.
+  std::function<void(const Topology&, NodeIndex self)> follow;
 };
 
 }  // namespace dyno

@@ -17,6 +17,8 @@
 #include "engine/types/element_cursor.h"
 #include "protocol/check.h"
 #include "src/peers/catalog_keeper.h"
+#include "src/peers/epoch_log.h"
+#include "src/peers/steward_store.h"
 #include "src/storage/disk_tier.h"
 #include "src/storage/storage.h"
 
@@ -63,8 +65,17 @@ Identity make_identity(const Config& config, const RingMembership& membership, i
   return identity;
 }
 
-std::string name_of(const Topology::Node& node, const PeerAddress& address) {
-  return node.dc + ":" + node.rack + ":" + address.text();
+std::string name_in(const View& view, NodeIndex node) {
+  const Topology::Node& place = view.epoch->node(node);
+  return place.dc + ":" + place.rack + ":" + (*view.addresses)[node].dialed.front().text();
+}
+
+// A spare has all that it will get, but needs a data center with keys. A node that has left is to
+// get no further clients.
+bool has_its_ranges(const Topology& topology, NodeIndex self) {
+  const Role role = topology.member(self).role;
+  if (role == Role::kSpare) return !topology.dcs()[topology.node(self).dc_index].racks.empty();
+  return role == Role::kLeaving || topology.document().runs(self);
 }
 
 bool serves_alone(const Topology& topology, NodeIndex self, const View& view) {
@@ -89,21 +100,25 @@ RingNode::RingNode(RingContext context, RingMembership membership, int lanes)
     : context_(std::move(context)),
       membership_(std::move(membership)),
       identity_(make_identity(context_.config, membership_, lanes)),
-      encryption_(context_.certificates, context_.config, topology().node(self())),
+      encryption_(context_.certificates, context_.config, membership_.topology.node(self())),
       conflict_log_(context_.log, context_.config.ring.log_conflicts),
       clock_guard_(membership_.self, context_.log),
-      leases_(topology(), self(), monotonic_us()),
+      leases_(membership_.topology, self(), monotonic_us()),
       write_board_(identity_.lanes),
-      replica_(context_.executor, topology().node(self()).rack_number, identity_.incarnation,
-               digest_secret(identity_)),
+      replica_(context_.executor, membership_.topology.node(self()).rack_number,
+               identity_.incarnation, digest_secret(identity_)),
       origin_(replica_),
-      sink_(topology()),
+      sink_(membership_.topology),
       held_watches_(context_.executor, identity_.claim.draw),
       loading_(monotonic_us()),
-      was_being_filled_(topology().nodes().size()) {
+      was_being_filled_(kNodesMax) {
+  const Topology& topology = membership_.topology;
+  const Topology::Node& own = topology.node(self());
   replica_.clock().advance_to(first_stamp_of(unix_time_ms()));
-  replica_.set_ranges(topology().flushed_ranges(self()));
-  replica_.set_near_racks(topology().dcs()[topology().node(self()).dc_index].racks);
+  replica_.set_ranges(topology.flushed_ranges(self()));
+  std::vector<RackNumber> near = topology.holding_racks();
+  std::erase_if(near, [&](RackNumber rack) { return topology.is_far_rack(rack, self()); });
+  replica_.set_near_racks(near);
   replica_.set_sink(&sink_);
   context_.executor.set_key_locks(&locks_);
   replica_.stream_refusal = [this] {
@@ -114,21 +129,17 @@ RingNode::RingNode(RingContext context, RingMembership membership, int lanes)
   replica_.set_conflict_log([this](std::string_view key, Type type, Stamp lost) {
     conflict_log_.write(key, type, lost, unix_time_ms());
   });
-  // With one rack nothing is replicated, so writes are stamped and recorded only if they go to
-  // disk.
-  bool is_durable = context_.config.storage.mode.load() == StorageMode::kDurable;
-  if (!topology().is_single_replica() || is_durable) context_.executor.set_recorder(&origin_);
-  store_ = std::make_unique<RingStore>(replica_, topology(), self(), unix_time_ms);
+  store_ = std::make_unique<StewardStore>(context_, membership_, replica_, origin_);
   StewardOptions steward;
   steward.lanes = identity_.lanes;
   steward.claim = identity_.claim;
   steward.may_leave_dc = may_leave_dc(context_.config.ring);
-  steward.is_preferred = context_.config.ring.primary_rack.get() == topology().node(self()).rack;
+  steward.is_preferred = context_.config.ring.primary_rack.get() == own.rack;
   steward.levels = &context_.config.ring.levels;
   steward.levels->read.set_configured();
   steward.levels->write.set_configured();
   logged_levels_ = levels();
-  const bool has_replicas = topology().dcs()[topology().node(self()).dc_index].racks.size() > 1;
+  const bool has_replicas = topology.dcs()[own.dc_index].racks.size() > 1;
   if (has_replicas && logged_levels_.second == Level::kDcOne) {
     context_.log.write(
         LogLevel::kNotice,
@@ -137,20 +148,17 @@ RingNode::RingNode(RingContext context, RingMembership membership, int lanes)
         "ring.read_consistency and ring.write_consistency to dc_primary");
   }
   steward.anti_entropy.wan_bytes_per_second = context_.config.ring.wan_rate.load();
+  steward.anti_entropy.move_bytes_per_second = context_.config.ring.move_rate.load();
+  steward.settings = [this] { return membership_.settings; };
   const int64_t window_s = context_.config.ring.hint_window_s.load();
   if (window_s != 0) steward.absence.window_us = window_s * 1000 * kMicrosPerMs;
-  steward_ = std::make_unique<Steward>(topology(), self(), identity_.incarnation, steward, *store_,
-                                       leases_);
+  steward_ =
+      std::make_unique<Steward>(topology, self(), identity_.incarnation, steward, *store_, leases_);
   view_ = steward_->view();
   draw_cluster_map(*view_);
-  const Keyspace& keyspace = context_.keyspace;
-  probes_.resize(topology().nodes().size());
-  for (NodeIndex node = 0; node < probes_.size(); ++node) {
-    for (uint64_t i = 0; probes_[node].empty() && !topology().is_retired(node); ++i) {
-      std::string name = "probe" + std::to_string(i);
-      if (topology().owns(node, keyspace.hash(name).token)) probes_[node] = std::move(name);
-    }
-  }
+  find_probes(topology);
+  desk_.publish(steward_->member_facts(), {});
+  context_.follow(topology, self());
   if (!identity_.keeps_catalog) return;
   const auto send = [this](NodeIndex node, std::string message) {
     LaneDriver& lane = lane_of(0);
@@ -210,6 +218,8 @@ void RingNode::deliver(const Note& note) {
     lane_of(clean->lane).tell(note);
   } else if (const auto* moved = std::get_if<LaneMoved>(&note)) {
     lane_of(moved->lane).tell(note);
+  } else if (const auto* ended = std::get_if<EditEnded>(&note)) {
+    desk_.close(*ended);
   } else {
     if (const auto* superseded = std::get_if<Superseded>(&note)) note_superseded(*superseded);
     if (const auto* seen = std::get_if<PeerSeen>(&note)) {
@@ -225,25 +235,29 @@ void RingNode::deliver(const Note& note) {
 void RingNode::note_changes(const SharedView& changed) {
   const View& now = *changed;
   SharedView before = view();
-  bool redraws = now.addresses != before->addresses || now.has_primaries != before->has_primaries;
-  for (NodeIndex node = 0; node < now.nodes.size(); ++node) {
+  const Topology& topology = *now.epoch;
+  if (now.epoch != before->epoch) note_epoch(*before->epoch, topology);
+  if (now.addresses != before->addresses) store_->keep_addresses(addresses_in(now));
+  bool redraws = now.epoch != before->epoch || now.addresses != before->addresses ||
+                 now.has_primaries != before->has_primaries;
+  for (NodeIndex node = 0; node < before->nodes.size(); ++node) {
+    if (topology.is_gone(node)) continue;
     const PeerAddress& address = (*now.addresses)[node].dialed.front();
     const PeerAddress& old_address = (*before->addresses)[node].dialed.front();
     if (address != old_address) {
-      context_.log.write(
-          LogLevel::kNotice, "a node has another address",
-          {{"node", name_of(topology().node(node), address)}, {"before", old_address.text()}});
+      context_.log.write(LogLevel::kNotice, "a node has another address",
+                         {{"node", name_in(now, node)}, {"before", old_address.text()}});
     }
     if (now.nodes[node].cannot_reach && !before->nodes[node].cannot_reach) {
-      context_.log.write(LogLevel::kWarning,
-                         "a node does not reach this one: look at peer.listen, and what is between",
-                         {{"node", name_of(topology().node(node), address)},
-                          {"listen", context_.config.peer.listen.get()}});
+      context_.log.write(
+          LogLevel::kWarning,
+          "a node does not reach this one: look at peer.listen, and what is between",
+          {{"node", name_in(now, node)}, {"listen", context_.config.peer.listen.get()}});
     }
     if (now.nodes[node].is_given_up && !before->nodes[node].is_given_up) {
       context_.log.write(LogLevel::kWarning,
                          "a node is given up: it will copy all data if it comes back",
-                         {{"node", name_of(topology().node(node), address)}});
+                         {{"node", name_in(now, node)}});
     }
     redraws |= now.nodes[node].primary_rank != before->nodes[node].primary_rank;
     NodeState old_state = before->nodes[node].state;
@@ -253,11 +267,11 @@ void RingNode::note_changes(const SharedView& changed) {
     if (state != NodeState::kDown) was_being_filled_[node].store(now.nodes[node].is_being_filled());
     if (node == self() && old_state == NodeState::kLeaving) refused_.store(false);
     context_.log.write(LogLevel::kNotice, "a node has changed its state",
-                       {{"node", name_of(topology().node(node), address)},
+                       {{"node", name_in(now, node)},
                         {"from", std::string(node_state_name(old_state))},
                         {"to", std::string(node_state_name(state))}});
   }
-  if (before->nodes[self()].state == NodeState::kLoading && serves_alone(topology(), self(), now)) {
+  if (before->nodes[self()].state == NodeState::kLoading && serves_alone(topology, self(), now)) {
     context_.log.write(LogLevel::kWarning,
                        "no other replica answers: this node serves what it has until one does");
   }
@@ -268,7 +282,7 @@ void RingNode::note_changes(const SharedView& changed) {
                            ? "this node is the primary of its keys"
                            : "this node is no longer the primary of all its keys");
   }
-  if (now.is_superseded && !before->is_superseded) {
+  if (now.is_superseded && !before->is_superseded && !topology.is_gone(self())) {
     context_.log.write(LogLevel::kWarning,
                        "another process has the place of this node; this one serves no more: end "
                        "it");
@@ -290,10 +304,45 @@ void RingNode::note_changes(const SharedView& changed) {
   view_ = changed;
 }
 
+void RingNode::note_epoch(const Topology& before, const Topology& now) {
+  log_epoch(context_.log, before, now, self());
+  sink_.follow(now);
+  stream_support_.follow(now);
+  find_probes(now);
+  desk_.publish(steward_->member_facts(), steward_->change_summary());
+  context_.follow(now, self());
+  if (now.is_gone(self())) context_.fail(kWasRemoved, kExitBadConfig);
+}
+
+void RingNode::find_probes(const Topology& topology) {
+  // Only this thread changes them.
+  std::vector<std::string> probes = probes_;
+  probes.resize(topology.nodes().size(), "probe0");
+  for (NodeIndex node = 0; node < probes.size(); ++node) {
+    if (topology.node(node).ranges.empty()) continue;
+    for (uint64_t i = 0; !topology.owns(node, context_.keyspace.hash(probes[node]).token); ++i) {
+      probes[node] = "probe" + std::to_string(i);
+    }
+  }
+  const std::lock_guard lock(mutex_);
+  probes_ = std::move(probes);
+}
+
+std::string RingNode::probe_of(NodeIndex node) const {
+  const std::lock_guard lock(mutex_);
+  return probes_[node];
+}
+
+void RingNode::submit(MemberEdit edit, std::function<void(std::string refusal)> done) {
+  lanes_.front()->run_here([this, ticket = desk_.open(std::move(done)), edit = std::move(edit)] {
+    steward_->submit(ring_now(), ticket, edit);
+  });
+}
+
 void RingNode::draw_cluster_map(const View& view) {
   if (!context_.config.ring.redis_cluster) return;
   auto map = std::make_shared<ClusterMap>(ClusterMap::of_ring(
-      topology(), identity_, view, view.has_primaries && levels().second == Level::kDcPrimary));
+      *view.epoch, identity_, view, view.has_primaries && levels().second == Level::kDcPrimary));
   const Keyspace::SlotBits hidden = map->hidden();
   const std::shared_ptr<const ClusterMap> former = cluster_map();
   if (former != nullptr) {
@@ -316,7 +365,7 @@ void RingNode::note_superseded(const Superseded& note) {
       note.for_good ? "a younger process has taken the place of this node"
                     : "another process has the place of this node, and serves; unless that one "
                       "ends soon, this one gives up",
-      {{"refused_by", name_of(topology().node(note.by), addresses()[note.by])}});
+      {{"refused_by", name_in(*view(), note.by)}});
 }
 
 SharedView RingNode::view() const {
@@ -356,7 +405,7 @@ void RingNode::forget(NodeIndex node) {
 NodeIndex RingNode::replica_being_filled() const {
   const SharedView seen = view();
   if (seen->nodes[self()].is_being_filled()) return kNoNode;
-  for (NodeIndex node : topology().node(self()).sharers) {
+  for (NodeIndex node : seen->epoch->node(self()).sharers) {
     if (seen->nodes[node].is_being_filled()) return node;
   }
   return kNoNode;
@@ -368,20 +417,20 @@ ShutdownHold::Facts RingNode::needs_of_replicas(std::string* name) const {
   if (seen->nodes[self()].is_being_filled()) return facts;
   const LaneFigures sum = figures();
   facts.answers = answers_to_filled_.load();
-  for (NodeIndex node : topology().node(self()).sharers) {
+  for (NodeIndex node : seen->epoch->node(self()).sharers) {
     const LaneFigures::Peer& peer = sum.peers[node];
     facts.has_absent |= !peer.linked || seen->nodes[node].state == NodeState::kDown;
     if (!was_being_filled_[node].load() || !peer.linked) continue;
     facts.is_needed = true;
     facts.hint_bytes += peer.unacked_bytes + peer.disk_bytes;
-    *name = name_of(topology().node(node), addresses()[node]);
+    *name = name_in(*seen, node);
   }
   return facts;
 }
 
 void RingNode::drain(bool hurries) {
   is_draining_.store(true);
-  if (!topology().is_single_replica()) hand_over_writes(hurries);
+  if (!topology()->is_single_replica()) hand_over_writes(hurries);
   constexpr int kLooks = 400;
   constexpr auto kLook = std::chrono::milliseconds(5);
   // A forwarded pop has taken its element, whether or not its reply reaches the client.
@@ -401,6 +450,7 @@ void RingNode::hand_over_writes(bool hurries) {
   wish(NodeState::kLeaving);
   std::this_thread::sleep_for(kLook);
   // Other nodes get the writes of a command or group when it has ended. Scripts soon have to.
+  const SharedTopology topology = this->topology();
   LaneFigures sum = figures();
   const auto is_busy = [&] {
     return sum.long_commands + sum.parked_runs + locks_.table().counts().holders != 0;
@@ -417,19 +467,19 @@ void RingNode::hand_over_writes(bool hurries) {
            (hurries && was_being_filled_[node].load());
   };
   for (int i = 0; i < kLooks; ++i) {
-    if (std::ranges::all_of(topology().node(self()).sharers, has_all)) break;
+    if (std::ranges::all_of(topology->node(self()).sharers, has_all)) break;
     std::this_thread::sleep_for(kLook);
     sum = figures();
   }
   if (const NodeIndex node = replica_being_filled(); node != kNoNode) {
     context_.log.write(LogLevel::kWarning, "a node is still copying data, and may need this one's",
-                       {{"node", name_of(topology().node(node), addresses()[node])}});
+                       {{"node", name_in(*view(), node)}});
   }
   for (NodeIndex node = 0; node < sum.peers.size(); ++node) {
     const LaneFigures::Peer& peer = sum.peers[node];
     if (peer.unacked_frames == 0 && peer.dirty_slots == 0) continue;
     context_.log.write(LogLevel::kWarning, "a node has not acknowledged all writes of this one",
-                       {{"node", name_of(topology().node(node), addresses()[node])},
+                       {{"node", name_in(*view(), node)},
                         {"writes", std::to_string(peer.unacked_frames)},
                         {"slots", std::to_string(peer.dirty_slots)}});
   }
@@ -478,7 +528,17 @@ void RingNode::look_at_levels() {
 }
 
 bool RingNode::is_ready() const {
-  return view()->nodes[self()].may_read() && loading_.is_ready(monotonic_us());
+  const SharedView seen = view();
+  return seen->nodes[self()].may_read() && has_its_ranges(*seen->epoch, self()) &&
+         loading_.is_ready(monotonic_us());
+}
+
+std::string RingNode::standing() const {
+  const SharedView seen = view();
+  std::string state(node_state_name(seen->nodes[self()].state));
+  if (has_its_ranges(*seen->epoch, self())) return state;
+  return state + (seen->epoch->member(self()).role == Role::kLeft ? ", has left the ring"
+                                                                  : ", has no ranges yet");
 }
 
 bool RingNode::is_loading() const {
@@ -494,8 +554,11 @@ void RingNode::publish_steward() {
   const View::NodeView own = steward_->view()->nodes[self()];
   may_write_.store(own.may_write());
   loading_.look(monotonic_us(), own, steward_->anti_entropy().slots_left());
+  steward_->set_move_rate(context_.config.ring.move_rate.load());
+  desk_.publish(steward_->member_facts(), steward_->change_summary());
+  const Topology::Node& place = steward_->topology().node(self());
   uint64_t answers = 0;
-  for (NodeIndex node : topology().node(self()).sharers) {
+  for (NodeIndex node : place.sharers) {
     if (!was_being_filled_[node].load()) continue;
     answers += steward_->anti_entropy().answers_to(node);
   }
@@ -508,7 +571,7 @@ void RingNode::publish_steward() {
   marks_ahead_.store(steward_->frontier().marks_ahead());
   std::string text = steward_->describe();
   std::vector<RingTask> tasks;
-  if (auto task = pull_tasks_.look(monotonic_us(), *steward_, topology().node(self()))) {
+  if (auto task = pull_tasks_.look(monotonic_us(), *steward_, place)) {
     tasks.push_back(std::move(*task));
   }
   std::lock_guard lock(mutex_);
@@ -549,7 +612,7 @@ Stamp RingNode::horizon() const {
 LaneFigures RingNode::figures() const {
   SharedView seen = view();
   LaneFigures sum;
-  sum.peers.resize(topology().nodes().size());
+  sum.peers.resize(seen->nodes.size());
   for (const LaneDriver* lane : lanes_) {
     LaneFigures each = lane->figures();
     sum.counts.forwarded += each.counts.forwarded;
@@ -590,6 +653,7 @@ LaneFigures RingNode::figures() const {
     sum.held_messages += each.held_messages;
     sum.forwards += each.forwards;
     sum.held_bytes += each.held_bytes;
+    each.peers.resize(sum.peers.size());  // The lane may have another epoch.
     for (size_t i = 0; i < each.peers.size(); ++i) {
       sum.peers[i].unacked_frames += each.peers[i].unacked_frames;
       sum.peers[i].unacked_bytes += each.peers[i].unacked_bytes;
@@ -609,28 +673,33 @@ LaneFigures RingNode::figures() const {
 
 RackSet RingNode::racks_with(Stamp stamp) const {
   for (LaneDriver* lane : lanes_) lane->watch_figures();
+  const SharedTopology topology = this->topology();
   LaneFigures sum = figures();
   RackSet racks;
-  for (const Topology::Rack& rack : topology().racks()) racks.insert(rack.number);
-  for (NodeIndex node : topology().node(self()).sharers) {
-    if (sum.peers[node].applied < stamp) racks.erase(topology().node(node).rack_number);
+  for (const Topology::Rack& rack : topology->racks()) racks.insert(rack.number);
+  for (NodeIndex node : topology->node(self()).sharers) {
+    // A node that still copies its ranges counts for no rack yet.
+    if (!topology->vote_together(self(), node)) continue;
+    if (sum.peers[node].applied < stamp) racks.erase(topology->node(node).rack_number);
   }
   return racks;
 }
 
 std::vector<PeerAddress> RingNode::addresses() const {
-  SharedView seen = view();
+  return addresses_in(*view());
+}
+
+std::vector<PeerAddress> addresses_in(const View& view) {
   std::vector<PeerAddress> addresses;
-  for (const NodeAddresses& each : *seen->addresses) addresses.push_back(each.dialed.front());
+  for (const NodeAddresses& each : *view.addresses) addresses.push_back(each.dialed.front());
   return addresses;
 }
 
-std::vector<NodeStatus> RingNode::statuses() const {
-  SharedView seen = view();
-  const std::vector<HeldWrites> backlogs = figure_exchange_.backlogs(*seen);
+std::vector<NodeStatus> RingNode::statuses(const View& view) const {
+  const std::vector<HeldWrites> backlogs = figure_exchange_.backlogs(view);
   std::vector<NodeStatus> statuses;
-  for (NodeIndex node = 0; node < seen->nodes.size(); ++node) {
-    NodeStatus status{node_state_name(seen->nodes[node].state), "", {}};
+  for (NodeIndex node = 0; node < view.nodes.size(); ++node) {
+    NodeStatus status{node_state_name(view.nodes[node].state), "", {}};
     const HeldWrites& lacks = backlogs[node];
     status.note = lacks.slots > 0 ? "behind by " + std::to_string(lacks.slots) + " slots"
                                   : "behind by " + std::to_string(lacks.writes) + " writes, " +
@@ -638,13 +707,13 @@ std::vector<NodeStatus> RingNode::statuses() const {
     if (node == self()) {
       status.note = lacks.slots + lacks.writes == 0 ? "this node" : "this node, " + status.note;
     }
-    int64_t off_ms = seen->nodes[node].clock_offset_ms;
+    int64_t off_ms = view.nodes[node].clock_offset_ms;
     if (off_ms > FailureDetector::kOffsetWarnMs || off_ms < -FailureDetector::kOffsetWarnMs) {
       status.remarks.push_back("clock off by " + std::to_string(off_ms) + " ms");
     }
-    if (seen->nodes[node].is_given_up) status.remarks.emplace_back("given up");
-    if (seen->nodes[node].cannot_reach) status.remarks.emplace_back("does not reach this node");
-    if (seen->nodes[node].lacks_dcs) {
+    if (view.nodes[node].is_given_up) status.remarks.emplace_back("given up");
+    if (view.nodes[node].cannot_reach) status.remarks.emplace_back("does not reach this node");
+    if (view.nodes[node].lacks_dcs) {
       status.remarks.emplace_back("lacks a data center in its ring.seeds");
     }
     statuses.push_back(std::move(status));

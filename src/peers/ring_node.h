@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // This process as a node of a ring: the state that its lanes share, and what the rest of the
-// process may ask of the ring. Exists only if the configuration names seeds.
+// process may ask of the ring. A single node has none.
 //
-// All threads share the replicated state, the identity and the topology. The steward belongs to
+// All threads share the replicated state, the identity and the views. The steward belongs to
 // lane 0's thread; other threads see copies of its state.
 #pragma once
 
@@ -25,6 +25,7 @@
 #include "src/config/ring_membership.h"
 #include "src/os/resolver.h"
 #include "src/peers/backlog.h"
+#include "src/peers/change_desk.h"
 #include "src/peers/clock_guard.h"
 #include "src/peers/cluster_map.h"
 #include "src/peers/conflict_log.h"
@@ -46,6 +47,7 @@
 namespace dyno {
 
 class CatalogKeeper;
+class StewardStore;
 
 class RingNode final : public RingListener, public RingState {
  public:
@@ -60,7 +62,7 @@ class RingNode final : public RingListener, public RingState {
   void begin_with(const Storage::Kept& kept);
 
   [[nodiscard]] const RingContext& context() const { return context_; }
-  [[nodiscard]] const Topology& topology() const override { return membership_.topology; }
+  [[nodiscard]] SharedTopology topology() const override { return view()->epoch; }
   [[nodiscard]] NodeIndex self() const override { return membership_.self; }
   [[nodiscard]] const Identity& identity() const { return identity_; }
   [[nodiscard]] uint32_t incarnation() const override { return identity_.incarnation; }
@@ -79,7 +81,7 @@ class RingNode final : public RingListener, public RingState {
   // Null unless ring.scope is "ring".
   [[nodiscard]] CatalogKeeper* catalog() const { return catalog_.get(); }
   [[nodiscard]] LaneDriver& lane_of(uint16_t number) { return *lanes_[number % lanes_.size()]; }
-  [[nodiscard]] const std::string& probe_of(NodeIndex node) const override { return probes_[node]; }
+  [[nodiscard]] std::string probe_of(NodeIndex node) const override;
 
   // Any thread.
   [[nodiscard]] bool may_write() const override {
@@ -95,6 +97,8 @@ class RingNode final : public RingListener, public RingState {
   void wish(NodeState state);
   // Any thread. The node has served for so long that the others count on it: the next may leave.
   [[nodiscard]] bool is_ready() const;
+  // Any thread. Its state, and what else keeps it from being ready.
+  [[nodiscard]] std::string standing() const;
   // Any thread. It is not ready, because it still reads its disk or copies from other nodes.
   [[nodiscard]] bool is_loading() const;
   [[nodiscard]] const Loading& loading() const { return loading_; }
@@ -104,6 +108,12 @@ class RingNode final : public RingListener, public RingState {
   void refuse_writes(Refusal reason, bool refuses) override;
   // An operator declares that a node that is away will not come back: Absence::forget().
   void forget(NodeIndex node);
+  // Asks the ring to agree to the edit. `done` is called once, on lane 0's thread, with an empty
+  // refusal if the ring has agreed; not at all if the process ends first.
+  void submit(MemberEdit edit, std::function<void(std::string refusal)> done);
+  // Up to a tenth of a second old. The facts cover all nodes of a topology that was asked for before.
+  [[nodiscard]] MemberFacts member_facts() const { return desk_.facts(); }
+  [[nodiscard]] ChangeSummary change_summary() const { return desk_.summary(); }
   // Before the process ends: starts nothing more here, tells the other nodes, and gives them a
   // moment to receive the writes that they have not acknowledged, and to answer what was forwarded.
   // If it `hurries`, it does not wait for nodes that are being filled. Not for network threads.
@@ -120,8 +130,8 @@ class RingNode final : public RingListener, public RingState {
   [[nodiscard]] RackSet racks_with(Stamp stamp) const override;
   [[nodiscard]] std::vector<PeerAddress> addresses() const override;
   [[nodiscard]] std::shared_ptr<const ClusterMap> cluster_map() const override;
-  // For RING STATUS: by node.
-  [[nodiscard]] std::vector<NodeStatus> statuses() const;
+  // For RING STATUS: by node of the view.
+  [[nodiscard]] std::vector<NodeStatus> statuses(const View& view) const;
   // Why the level cannot be chosen now: some nodes do not know it.
   [[nodiscard]] std::optional<std::string> why_not_level(Level level) const;
   // Any thread; up to a tenth of a second old.
@@ -136,6 +146,8 @@ class RingNode final : public RingListener, public RingState {
  private:
   void hand_over_writes(bool hurries);
   void note_changes(const SharedView& changed);
+  void note_epoch(const Topology& before, const Topology& now);
+  void find_probes(const Topology& topology);
   void note_superseded(const Superseded& note);
   void draw_cluster_map(const View& view);
   void look_at_levels();
@@ -147,7 +159,7 @@ class RingNode final : public RingListener, public RingState {
   [[nodiscard]] std::pair<Level, Level> levels() const;
 
   const RingContext context_;
-  RingMembership membership_;
+  const RingMembership membership_;  // As of the start.
   Identity identity_;
   LinkEncryption encryption_;
   ConflictLog conflict_log_;
@@ -159,15 +171,15 @@ class RingNode final : public RingListener, public RingState {
   WrittenFrames sink_;
   Backlog backlog_;
   HeldWatches held_watches_;
-  StreamSupport stream_support_{topology(), self()};
+  StreamSupport stream_support_{membership_.topology, self()};
   NodeLocks locks_{*this, context_.log, identity_.claim.draw};
   std::pair<Level, Level> logged_levels_;
   std::string logged_older_nodes_;
-  std::unique_ptr<RingStore> store_;
+  std::unique_ptr<StewardStore> store_;
   std::unique_ptr<Steward> steward_;
   std::vector<LaneDriver*> lanes_;
-  std::vector<std::string> probes_;  // By node.
-  std::bitset<3> refusals_;          // By Refusal; for the steward's thread.
+  ChangeDesk desk_;
+  std::bitset<3> refusals_;  // By Refusal; for the steward's thread.
   Resolver resolver_;
   std::atomic<bool> is_draining_{false};
   std::atomic<int> ordered_repairs_{0};  // Those that steward_text_ does not show yet.
@@ -185,11 +197,15 @@ class RingNode final : public RingListener, public RingState {
   mutable std::mutex mutex_;
   SharedView view_;  // Guarded by mutex_, as is what follows.
   std::shared_ptr<const ClusterMap> cluster_map_;
+  std::vector<std::string> probes_;  // By node.
   std::string steward_text_;
   std::vector<RingTask> tasks_;
   AntiEntropyCounts repairs_;
 
   std::unique_ptr<CatalogKeeper> catalog_;  // Its thread uses the rest.
 };
+
+// By node of the view: where they are reached.
+[[nodiscard]] std::vector<PeerAddress> addresses_in(const View& view);
 
 }  // namespace dyno

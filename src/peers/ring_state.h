@@ -16,11 +16,13 @@ struct ClusterMap;
 
 class RingState {
  public:
-  [[nodiscard]] virtual const Topology& topology() const = 0;
+  // That of view(). Code on a lane's thread uses Lane::topology(), which may be older. Nodes are
+  // never dropped from it, so what is asked for later has an entry for each of its nodes.
+  [[nodiscard]] virtual SharedTopology topology() const = 0;
   [[nodiscard]] virtual NodeIndex self() const = 0;
   [[nodiscard]] virtual SharedView view() const = 0;
-  // The name of a key whose token the node owns.
-  [[nodiscard]] virtual const std::string& probe_of(NodeIndex node) const = 0;
+  // The name of a key whose token the node owns, or has owned last.
+  [[nodiscard]] virtual std::string probe_of(NodeIndex node) const = 0;
   // The racks, including this node's own, known to have applied all that this node wrote before its
   // clock showed this stamp. Also makes the lanes look again, so ask repeatedly.
   [[nodiscard]] virtual RackSet racks_with(Stamp stamp) const = 0;

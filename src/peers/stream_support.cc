@@ -8,14 +8,21 @@ namespace dyno {
 StreamSupport::StreamSupport(const Topology& topology, NodeIndex self)
     : topology_(topology), releases_(topology.nodes().size()) {
   releases_[self].store(Release::kWith);
+  follow(topology);
+}
+
+void StreamSupport::follow(const Topology& topology) {
+  if (topology.epoch() != 0) is_settled_.store(true);
 }
 
 void StreamSupport::greeted(NodeIndex node, uint64_t features) {
+  if (is_settled_.load()) return;
   releases_[node].store((features & kKnowsStreams) != 0 ? Release::kWith : Release::kWithout);
   if ((features & kHasStreams) != 0) peer_has_streams_.store(true);
 }
 
 bool StreamSupport::is_everywhere() const {
+  if (is_settled_.load()) return true;
   for (NodeIndex node = 0; node < releases_.size(); ++node) {
     const Release release = releases_[node].load();
     if (release == Release::kWith || topology_.is_retired(node)) continue;
@@ -25,6 +32,7 @@ bool StreamSupport::is_everywhere() const {
 }
 
 std::string StreamSupport::refusal(const View& view, bool has_had_stream) const {
+  if (is_settled_.load()) return {};
   const bool has_streams = has_had_stream || peer_has_streams_.load();
   for (NodeIndex node = 0; node < releases_.size(); ++node) {
     const Release release = releases_[node].load();

@@ -20,8 +20,11 @@ namespace dyno {
 // Thread-safe.
 class StreamSupport {
  public:
+  // `topology` must outlive this object.
   StreamSupport(const Topology& topology, NodeIndex self);
 
+  // No release without streams gets beyond epoch 0.
+  void follow(const Topology& topology);
   // The node has said hello, with these bits of Feature.
   void greeted(NodeIndex node, uint64_t features);
 
@@ -35,6 +38,7 @@ class StreamSupport {
 
   const Topology& topology_;
   std::vector<std::atomic<Release>> releases_;  // By node.
+  std::atomic<bool> is_settled_{false};
   std::atomic<bool> peer_has_streams_{false};
 };
 

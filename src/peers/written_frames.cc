@@ -20,9 +20,17 @@ Written& written() {
 
 }  // namespace
 
+void WrittenFrames::follow(const Topology& topology) {
+  for (uint32_t slot = 0; slot < kSlotCount; ++slot) {
+    owner_sets_[slot].store(topology.owner_set(static_cast<SlotIndex>(slot)),
+                            std::memory_order_relaxed);
+  }
+}
+
 void WrittenFrames::emit(Token token, Stamp stamp, std::string_view frame) {
   Written& mine = written();
-  const uint16_t owner_set = mine.are_apart ? 0 : topology_.owner_set(slot_of(token));
+  const uint16_t owner_set =
+      mine.are_apart ? 0 : owner_sets_[slot_of(token)].load(std::memory_order_relaxed);
   (mine.is_evicting ? mine.evictions : mine.frames).add(owner_set, token, stamp, frame);
 }
 

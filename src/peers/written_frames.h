@@ -4,6 +4,7 @@
 // its own; the thread that drives a lane hands them over before the lane sends anything.
 #pragma once
 
+#include <atomic>
 #include <string_view>
 #include <vector>
 
@@ -15,8 +16,10 @@ namespace dyno {
 
 class WrittenFrames final : public FrameSink {
  public:
-  // `topology` must outlive this object.
-  explicit WrittenFrames(const Topology& topology) : topology_(topology) {}
+  explicit WrittenFrames(const Topology& topology) { follow(topology); }
+
+  // Others may be writing: from epoch 1 on, streams check that joined keys have the same holders.
+  void follow(const Topology& topology);
 
   void emit(Token token, Stamp stamp, std::string_view frame) override;
   void emit_everywhere(Stamp stamp, std::string_view frame) override;
@@ -31,7 +34,7 @@ class WrittenFrames final : public FrameSink {
   static void set_evicting(bool is_evicting);
 
  private:
-  const Topology& topology_;
+  std::vector<std::atomic<uint16_t>> owner_sets_ = std::vector<std::atomic<uint16_t>>(kSlotCount);
 };
 
 }  // namespace dyno

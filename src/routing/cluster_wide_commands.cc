@@ -81,7 +81,7 @@ NodeSpan ClusterWideCommands::rack_to_ask(Special special, NodeSpan away) const 
   if (std::ranges::all_of(planner_.own_rack(), serves)) return planner_.own_rack();
   if (special == Special::kFlush) return {};
   for (RackNumber number : planner_.near_racks()) {
-    const NodeSpan other = ring_.topology().rack(number).nodes;
+    const NodeSpan other = planner_.topology().rack(number).nodes;
     if (std::ranges::all_of(other, serves)) return other;
   }
   return {};
@@ -125,9 +125,9 @@ void ClusterWideCommands::scan(const Client& client, NodeSpan rack, Wide wide) {
   auto cursor = parse_cursor(wide.args[1]);
   if (!cursor) return replies_.settle(client.id, wide.place, "-ERR invalid cursor\r\n");
   // SCAN may repeat keys, but must not leave any out.
-  if (is_cursor_of_retired(ring_.topology(), *cursor)) cursor = 0;
+  if (is_cursor_of_retired(planner_.topology(), *cursor)) cursor = 0;
   NodeIndex node = node_of_cursor(rack, *cursor);
-  if (node == kNoNode && !is_cursor_of_whole_rack(ring_.topology(), *cursor)) {
+  if (node == kNoNode && !is_cursor_of_whole_rack(planner_.topology(), *cursor)) {
     // No node has given it, so it counts as past the end. The last one still checks the options.
     cursor = kNodeCursorMask;
     node = rack.back();
@@ -143,12 +143,12 @@ void ClusterWideCommands::scan(const Client& client, NodeSpan rack, Wide wide) {
                  [this, wide, node](std::string reply) {
                    if (says_away(reply)) return ask_other_rack(wide, node, std::move(reply));
                    replies_.settle(wide.client, wide.place,
-                                   with_ring_cursor(reply, ring_.topology(), node));
+                                   with_ring_cursor(reply, planner_.topology(), node));
                  });
 }
 
 NodeIndex ClusterWideCommands::node_of_cursor(NodeSpan rack, uint64_t cursor) const {
-  const Topology& topology = ring_.topology();
+  const Topology& topology = planner_.topology();
   if (cursor <= kNodeCursorMask) {
     if (cursor == 0 || rack.size() == 1) return rack.front();
     for (RackNumber number : planner_.near_racks()) {
@@ -172,7 +172,7 @@ NodeIndex ClusterWideCommands::node_of_cursor(NodeSpan rack, uint64_t cursor) co
 
 NodeIndex ClusterWideCommands::scanning_node(const Client& client, Args args) const {
   const auto named = ElementCursor::node_of(parse_cursor(args[2]).value_or(0));
-  const Topology& topology = ring_.topology();
+  const Topology& topology = planner_.topology();
   if (!named || *named >= topology.nodes().size()) return kNoNode;
   const auto node = static_cast<NodeIndex>(*named);
   const Token token = planner_.token_of(args[1]);
@@ -202,7 +202,7 @@ Take ClusterWideCommands::take_element_scan(Client& client, Args args) {
 }
 
 std::string ClusterWideCommands::why_no_quorum(Level level) const {
-  const Topology& topology = ring_.topology();
+  const Topology& topology = planner_.topology();
   const Quorum none_yet(topology, level, topology.node(ring_.self()).dc_index);
   // The fewest owners are left where the range of a node that is away begins.
   for (NodeIndex node = 0; node < topology.nodes().size(); ++node) {
@@ -220,7 +220,7 @@ std::string ClusterWideCommands::why_no_quorum(Level level) const {
 }
 
 Take ClusterWideCommands::catch_up(Client& client, NodeIndex node, std::optional<CatchUp> last) {
-  const RackNumber rack = ring_.topology().node(node).rack_number;
+  const RackNumber rack = planner_.topology().node(node).rack_number;
   const Level level = planner_.level_of(client, /*write=*/false);
   if (const std::string why = why_no_quorum(level); !why.empty())
     return replies_.refuse(client, why);
@@ -230,7 +230,7 @@ Take ClusterWideCommands::catch_up(Client& client, NodeIndex node, std::optional
   const ReplyPlace place = replies_.add_barrier(client);
   std::vector<NodeIndex> writers = planner_.near_nodes();
   if (level == Level::kDcEachSafeQuorum) {
-    writers.resize(ring_.topology().nodes().size());
+    writers.resize(planner_.topology().nodes().size());
     std::iota(writers.begin(), writers.end(), NodeIndex{0});
   }
   waits_.await_writes(client, writers, {&rack, 1}, config_.ring.timeout_ms,
@@ -243,7 +243,7 @@ Take ClusterWideCommands::catch_up(Client& client, NodeIndex node, std::optional
 }
 
 std::vector<NodeIndex> ClusterWideCommands::flushers() const {
-  const Topology& topology = ring_.topology();
+  const Topology& topology = planner_.topology();
   const auto writes = [this](NodeIndex node) { return planner_.may_ask(node, /*write=*/true); };
   if (!writes(ring_.self())) return {};
   std::set<NodeIndex> nodes;
@@ -280,13 +280,13 @@ void ClusterWideCommands::flush_in_order(Client& client, Args args,
   // A rack with a FENCED node may not acknowledge.
   std::vector<RackNumber> racks = planner_.near_racks();
   std::erase_if(racks, [this, view = ring_.view()](RackNumber rack) {
-    return !std::ranges::all_of(ring_.topology().rack(rack).nodes,
+    return !std::ranges::all_of(planner_.topology().rack(rack).nodes,
                                 [&](NodeIndex node) { return view->nodes[node].may_write(); });
   });
   // Where racks are divided differently, a replica also flushes keys of a node that is up. That
   // node's rack cannot acknowledge, but heartbeats take its clock past the flush.
   const bool overlaps = std::ranges::any_of(nodes, [&](NodeIndex node) {
-    return std::ranges::any_of(ring_.topology().node(node).sharers,
+    return std::ranges::any_of(planner_.topology().node(node).sharers,
                                [&](NodeIndex sharer) { return contains(nodes, sharer); });
   });
   const auto flushed = [=, this, id = client.id](const std::vector<std::string>& replies) {
@@ -353,7 +353,7 @@ void ClusterWideCommands::ask_ring(Client& client, Args args, const Join& join,
   std::vector<NodeIndex> away;
   std::vector<RoutedRequest> requests;
   for (NodeIndex node = 0; node < view->nodes.size(); ++node) {
-    if (node == ring_.self() || ring_.topology().is_retired(node)) continue;
+    if (node == ring_.self() || planner_.topology().is_retired(node)) continue;
     (view->nodes[node].may_read() ? others : away).push_back(node);
   }
   if (others.empty()) return replies_.settle(client.id, place, join({own}, away));

@@ -37,7 +37,7 @@ class LaneTransactions final : public TransactionHost {
   [[nodiscard]] NodeIndex runner_of(Token token, Level level) const override {
     return lane_.coordinator().runner_of(token, level);
   }
-  [[nodiscard]] const Topology& topology() const override { return ring_.topology(); }
+  [[nodiscard]] const Topology& topology() const override { return lane_.topology(); }
   void send(Sent sent, std::function<void(std::string)> then) override {
     in_flight_.send(std::move(sent.request), sent.writer, std::move(then));
   }

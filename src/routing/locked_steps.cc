@@ -142,7 +142,7 @@ std::string LockedSteps::run_keyless(const CommandSpec& spec, const StepWords& w
 }
 
 LockedSteps::Nodes LockedSteps::find_nodes() const {
-  const Topology& topology = context_.ring.topology();
+  const Topology& topology = context_.planner.topology();
   const bool is_quorum = context_.planner.is_quorum(level_);
   std::set<NodeIndex> runners;
   for (const NodeIndex node : context_.planner.near_nodes()) {

@@ -180,7 +180,7 @@ bool RingGate::serves_reads() const {
 
 bool RingGate::follows_primary(const Client& client, std::string_view key) const {
   return planner_.level_of(client, /*write=*/false) == Level::kDcPrimary &&
-         ring_.topology().owns(ring_.self(), planner_.token_of(key)) && serves_reads();
+         ring_.topology()->owns(ring_.self(), planner_.token_of(key)) && serves_reads();
 }
 
 }  // namespace dyno

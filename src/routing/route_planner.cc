@@ -27,7 +27,7 @@ RoutePlanner::RoutePlanner(const RingState& ring, const Lane& lane, const Keyspa
       lane_(lane),
       keyspace_(keyspace),
       levels_(levels),
-      topology_(ring.topology()),
+      topology_(lane.topology()),
       self_(ring.self()),
       rack_(topology_.rack(topology_.node(self_).rack_number).nodes) {}
 
@@ -148,7 +148,7 @@ bool RoutePlanner::may_ask(NodeIndex node, bool write, NodeSpan away) const {
 }
 
 void RoutePlanner::address(NodeIndex node, const Client& client, RoutedRequest* request) const {
-  const std::string& probe = ring_.probe_of(node);
+  const std::string probe = ring_.probe_of(node);
   request->keys.push_back({static_cast<uint8_t>(client.db), probe, token_of(probe)});
   request->facts.only_node = node;
   // A flush cannot get a new stamp, which a write at the safe levels may need.

@@ -31,6 +31,8 @@ using NodeSpan = std::span<const NodeIndex>;
 
 class RoutePlanner {
  public:
+  // That of the lane.
+  [[nodiscard]] const Topology& topology() const { return topology_; }
   // The error for a read that is_too_much_to_compare().
   static constexpr std::string_view kTooManyKeys =
       "ERR a read at a quorum level takes at most 65536 keys of one owner";

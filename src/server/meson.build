@@ -3,6 +3,7 @@ dyno_server_sources += files(
   'housekeeping.cc',
   'notifications.cc',
   'page_keeper.cc',
+  'ring_start.cc',
   'server.cc',
   'shared_state.cc',
 )

@@ -3,6 +3,7 @@
 
 #include <unistd.h>
 
+#include <algorithm>
 #include <future>
 #include <utility>
 
@@ -13,7 +14,6 @@
 #include "protocol/number.h"
 #include "src/acl/secrets.h"
 #include "src/network/loop_drivers.h"
-#include "src/os/control_group.h"
 #include "src/peers/ring_node.h"
 #include "src/server/page_keeper.h"
 #include "src/server/shared_state.h"
@@ -31,24 +31,27 @@ constexpr std::chrono::minutes kStopPatience{1};
 // Empty when /readyz answers 200.
 std::string obstacle_of(const RingNode* ring) {
   if (ring == nullptr || ring->is_ready()) return "";
-  const NodeState state = ring->view()->nodes[ring->self()].state;
-  return "waiting for the ring, in state " + std::string(node_state_name(state));
+  return "waiting for the ring, in state " + ring->standing();
+}
+
+size_t members_of(const Topology& topology) {
+  return static_cast<size_t>(
+      std::ranges::count(topology.document().members, false, &RingDocument::Member::is_gone));
 }
 
 // The seed determines where keys lie, so an attacker who knows it can choose thousands of keys that
 // collide and are slow to find. A node that neither shares its data nor stores it for a later
 // process uses a secret seed.
-HashRule own_hash_rule(const Config& config) {
+HashRule own_hash_rule(const Config& config, bool is_alone) {
   HashRule rule = hash_rule_of(config);
-  const bool is_alone = config.ring.seeds.empty() && config.storage.mode == StorageMode::kOff;
-  if (rule.seed == 0 && is_alone) rule.seed = element_seed();
+  const bool is_private = is_alone && config.storage.mode == StorageMode::kOff;
+  if (rule.seed == 0 && is_private) rule.seed = element_seed();
   return rule;
 }
 
 // A machine without a battery for its clock begins in 1970.
-std::optional<std::string> judge_clock(const Config& config) {
-  const bool makes_stamps =
-      !config.ring.seeds.empty() || config.storage.mode == StorageMode::kDurable;
+std::optional<std::string> judge_clock(const Config& config, bool is_alone) {
+  const bool makes_stamps = !is_alone || config.storage.mode == StorageMode::kDurable;
   const int64_t now_ms = unix_time_ms();
   if (!makes_stamps || (now_ms > kStampEpochMs && now_ms < stamp_ms(~Stamp{0}))) return {};
   return "expected the machine's clock between the years 2024 and 2163, but its Unix time is " +
@@ -57,17 +60,21 @@ std::optional<std::string> judge_clock(const Config& config) {
 
 }  // namespace
 
-Server::Server(Config& config, ConfigTable& config_table, Limits& limits, CommandTable commands)
+Server::Server(Config& config, ConfigTable& config_table, Limits& limits, CommandTable commands,
+               RingMembership membership)
     : config_(config),
       config_table_(config_table),
       limits_(limits),
+      membership_(std::move(membership)),
+      open_files_(config, config_table, thread_count(config),
+                  membership_.alone ? 1 : members_of(membership_.topology)),
       run_id_(random_hex(40)),
       started_ms_(unix_time_ms()),
       log_(config.log),
       certificates_(config),
       commands_(std::move(commands)),
       acl_(commands_, config),
-      keyspace_(own_hash_rule(config)),
+      keyspace_(own_hash_rule(config, membership_.alone)),
       executor_(keyspace_, commands_, limits),
       evictor_(executor_),
       memory_(config, limits),
@@ -95,7 +102,6 @@ Server::Server(Config& config, ConfigTable& config_table, Limits& limits, Comman
       systemd_([this](const std::string& why) {
         log_.write(LogLevel::kWarning, "cannot notify systemd: " + why);
       }) {
-  limits_.machine_bytes = usable_memory_bytes();
   executor_.set_observer(this);
   executor_.set_clock(unix_time_ms);
   executor_.set_make_room(
@@ -128,7 +134,7 @@ int Server::run(ServerCompanion& companion) {
                "or has nopass or other passwords");
   }
   systemd_.await([] { return "opening the data"; });
-  auto error = judge_clock(config_);
+  auto error = judge_clock(config_, membership_.alone);
   if (!error) error = join_ring();
   transfers_ =
       std::make_unique<Transfers>(TransferContext{config_, log_, executor_, threads_, clients_,
@@ -324,30 +330,39 @@ void Server::fail(std::string_view why, int exit_code) {
   shut_down(/*now=*/true);
 }
 
+void Server::follow_ring(const Topology& topology, NodeIndex self) {
+  open_files_.follow(members_of(topology));
+  const bool keeps_all = topology.phase() == ChangePhase::kStable ||
+                         topology.document().next_layout()[self] == RangeSet{kAllTokens};
+  script_library().set_all_keys_here(topology.owns_all(self) && keeps_all);
+}
+
 std::optional<std::string> Server::join_ring() {
-  RingMembership membership;
-  if (std::string why = read_membership(config_, &membership); !why.empty()) return why;
-  if (!kHasReplication || membership.alone) {
+  if (!kHasReplication || membership_.alone) {
     script_library().set_all_keys_here();
     return std::nullopt;
   }
   const auto end = [this](std::string_view why, int exit_code) { fail(why, exit_code); };
+  const auto follow = [this](const Topology& topology, NodeIndex self) {
+    follow_ring(topology, self);
+  };
+  certificates_.name_own(membership_.topology.member(membership_.self).founded_with);
   ring_ =
       std::make_unique<RingNode>(RingContext{config_, log_, executor_, keyspace_, evictor_, memory_,
-                                             disks_, certificates_, acl_, channels_, end},
-                                 std::move(membership), static_cast<int>(threads_.all().size()));
+                                             disks_, certificates_, acl_, channels_, end, follow},
+                                 std::move(membership_), static_cast<int>(threads_.all().size()));
   housekeeping_.join_ring(*ring_);
   for (const auto& thread : threads_.all()) thread->join_ring(*ring_);
   // While a thread runs a script for another node, it does nothing else for the ring.
   const auto limit_scripts = [this] { limits_.script_ms_max = config_.ring.timeout_ms.load(); };
   limit_scripts();
   config_table_.after_change("ring.timeout", limit_scripts);
-  const Topology::Node& own = ring_->topology().node(ring_->self());
-  if (ring_->topology().owns_all(ring_->self())) script_library().set_all_keys_here();
+  const SharedTopology topology = ring_->topology();
+  const Topology::Node& own = topology->node(ring_->self());
   log_.write(LogLevel::kNotice, "this is a node of a ring",
              {{"dc", own.dc},
               {"rack", own.rack},
-              {"nodes", std::to_string(ring_->topology().nodes().size())},
+              {"nodes", std::to_string(members_of(*topology))},
               {"incarnation", std::to_string(ring_->identity().incarnation)}});
   return listener_.listen_to_peers(config_.peer.listen.get());
 }

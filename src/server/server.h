@@ -27,8 +27,10 @@
 #include "src/clients/tracking.h"
 #include "src/config/certificates.h"
 #include "src/config/config.h"
+#include "src/config/ring_membership.h"
 #include "src/network/listener.h"
 #include "src/network/network_threads.h"
+#include "src/network/open_files.h"
 #include "src/os/systemd.h"
 #include "src/server/command_reporter.h"
 #include "src/server/housekeeping.h"
@@ -56,7 +58,8 @@ class ServerCompanion {
 
 class Server final : public CommandObserver {
  public:
-  Server(Config& config, ConfigTable& config_table, Limits& limits, CommandTable commands);
+  Server(Config& config, ConfigTable& config_table, Limits& limits, CommandTable commands,
+         RingMembership membership);
   ~Server() override;
 
   // Binds, starts the threads and serves until a signal or SHUTDOWN. Returns the exit code; an
@@ -113,6 +116,7 @@ class Server final : public CommandObserver {
  private:
   // Makes this process a node of the configured ring, if any.
   [[nodiscard]] std::optional<std::string> join_ring();
+  void follow_ring(const Topology& topology, NodeIndex self);
   // Reads certificates and listens for TLS clients, if configured.
   [[nodiscard]] std::optional<std::string> open_tls();
   [[nodiscard]] std::optional<std::string> open_disks();
@@ -136,6 +140,8 @@ class Server final : public CommandObserver {
   Config& config_;
   ConfigTable& config_table_;
   Limits& limits_;
+  RingMembership membership_;  // Until the ring has it.
+  OpenFiles open_files_;
   const std::string run_id_;
   const int64_t started_ms_;
   std::atomic<bool> stopping_{false};

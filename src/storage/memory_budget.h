@@ -16,6 +16,14 @@
 
 namespace dyno {
 
+// How much data the node can hold; 0: any amount, since it evicts or moves values to disk.
+[[nodiscard]] inline uint64_t data_limit_bytes(const Config& config, const Limits& limits) {
+  const bool is_bound =
+      config.storage.mode == StorageMode::kOff &&
+      (limits.policy() == EvictionPolicy::kNoEviction || limits.maxmemory_bytes == 0);
+  return is_bound ? static_cast<uint64_t>(limits.memory_bytes()) : 0;
+}
+
 class MemoryBudget {
  public:
   MemoryBudget(const Config& config, const Limits& limits) : config_(config), limits_(limits) {}

@@ -14,7 +14,7 @@ class Replica;
 
 class RingListener {
  public:
-  [[nodiscard]] virtual const Topology& topology() const = 0;
+  [[nodiscard]] virtual SharedTopology topology() const = 0;
   [[nodiscard]] virtual NodeIndex self() const = 0;
   [[nodiscard]] virtual uint32_t incarnation() const = 0;
   [[nodiscard]] virtual SharedView view() const = 0;

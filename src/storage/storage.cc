@@ -96,9 +96,13 @@ size_t share_of_memory(const StorageContext& context, int64_t configured, int64_
 }
 
 bool claim_folder(const std::string& path) {
+  static std::string claimed;  // A node that joins has done so before it asked.
+  if (claimed == path) return true;
   (void)make_folder(path);  // The store says what is wrong.
   const int fd = ::open(path.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-  return fd < 0 || ::flock(fd, LOCK_EX | LOCK_NB) == 0 || errno != EWOULDBLOCK;
+  if (fd >= 0 && ::flock(fd, LOCK_EX | LOCK_NB) != 0 && errno == EWOULDBLOCK) return false;
+  claimed = path;
+  return true;
 }
 
 RocksStore::Options store_options(const StorageContext& context, std::string_view folder) {
@@ -284,7 +288,7 @@ std::string Storage::write_record(std::string_view name, std::string_view bytes)
 }
 
 bool Storage::has_replicas() const {
-  return alone_ == nullptr && !context_.ring->topology().is_single_replica();
+  return alone_ == nullptr && !context_.ring->topology()->is_single_replica();
 }
 
 bool Storage::may_end() {

@@ -85,7 +85,7 @@ std::string Storage::follow_list(RocksStore::Batch* batch) {
     replicas.start_alone(now, kept_.known.lineage.gaps);
   } else {
     const RingListener& ring = *context_.ring;
-    const Stamp since = replicas.alone_since(ring.topology(), ring.self());
+    const Stamp since = replicas.alone_since(*ring.topology(), ring.self());
     const Stamp flushed = context_.config.storage.salvage ? 0 : last_flush(replica_->flushes());
     if (now.known == kBeforeAnyRing) {
       Stamp& born = kept_.known.lineage.born;
@@ -94,7 +94,7 @@ std::string Storage::follow_list(RocksStore::Batch* batch) {
     } else if (since != 0 && flushed > since) {
       return std::string(kWouldFlush);
     }
-    replicas.start(ring.topology(), ring.self(), now, &kept_.known.lineage.gaps);
+    replicas.start(*ring.topology(), ring.self(), now, &kept_.known.lineage.gaps);
   }
   batch->put(record_names::kReplicas, replicas.text());
   return {};
@@ -104,7 +104,9 @@ std::string Storage::follow_list(RocksStore::Batch* batch) {
 // data has them, and that of a node that was alone when its ring divides the keys.
 std::string Storage::look_for_strangers() const {
   const RingListener& ring = *context_.ring;
-  const Topology& topology = ring.topology();
+  const SharedTopology epoch = ring.topology();
+  const Topology& topology = *epoch;
+  if (topology.epoch() != 0) return {};  // They are left over from a change, and will be erased.
   const RackNumber rack = topology.node(ring.self()).rack_number;
   uint64_t count = 0;
   for (uint32_t index = 0; index < kSlotCount; ++index) {

@@ -13,10 +13,7 @@ std::string PrimaryWatch::look() {
   const SharedView now = ring_->view();
   const SharedView before = std::exchange(before_, now);
   if (before == nullptr || before == now) return "";
-  const Topology& topology = ring_->topology();
-  if (before->nodes.size() != topology.nodes().size() || now->nodes.size() < before->nodes.size()) {
-    return "";
-  }
+  const Topology& topology = *before->epoch;
   const uint16_t dc = topology.node(ring_->self()).dc_index;
   for (NodeIndex node = 0; node < before->nodes.size(); ++node) {
     const bool has_failed = now->nodes[node].state == NodeState::kDown ||

@@ -94,10 +94,10 @@ class TestRingState final : public RingState {
     return name;
   }
 
-  const Topology& topology() const override { return topology_; }
+  SharedTopology topology() const override { return seen.epoch; }
   NodeIndex self() const override { return 0; }
   SharedView view() const override { return std::make_shared<View>(seen); }
-  const std::string& probe_of(NodeIndex node) const override { return probes_[node]; }
+  std::string probe_of(NodeIndex node) const override { return probes_[node]; }
   RackSet racks_with(Stamp) const override { return racks_with_own_writes; }
   std::vector<PeerAddress> addresses() const override { return {}; }
   std::shared_ptr<const ClusterMap> cluster_map() const override { return nullptr; }

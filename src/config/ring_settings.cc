@@ -1,0 +1,93 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "src/config/ring_settings.h"
+
+#include <algorithm>
+#include <cstdint>
+#include <string_view>
+
+namespace dyno {
+namespace {
+
+enum class Bond : uint8_t {
+  kFixed,    // Equal on all nodes, for ever.
+  kEqual,    // Equal, unless the nodes are being restarted with another value.
+  kDefault,  // A node may have its own.
+  kOfDc,     // Likewise, and it means nothing in another data center.
+  kContext,  // It only says whose settings these are.
+};
+struct Shared {
+  std::string_view name;
+  Bond bond;
+};
+constexpr Shared kShared[] = {{"ring.cluster", Bond::kFixed},
+                              {"ring.hash", Bond::kFixed},
+                              {"ring.hash_tag", Bond::kFixed},
+                              {"ring.hash_seed", Bond::kFixed},
+                              {"ring.key_groups", Bond::kFixed},
+                              {"ring.redis_cluster", Bond::kFixed},
+                              {"ring.scope", Bond::kEqual},
+                              {"ring.read_consistency", Bond::kDefault},
+                              {"ring.write_consistency", Bond::kDefault},
+                              {"ring.failover", Bond::kDefault},
+                              {"ring.redirect", Bond::kDefault},
+                              {"ring.timeout", Bond::kDefault},
+                              {"ring.hint_window", Bond::kDefault},
+                              {"ring.move_rate", Bond::kDefault},
+                              {"ring.wan_compression", Bond::kDefault},
+                              {"ring.wan_rate", Bond::kDefault},
+                              {"client.databases", Bond::kDefault},
+                              {"ring.primary_rack", Bond::kOfDc},
+                              {"ring.dc", Bond::kContext}};
+
+std::string setting_in(const ConfigTable& table, std::string_view name) {
+  return table.get({&name, 1}).at(0).second;
+}
+
+// With a seed of 0, a single node draws one, and a ring that it founds keeps that.
+bool is_configured(const ConfigTable& table, std::string_view name) {
+  return table.is_given(name) && (name != "ring.hash_seed" || setting_in(table, name) != "0");
+}
+
+}  // namespace
+
+std::vector<RingSetting> ring_settings(const ConfigTable& table) {
+  std::vector<RingSetting> settings;
+  for (const Shared& each : kShared) {
+    settings.push_back({std::string(each.name), setting_in(table, each.name)});
+  }
+  return settings;
+}
+
+std::vector<RingSetting> demanded_settings(const ConfigTable& table) {
+  std::vector<RingSetting> settings;
+  for (const auto& [name, bond] : kShared) {
+    if (bond > Bond::kEqual || !is_configured(table, name)) continue;
+    settings.push_back({std::string(name), setting_in(table, name)});
+  }
+  return settings;
+}
+
+std::string adopt_settings(std::span<const RingSetting> settings, bool only_fixed,
+                           ConfigTable& table) {
+  const auto dc = std::ranges::find(settings, "ring.dc", &RingSetting::name);
+  const bool is_of_dc = dc != settings.end() && dc->value == setting_in(table, "ring.dc");
+  for (const auto& [name, bond] : kShared) {
+    const auto ring = std::ranges::find(settings, name, &RingSetting::name);
+    if (ring == settings.end() || bond == Bond::kContext || (bond == Bond::kOfDc && !is_of_dc) ||
+        (only_fixed && bond != Bond::kFixed)) {
+      continue;
+    }
+    if (!is_configured(table, name)) {
+      if (table.adopt(name, ring->value)) continue;
+      return ring->name + ": the ring has '" + ring->value + "', which this version does not know";
+    }
+    if (const std::string own = setting_in(table, name);
+        bond == Bond::kFixed && own != ring->value) {
+      return ring->name + ": expected the ring's '" + ring->value + "', or no setting; got '" +
+             own + "'";
+    }
+  }
+  return "";
+}
+
+}  // namespace dyno

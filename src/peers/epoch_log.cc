@@ -1,0 +1,78 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "src/peers/epoch_log.h"
+
+#include <optional>
+#include <string>
+#include <string_view>
+
+namespace dyno {
+namespace {
+
+// Empty if there is nothing to tell. `before` is none for a new member.
+std::string_view news_of_role(std::optional<Role> before, Role role) {
+  if (before == role) return "";
+  switch (role) {
+    case Role::kSpare:
+      return before ? "a node is a spare now" : "a node has joined the ring as a spare";
+    case Role::kActive:
+      return before == Role::kLeaving ? "a node stays in the ring"
+                                      : "a node has joined the ring, and will get ranges";
+    case Role::kLeaving:
+      return "a node is leaving the ring, and hands its ranges over";
+    case Role::kLeft:
+      return "a node has left the ring";
+    case Role::kDead:
+      return "a node is removed from the ring";
+    case Role::kDeparted:
+      break;
+  }
+  return before ? "a node is no member any more" : "";
+}
+
+std::string_view news_of_phase(const Topology& before, const Topology& now) {
+  if (now.document().is_aborting) return "a change is being aborted";
+  switch (now.phase()) {
+    case ChangePhase::kPrepare:
+      return "a change of the ring begins";
+    case ChangePhase::kCopy:
+      return "ranges are being copied to their new owners";
+    case ChangePhase::kJoint:
+      return "the ranges are copied: old and new owners compare them";
+    case ChangePhase::kSwitch:
+      return "the new owners take over";
+    case ChangePhase::kStable:
+      break;
+  }
+  return now.document().switched > before.document().began ? "the change of the ring is complete"
+                                                           : "the change of the ring is aborted";
+}
+
+}  // namespace
+
+void log_epoch(const Log& log, const Topology& before, const Topology& now, NodeIndex self) {
+  const std::string epoch = std::to_string(now.epoch());
+  for (NodeIndex index = 0; index < now.nodes().size(); ++index) {
+    const Topology::Node& node = now.node(index);
+    const bool is_known = index < before.nodes().size();
+    const std::string_view news = news_of_role(
+        is_known ? std::optional(before.member(index).role) : std::nullopt, now.member(index).role);
+    if (news.empty()) continue;
+    log.write(LogLevel::kNotice, news,
+              {{"node", node.dc + ":" + node.rack + ":" + node.address.text()}, {"epoch", epoch}});
+  }
+  if (now.phase() != before.phase() || now.document().began != before.document().began) {
+    log.write(LogLevel::kNotice, news_of_phase(before, now),
+              {{"phase", std::string(phase_name(now.phase()))}, {"epoch", epoch}});
+  }
+  if (now.node(self).ranges != before.node(self).ranges) {
+    log.write(LogLevel::kNotice, "this node has another share of its rack",
+              {{"from", before.owned_percent(self) + "%"}, {"to", now.owned_percent(self) + "%"}});
+  }
+  if (now.member(self).role == Role::kLeft && before.member(self).role != Role::kLeft) {
+    log.write(LogLevel::kNotice,
+              "this node has left the ring, and may be stopped; until then it forwards the "
+              "requests of its clients");
+  }
+}
+
+}  // namespace dyno
