@@ -258,7 +258,7 @@ void RdbReader::skip_array() {
 
 // Each part begins with its kind, so that a value can be passed without its module.
 void RdbReader::skip_module_value() {
-  enum Part : uint8_t { kLast, kSigned, kUnsigned, kFloat, kDouble, kText };
+  enum : uint8_t { kLast, kSigned, kUnsigned, kFloat, kDouble, kText };
   for (uint64_t part = length(); part != kLast; part = length()) {
     if (part == kSigned || part == kUnsigned) {
       length();

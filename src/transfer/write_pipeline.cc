@@ -2,9 +2,9 @@
 #include "src/transfer/write_pipeline.h"
 
 #include <algorithm>
-#include <chrono>
 #include <vector>
 
+#include "engine/base/system_clock.h"
 #include "protocol/resp_request.h"
 #include "src/peers/request_text.h"
 #include "src/transfer/node_requests.h"
@@ -96,25 +96,31 @@ bool WritePipeline::read_replies(const Batch& batch) {
       request = requests.substr(0, parser.size());
       requests.remove_prefix(request.size());
     }
-    if (!is_repeatable_ || !is_transient_error(*reply)) return check(parser.args(), *reply);
+    if (!may_repeat(*reply)) return check(parser.args(), *reply);
     refused_.requests += request;
     ++refused_.count;
-    refusal_ = reply_line(*reply);
   }
   return true;
 }
 
+// Memory may return soon too: when values have moved to disk, or deleted ones have been freed.
+bool WritePipeline::may_repeat(std::string_view error) const {
+  constexpr int64_t kRingPatienceUs = 30'000'000;
+  constexpr int64_t kMemoryPatienceUs = 10'000'000;
+  const int64_t waited_us = repeating_since_us_ == 0 ? 0 : monotonic_us() - repeating_since_us_;
+  return is_repeatable_ &&
+         (error.starts_with("-OOM") ? waited_us < kMemoryPatienceUs
+                                    : is_transient_error(error) && waited_us < kRingPatienceUs);
+}
+
 bool WritePipeline::repeat_refused() {
-  constexpr std::chrono::milliseconds kPause{100};
-  const auto end = std::chrono::steady_clock::now() + std::chrono::seconds(30);
-  while (refused_.count != 0) {
-    if (std::chrono::steady_clock::now() > end) {
-      return fail("the ring keeps refusing writes: " + refusal_, /*is_transient=*/true);
-    }
-    if (!link_.fill_within(kPause.count())) return fail_with_link();
+  constexpr int kPauseMs = 100;
+  for (repeating_since_us_ = monotonic_us(); refused_.count != 0;) {
+    if (!link_.fill_within(kPauseMs)) return fail_with_link();
     building_ = std::exchange(refused_, {});
     if (!send_batch() || !send_batch()) return false;
   }
+  repeating_since_us_ = 0;
   return true;
 }
 

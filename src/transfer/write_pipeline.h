@@ -31,7 +31,7 @@ class WritePipeline {
       : link_(link), commands_(commands), before_send_(std::move(before_send)) {}
 
   // Until the next call, writes are independent and idempotent, or they are not. The former are
-  // repeated while a ring cannot take them.
+  // repeated for a while if the node cannot take them.
   [[nodiscard]] bool set_repeatable(bool is_repeatable);
   [[nodiscard]] bool select(uint64_t db);
 
@@ -61,6 +61,7 @@ class WritePipeline {
 
   [[nodiscard]] bool send_batch();
   [[nodiscard]] bool read_replies(const Batch& batch);
+  [[nodiscard]] bool may_repeat(std::string_view error) const;
   [[nodiscard]] bool repeat_refused();
   bool fail_with_link();
 
@@ -69,8 +70,8 @@ class WritePipeline {
   const std::function<std::string()> before_send_;
   Batch building_;
   Batch running_;
-  Batch refused_;        // To be repeated.
-  std::string refusal_;  // The last of their errors.
+  Batch refused_;  // To be repeated.
+  int64_t repeating_since_us_ = 0;
   bool is_repeatable_ = false;
   uint64_t db_ = 0;
   uint64_t highest_db_ = 0;  // That the node is known to have.
