@@ -8,7 +8,7 @@
 //
 //   a lane, on its thread      links, streams, coordinator
 //   the steward, with lane 0   node states, clocks, frontier, anti-entropy, filling an empty node
-//   shared and constant        views with their topology, which the steward makes and sends to every lane
+//   shared and constant        views and topologies, which the steward sends to every lane
 //   shared, locked by slot     the store
 //   shared, atomic             the leases, the write board
 //

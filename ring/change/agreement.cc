@@ -124,6 +124,8 @@ void EpochProposer::handle(Now now, NodeIndex from, const Accepted& accepted) {
   if (!accepted.is_accepted) return give_up(now);
   round_->accepted.insert(from);
   if (round_->accepted.size() < round_->proposal.voters.size()) return;
+  // Acceptors forget, so a later ballot may have adopted something else. It has asked this node.
+  if (acceptor_.promised() != round_->ballot) return give_up(now);
   chosen_ = std::move(round_->proposal.document);
   round_.reset();
 }

@@ -5,8 +5,8 @@
 // anyway, and the promises are that barrier. A node that is down stalls changes, never requests.
 //
 // Promises are kept in memory only, so that nodes need no durable store. That is safe since a
-// proposer is in every electorate, and stores a chosen document before anybody learns of it: a later
-// round meets either its acceptor or that document. tests/models/agreement.pml checks this.
+// proposer is in every electorate, and stores a chosen document before anybody learns of it: a
+// later round meets either its acceptor or that document. tests/models/agreement.pml checks this.
 #pragma once
 
 #include <cstdint>

@@ -4,9 +4,9 @@
 // own. Part of the steward.
 //
 // The former owner in its rack must have drained, and its streams must have arrived up to that
-// moment. So one node of a rack runs a token at a time, stamps stay unique, and clients keep reading
-// their writes. Meanwhile requests are parked; if the handoff is late, they go to other racks. A
-// node that was removed owes nothing.
+// moment. So one node of a rack runs a token at a time, stamps stay unique, and clients keep
+// reading their writes. Meanwhile requests are parked; if the handoff is late, they go to other
+// racks. A node that was removed owes nothing.
 //
 // Requests at DC_PRIMARY also wait for the former owners in the other racks of the data center,
 // since any of them may have been the primary; but not for one that is down or late.

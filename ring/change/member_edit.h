@@ -33,8 +33,8 @@ struct EditRefusal {
 // lose the last copy of keys, exceed a node's memory, or remove half of the nodes or more.
 [[nodiscard]] EditRefusal apply_edit(const MemberEdit& edit, MemberFacts facts,
                                      RingDocument* document);
-// The member that the applicant is, or replaces: the one of its name or, if its name is its address,
-// the one at that address. kNoNode: none.
+// The member that the applicant is, or replaces: the one of its name or, if its name is its
+// address, the one at that address. kNoNode: none.
 [[nodiscard]] NodeIndex member_for(const Applicant& applicant, const MemberFacts& facts,
                                    const RingDocument& document);
 

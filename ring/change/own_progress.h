@@ -4,7 +4,7 @@
 // the steward.
 //
 //   drained   the document is stored, and no request of an earlier epoch runs on any lane
-//   ready     it has its data, all of it has stamps, and none is left of ranges that it does not hold
+//   ready     it has its data, with stamps, and none of ranges that it does not hold
 #pragma once
 
 #include <cstdint>

@@ -6,6 +6,7 @@
 
 #include "engine/replica/delta/stamp.h"
 #include "protocol/check.h"
+#include "ring/core/planted_fault.h"
 
 namespace dyno {
 namespace {
@@ -99,7 +100,7 @@ Holdup holdup_of(const Topology& topology, const std::vector<NodeIndex>& voters,
     barrier = std::max(barrier, reports.at(node).barrier);
     return !reports.at(node).is_ready;
   });
-  if (holdup.wait != Wait::kNone) return holdup;
+  if (holdup.wait != Wait::kNone || is_planted(PlantedFault::kNoBarrier)) return holdup;
   return first(Wait::kLacksWrites, [&](NodeIndex node) {
     return topology.node(node).is_involved && reports.at(node).published < barrier;
   });

@@ -86,8 +86,9 @@ class Coordinator {
   [[nodiscard]] Level in_force(Level level) const { return replicas_.in_force(level); }
   [[nodiscard]] NodeIndex sole_primary() const { return replicas_.sole_primary(); }
   [[nodiscard]] bool is_primary_of_own() const { return replicas_.view().is_primary_of_own; }
-  // This node may be giving up keys, as their primary or their owner. Before the next drain(), commands that ran under
-  // a local plan and wait for an element must stop waiting here, unless their plan still is local.
+  // This node may be giving up keys, as their primary or their owner. Before the next drain(),
+  // commands that ran under a local plan and wait for an element must stop waiting here, unless
+  // their plan still is local.
   [[nodiscard]] bool is_yielding() const {
     return primaries_.is_yielding() || drain_.is_draining();
   }

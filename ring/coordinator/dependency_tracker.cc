@@ -89,8 +89,9 @@ void DependencyTracker::find_behind(Operation& op) {
   if (is_planted(PlantedFault::kBehindCounts)) return;
   const uint32_t merges = merges_of(op);
   const auto is_kept = [this](Receipt receipt) { return receipts_.contains(receipt); };
-  for (const NodeIndex node : op.tally.rules(replicas_).topology.node(replicas_.self()).sharers) {
-    if (!op.tally.quorum().counts(replicas_.rack_of(node))) continue;
+  const QuorumRules& rules = op.tally.rules(replicas_);
+  for (const NodeIndex node : rules.topology.node(replicas_.self()).sharers) {
+    if (!rules.quorum(op.request.level).counts(replicas_.rack_of(node))) continue;
     if (!replicas_.link(node).is_up) {
       op.write.basis.set_behind(node);
       continue;

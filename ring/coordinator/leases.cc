@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "ring/coordinator/leases.h"
 
+#include "ring/core/planted_fault.h"
+
 #include <utility>
 
 namespace dyno {
@@ -21,13 +23,15 @@ void Leases::find_partners(const Topology& topology, NodeIndex self) {
     peers_[node].is_near.store(is_near);
     if (is_near && intersect(own.ranges, topology.node(node).ranges)) partners_.push_back(node);
   }
-  is_suspended_ = own.is_involved && topology.phase() >= ChangePhase::kJoint;
+  is_suspended_ = own.is_involved && topology.phase() >= ChangePhase::kJoint &&
+                  !is_planted(PlantedFault::kLeasesInJoint);
 }
 
 void Leases::follow(Now now, const Topology& topology, NodeIndex self) {
   const std::pair before(partners_, is_suspended_);
   find_partners(topology, self);
-  if (std::pair(partners_, is_suspended_) != before) drop(now);
+  if (std::pair(partners_, is_suspended_) != before && !is_planted(PlantedFault::kLeasesInJoint))
+    drop(now);
 }
 
 bool Leases::grant(Now now, NodeIndex node) {

@@ -2,15 +2,26 @@
 #include "ring/coordinator/quorum.h"
 
 #include "protocol/contains.h"
+#include "ring/core/planted_fault.h"
 
 #include <algorithm>
+#include <memory>
 #include <string_view>
+#include <utility>
 
 namespace dyno {
 namespace {
 
 // The error of any request at a safe level that misses its quorum, as Dynomite words it.
 constexpr std::string_view kSafeRefusal = "ERR Dynomite: Failed to achieve Quorum";
+
+Topology for_quorums(Topology topology) {
+  if (!is_planted(PlantedFault::kNoJointQuorum) || topology.phase() != ChangePhase::kJoint)
+    return topology;
+  auto copying = std::make_shared<RingDocument>(topology.document());
+  copying->phase = ChangePhase::kCopy;
+  return Topology(std::move(copying));
+}
 
 }  // namespace
 
@@ -92,7 +103,8 @@ std::string Quorum::doubt_of_write(Level level) const {
   return "UNKNOWN write applied on " + describe() + " required replicas; outcome unknown";
 }
 
-QuorumRules::QuorumRules(Topology of_epoch, uint16_t dc_index) : topology(std::move(of_epoch)) {
+QuorumRules::QuorumRules(Topology of_epoch, uint16_t dc_index)
+    : topology(for_quorums(std::move(of_epoch))) {
   const bool is_joint = topology.phase() == ChangePhase::kJoint;
   const auto voting = is_joint ? topology.holding_racks().size() : topology.racks().size();
   const auto is_near = [&](RackNumber rack) { return topology.rack(rack).dc_index == dc_index; };

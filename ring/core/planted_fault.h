@@ -72,7 +72,11 @@ enum class PlantedFault : uint8_t {
   kPrimaryLacksStream,   // Or before the writes of the former one have arrived.
   kIgnoresAccepted,      // A proposer does not repeat a document that some node has accepted.
   kPromisesUndrained,    // A node votes while requests of an earlier epoch still run.
-  kNoJointQuorum,        // In JOINT, a majority of the next layout is enough.
+  kNoJointQuorum,        // In JOINT, the next owners do not count yet.
+  kNoBarrier,            // A phase ends before the writes of the one before have arrived.
+  kLeasesInJoint,        // Nodes keep their leases while origins shift.
+  kOvertakesEpoch,       // Writes are applied before the epoch that they were sent in is installed.
+  kAwaitsDeparted,       // A node that no longer shares keys stays in the frontier.
   kNoFill,               // A node counts for a range without having pulled it.
   kNoHandoff,            // A node runs commands on a range as soon as it owns it.
   kKeepsActor,           // It counts as the same actor as before.

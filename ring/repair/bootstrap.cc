@@ -16,6 +16,12 @@ Bootstrap::Bootstrap(const Topology& topology, NodeIndex self)
     peers_[node].near = topology.node(node).dc_index == own.dc_index;
   }
   if (!peers_.empty()) return;
+  if (own.ranges.empty()) {
+    for (const Topology::Rack& rack : topology.racks()) {
+      unheard_.insert(rack.nodes.begin(), rack.nodes.end());
+    }
+    return;
+  }
   for (NodeIndex node : topology.rack(own.rack_number).nodes) {
     if (node != self) unheard_.insert(node);
   }
@@ -51,8 +57,9 @@ void Bootstrap::greeted(NodeIndex node, bool has_data) {
 }
 
 void Bootstrap::heard(NodeIndex node, Report report) {
-  if (report.state == NodeState::kLoading) unheard_.erase(node);
-  if (report.state > NodeState::kLoading) unheard_.clear();
+  const bool is_spare = topology_.node(self_).ranges.empty();
+  if (report.state != NodeState::kDown) unheard_.erase(node);
+  if (report.state > NodeState::kLoading && !is_spare) unheard_.clear();
   auto found = peers_.find(node);
   if (found == peers_.end()) return;
   Peer& peer = found->second;

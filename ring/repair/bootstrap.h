@@ -47,7 +47,8 @@
 // hang instead.
 //
 // In a ring of one rack there is nothing to pull, but the node's tokens may be wrong. So it waits
-// in the same way until a serving node accepts it, or all nodes do.
+// in the same way until a serving node accepts it, or all nodes do. A spare waits for all
+// the nodes to which it may have to forward.
 #pragma once
 
 #include <cstdint>

@@ -48,7 +48,7 @@ Frontier::Frontier(const Topology& topology, NodeIndex self, StateAge age) : age
 void Frontier::follow(const Topology& topology, NodeIndex self) {
   for (auto each = peers_.begin(); each != peers_.end();) {
     const NodeIndex node = (each++)->first;
-    if (topology.overlap(self, node)) continue;
+    if (topology.overlap(self, node) || is_planted(PlantedFault::kAwaitsDeparted)) continue;
     peers_.erase(node);
     pass_over(node);
   }

@@ -3,6 +3,8 @@
 
 #include <algorithm>
 
+#include <utility>
+
 namespace dyno {
 
 Streams::Streams(const Topology& topology, NodeIndex self, const StreamLimits& limits,
@@ -17,6 +19,10 @@ std::vector<NodeIndex> Streams::follow() {
     if (topology_.is_retired(entry.first)) by_node_[entry.first] = nullptr;
     return by_node_[entry.first] == nullptr;
   });
+  // No tombstone waits for these writes any more, and the node may come to hold their keys again.
+  for (const NodeIndex node : std::exchange(sharers_, topology_.node(self_).sharers)) {
+    if (by_node_[node] != nullptr && !topology_.overlap(self_, node)) by_node_[node]->begin_anew();
+  }
   std::vector<NodeIndex> added;
   for (const NodeIndex node : topology_.node(self_).sharers) {
     if (by_node_[node] != nullptr) continue;

@@ -3,7 +3,7 @@
 // All streams that a lane sends: one to each node that shares keys with this one. A frame goes to
 // every other node that holds one of its keys.
 //
-// A stream outlasts the sharing: it delivers what it has, and keeps its numbers for the next time.
+// A stream outlasts the sharing: it drops its writes then, but keeps its numbers for the next time.
 #pragma once
 
 #include <map>
@@ -41,6 +41,7 @@ class Streams {
   const NodeIndex self_;
   const StreamLimits limits_;
   HintDisk* const disk_;
+  std::vector<NodeIndex> sharers_;  // As of the last follow().
   std::map<NodeIndex, StreamSender> senders_;
   std::vector<StreamSender*> by_node_;  // Null: no stream.
   uint64_t published_ = 0;              // How many frames.

@@ -22,7 +22,10 @@ namespace dyno::simulator {
 
 bool World::is_alive(const WrittenFrame& frame) const {
   const Process& origin = processes_[frame.origin];
-  return origin.up && origin.incarnation == frame.incarnation;
+  // Its node may have handed the key over, to nodes that have all lost it.
+  const bool is_void = has_operators() && ledger_.ops.at(frame.op).began_us <= void_before_us_;
+  return origin.up && origin.incarnation == frame.incarnation && is_member(frame.origin) &&
+         !is_void;
 }
 
 // True when the process that ran the write is still alive or was drained, or a quorum acknowledged
@@ -33,8 +36,7 @@ bool World::must_survive(const WrittenFrame& frame) const {
   const Op& op = ledger_.ops.at(frame.op);
   if (drained_.contains({frame.origin, frame.incarnation})) return op.began_us > void_before_us_;
   const bool is_promised = op.began_us > void_before_us_ || op.ended_us < restored_before_us_;
-  return op.done && !needs_one_replica(op.level) && is_promised &&
-         topology_.dcs()[op.dc].racks.size() > 1;
+  return op.done && !needs_one_replica(op.level) && is_promised && op.had_replicas;
 }
 
 // True when the node holds a write of the key that began after the read did, or that began after
@@ -123,8 +125,8 @@ void World::check_answer(const Op& op, const std::string& reply) {
   }
   if (op.blocks()) check_shown(op, reply);
   bool is_healthy = op.healthy != 0 && op.healthy == health();
-  if (is_healthy || op.saw_amiss || scene_ == Scene::kHandovers) check_seen(op);
-  if (scene_ == Scene::kCrossedWrites || scene_ == Scene::kHandovers ||
+  if (is_healthy || op.saw_amiss || is_orderly()) check_seen(op);
+  if (scene_ == Scene::kCrossedWrites || is_orderly() ||
       (is_healthy && scene_ != Scene::kContention))
     check_once(op, reply);
   check_lock(op, reply);
@@ -182,7 +184,7 @@ void World::check_once(const Op& op, const std::string& reply) {
 // A lock has one winner in each data center, whatever happens to nodes and links.
 void World::check_lock(const Op& op, const std::string& reply) {
   const bool counts = op.family == Family::kLock && !needs_one_replica(op.level) &&
-                      !is_null_reply(reply) && topology_.dcs()[op.dc].racks.size() > 1;
+                      !is_null_reply(reply) && op.had_replicas;
   if (!counts) return;
   probe<"lock given">();
   const std::string name = "lock " + std::to_string(op.dc) + " " + op.keys.front();
@@ -312,7 +314,7 @@ void World::check_held(const Op& op) {
 
 // Later quorum requests must know what this request wrote or showed.
 void World::make_due(const Op& op) {
-  if (!is_binding(op) || topology_.dcs()[op.dc].racks.size() < 2) return;
+  if (!is_binding(op) || !op.had_replicas) return;
   auto tell = [&](const std::string& key, const Write& write) {
     for (uint16_t dc = 0; dc < topology_.dcs().size(); ++dc) {
       bool counts = dc == op.dc || (op.write && op.level == Level::kDcEachSafeQuorum);
@@ -361,14 +363,16 @@ void World::check_claim(NodeIndex node, Stamp published) {
     auto found = ledger_.keys.begin();
     std::advance(found, random_.below(std::ssize(ledger_.keys)));
     const auto& [key, history] = *found;
-    if (!is_judged(key) || !topology_.owns(node, token_of(key, NodeEngine::kHashSeed))) continue;
+    const Token token = token_of(key, NodeEngine::kHashSeed);
+    if (!is_judged(key) || !process.topology->votes(node, token) || !is_member(node)) continue;
     // It takes up to a heartbeat to withdraw the claim.
     if (process.engine->is_lost(key)) continue;
     HeldKey held = process.engine->held(key);
     for (const Write& write : history.writes) {
       const WrittenFrame& frame = ledger_.frames[write.frame];
       if (write.stamp > published || !is_alive(frame)) continue;
-      if (!process.steward->view()->nodes[frame.origin].is_awaited) continue;
+      const std::vector<View::NodeView>& seen = process.steward->view()->nodes;
+      if (frame.origin < seen.size() && !seen[frame.origin].is_awaited) continue;
       if (ledger_.is_known(key, held, write, horizon_)) continue;
       if (came_back_late(key, held, write)) continue;
       note_frame(node, "holds", process.engine->state_of(key));

@@ -42,7 +42,7 @@ std::string joined(const std::map<std::string, std::string>& lines) {
 
 std::string World::difference() const {
   const auto difference_in = [this](int db, const std::string& key) -> std::string {
-    const Version first = processes_[owner(1, key)].engine->version_of(key, db);
+    const Version first = processes_[owner(first_rack(), key)].engine->version_of(key, db);
     for (const Topology::Rack& rack : topology_.racks()) {
       const NodeIndex node = owner(rack.number, key);
       if (processes_[node].engine->version_of(key, db) == first) continue;
@@ -60,8 +60,11 @@ std::string World::difference() const {
 }
 
 bool World::is_settled(std::string* why) const {
+  why->clear();
+  if (has_operators() && !has_changed_members(why)) return false;
   for (NodeIndex node = 0; node < processes_.size(); ++node) {
     const Process& process = processes_[node];
+    if (!is_member(node)) continue;
     std::string who = "node " + std::to_string(node);
     if (!process.up || process.paused) {
       *why = who + " is not running";
@@ -124,7 +127,7 @@ void World::check_end() {
   auto pulled = [this] {
     uint64_t keys = 0;
     for (const Process& process : processes_) {
-      keys += process.steward->anti_entropy().counts().keys_pulled;
+      if (process.up) keys += process.steward->anti_entropy().counts().keys_pulled;
     }
     return keys;
   };
@@ -136,7 +139,7 @@ void World::check_end() {
   if (pulled() != before) fail("keys are pulled though nothing happens");
   if (!is_settled(&why)) fail("what was at rest moved: " + why);
   for (NodeIndex node = 0; conditions_.has_disks && node < processes_.size(); ++node) {
-    check_disk(node);
+    if (is_member(node)) check_disk(node);
   }
   for (const auto& [key, history] : ledger_.keys) {
     if (key.front() == 'x') check_timed(key);
@@ -190,7 +193,7 @@ void World::check_disk(NodeIndex node) {
 }
 
 void World::check_key(const std::string& key, const KeyHistory& history) {
-  HeldKey held = processes_[owner(1, key)].engine->held(key);
+  HeldKey held = processes_[owner(first_rack(), key)].engine->held(key);
   std::map<std::pair<Place, Stamp>, const Write*> written;
   for (const Write& write : history.writes) {
     if (write.alive) written[{write.place, write.rank}] = &write;
@@ -219,7 +222,7 @@ void World::check_values() {
   Oracle state;
   Oracle all;
   for (const auto& [key, history] : ledger_.keys) {
-    std::string frames = processes_[owner(1, key)].engine->state_of(key);
+    std::string frames = processes_[owner(first_rack(), key)].engine->state_of(key);
     if (is_modelled(key) && !frames.empty()) state.add(frames, 0);
   }
   for (const WrittenFrame& frame : ledger_.frames) {
@@ -247,7 +250,7 @@ void World::check_values() {
       if (process.engine->damaged_slot() < 0) continue;
       return fail("node " + std::to_string(node) + " has a damaged digest");
     }
-    if (rack.number == 1) first_others = shown_others;
+    if (rack.number == first_rack()) first_others = shown_others;
     if (shown_others != first_others) {
       return fail("rack " + std::to_string(rack.number) +
                   " holds other long strings or streams than the first:" +

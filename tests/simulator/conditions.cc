@@ -222,6 +222,42 @@ void set_transfers(Conditions& c, Random& random) {
   c.pause_percent = c.clog_percent = 20;
 }
 
+void set_calm_changes(Conditions& c, Random& random) {
+  c.hurry = 10;
+  c.op_every_us = random.between(4, 15) * kMs;
+  c.load_us = random.between(18, 28) * kSecond;
+  c.keys = static_cast<int>(random.between(4, 40));
+  c.patience_us = 2 * kSecond;
+  c.wan_rate = 0;
+  c.wan_delay_us = std::min(c.wan_delay_us, 30 * kMs);
+  c.move_percent = 0;
+  c.pops_wait = random.percent(25);
+  c.uses_primaries = random.percent(50);
+  c.primary_rack = random.below(5);
+  c.has_disks = c.syncs_known = random.percent(30);
+  c.sync_every_us = 100 * kMs;
+  c.flush_every_us = random.percent(40) ? random.between(100, 500) * kMs : 0;
+}
+
+void set_changes(Conditions& c, Random& random) {
+  const Conditions drawn = c;
+  set_calm_changes(c, random);
+  c.move_percent = drawn.move_percent;
+  c.patience_us = drawn.patience_us;
+  c.phase_fault_percent = random.percent(70) ? random.between(10, 60) : 0;
+  c.fault_every_us = random.percent(70) ? random.between(1500, 6000) * kMs : 0;
+  c.reset_per_million = random.percent(40) ? random.between(100, 2000) : 0;
+  c.crash_percent = c.clog_percent = 25;
+  c.unsafe_crashes = random.percent(15);
+  c.wish_percent = random.percent(15) ? 20 : 0;
+  c.absence_us = random.percent(15) ? random.between(1500, 6000) * kMs : 0;
+  if (random.percent(20)) c.log_bytes_max = static_cast<size_t>(random.between(500, 5000));
+  if (random.percent(20)) c.delay_us_spread = random.between(1, 50) * kMs;
+  c.cold_percent = random.percent(20) ? random.between(10, 100) : 0;
+  c.has_streams = random.percent(15);
+  c.moves_members = random.percent(15);
+}
+
 constexpr SceneSetting kSettings[] = {
     {Scene::kLateAnswers, "late", set_late},
     {Scene::kLostWithMemory, "lost", set_lost},
@@ -252,6 +288,8 @@ constexpr SceneSetting kSettings[] = {
     {Scene::kTransfers, "transfers", set_transfers, 4, 0x7e00},
     {Scene::kLostCoordinators, "coordinators", set_calm_transfers, 2, 0x8200},
     {Scene::kLockedHandovers, "locked-handovers", set_calm_transfers, 2, 0x8600},
+    {Scene::kChanges, "changes", set_changes, 14, 0xc4a2},
+    {Scene::kCalmChanges, "calm-changes", set_calm_changes, 4, 0xca13},
 };
 
 }  // namespace

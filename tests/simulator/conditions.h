@@ -53,6 +53,7 @@ struct Conditions {
   int64_t absence_us = 0;             // After which a node is given up; 0: never.
   bool is_crowded = false;            // With tombstones: so is a whole data center.
   int64_t wish_percent = 0;           // Faults in which an operator takes a node out of service.
+  int64_t phase_fault_percent = 0;    // Phases of a change that begin with a fault.
   int64_t move_percent = 0;           // Restarted processes that get another address.
   size_t hint_disk_bytes = 0;         // Of each stream.
   bool grows = false;                 // The last data center is added while clients are at work.
@@ -106,6 +107,8 @@ enum class Scene : uint8_t {
   kTransfers,
   kLostCoordinators,
   kLockedHandovers,
+  kChanges,
+  kCalmChanges,
 };
 
 struct SceneSetting {

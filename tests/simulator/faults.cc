@@ -15,10 +15,12 @@ bool World::is_whole() const {
   if (!blocked_.empty() || !barred_.empty()) return false;
   for (NodeIndex node = 0; node < joined_; ++node) {
     const Process& process = processes_[node];
-    if (!process.up || process.paused) return false;
+    if (!is_member(node) && topology_.node(node).held.empty() && !topology_.document().votes(node))
+      continue;
+    if (!process.up || process.paused || !is_member(node)) return false;
     const std::vector<View::NodeView>& seen = process.steward->view()->nodes;
     for (NodeIndex peer = 0; peer < std::min<size_t>(seen.size(), joined_); ++peer) {
-      if (seen[peer].state != NodeState::kNormal) return false;
+      if (seen[peer].state != NodeState::kNormal && is_member(peer)) return false;
     }
   }
   return true;
@@ -37,7 +39,7 @@ void World::upset() {
 bool World::sees_all_well(NodeIndex node) const {
   const Process& process = processes_[node];
   if (!process.steward->view()->nodes[node].may_write()) return false;
-  for (NodeIndex peer : topology_.node(node).sharers) {
+  for (NodeIndex peer : process.topology->node(node).sharers) {
     if (topology_.node(peer).dc_index != topology_.node(node).dc_index) continue;
     if (!process.steward->view()->nodes[peer].may_write()) return false;
     for (const auto& lane : process.lanes) {
@@ -55,7 +57,7 @@ uint64_t World::health() {
   for (NodeIndex node = 0; node < joined_; ++node) {
     for (const auto& lane : processes_[node].lanes) {
       for (NodeIndex peer = 0; peer < joined_; ++peer) {
-        if (peer != node && !lane->is_linked(peer)) return 0;
+        if (peer != node && is_member(peer) && !lane->is_linked(peer)) return 0;
       }
     }
   }
@@ -68,8 +70,12 @@ void World::next_fault() {
      [this] { next_fault(); });
   auto joined_end = processes_.begin() + joined_;
   bool recovering = std::any_of(processes_.begin(), joined_end, [](const Process& process) {
-    return !process.up || process.steward->own_state() == NodeState::kLoading;
+    return !process.has_ended &&
+           (!process.up || process.steward->own_state() == NodeState::kLoading);
   });
+  for (NodeIndex node = 0; node < joined_; ++node) {
+    recovering |= !is_member(node) && !topology_.node(node).held.empty();
+  }
   if (recovering) {
     if (!conditions_.unsafe_crashes) return;
     void_before_us_ = now_us_;
@@ -151,6 +157,7 @@ void World::crash_one(NodeIndex node) {
   probe<"fault: process lost its memory">();
   crash(node);
   if (conditions_.has_disks) damage_disk(node);
+  if (has_operators() && processes_[node].disk.is_empty()) lose_document(node);
   last_disturbed_us_ = now_us_;
   at(fault_random_.between(10, fault_random_.percent(70) ? 500 : 10'000) * kMs, [this, node] {
     if (processes_[node].up) return;
@@ -305,7 +312,8 @@ void World::end_drained(NodeIndex node) {
   Process& process = processes_[node];
   if (calm_ || process.steward->own_state() != NodeState::kLeaving || !blocked_.empty()) return;
   if (transfers_ && transfers_->is_busy(node)) return;
-  for (NodeIndex peer : topology_.node(node).sharers) {
+  for (NodeIndex peer : process.topology->node(node).sharers) {
+    if (process.lanes.back()->topology().epoch() != topology_.epoch()) return;
     const bool is_well = processes_[peer].up && !processes_[peer].paused &&
                          processes_[peer].steward->own_state() == NodeState::kNormal;
     if (!is_well) return;
@@ -401,6 +409,7 @@ void World::heal() {
     processes_[node].wall_offset_ms = fault_random_.between(-40, 40);
     processes_[node].frozen_ms.reset();
     if (!processes_[node].up) start(node);
+    if (!processes_[node].up) continue;
     on(node, 0, [this, node] { processes_[node].steward->wish(NodeState::kNormal); });
   }
 }

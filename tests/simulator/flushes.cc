@@ -24,8 +24,9 @@ void World::next_flush() {
   // The name makes the other checks pass over it.
   const std::string key = "x" + std::to_string(flush_random_.next());
   const Token token = token_of(key, NodeEngine::kHashSeed);
-  const auto rack =
-      static_cast<RackNumber>(flush_random_.between(1, std::ssize(topology_.racks())));
+  const RackNumber rack =
+      topology_.racks()[static_cast<size_t>(flush_random_.below(std::ssize(topology_.racks())))]
+          .number;
   const NodeIndex node = topology_.owner(rack, token);
   Process& process = processes_[node];
   if (!process.up || process.paused) return;
@@ -38,7 +39,13 @@ void World::next_flush() {
                                                    : std::vector<std::string>{verb, key, "1"});
   std::vector<Frame> frames = process.engine->take_written();
   if (frames.empty()) return;
-  const Flushing done{node, process.incarnation, process.engine->clock(), key, verb == "INCRBY"};
+  const Flushing done{node,
+                      process.incarnation,
+                      process.engine->clock(),
+                      key,
+                      verb == "INCRBY",
+                      process.lanes[lane]->topology().node(node).ranges,
+                      process.topology->node(node).held};
   (flushes ? flushes_ : flushable_).push_back(done);
   if (flushes) {
     probe<"database flushed">();
@@ -53,19 +60,21 @@ void World::next_flush() {
 
 void World::check_flushed() {
   const auto is_alive = [this](const Flushing& each) {
-    return processes_[each.node].incarnation == each.incarnation;
+    return processes_[each.node].incarnation == each.incarnation &&
+           !(has_operators() && void_before_us_ >= 0);
   };
   for (const Flushing& write : flushable_) {
     bool may_be_gone = !is_alive(write);
     bool must_be_gone = false;
     for (const Flushing& flush : flushes_) {
-      const bool owns = topology_.owns(flush.node, token_of(write.key, NodeEngine::kHashSeed));
-      if (!owns || flush.stamp < write.stamp) continue;
+      const Token token = token_of(write.key, NodeEngine::kHashSeed);
+      const RangeSet own = {{token, token}};
+      if (!intersect(flush.held, own) || flush.stamp < write.stamp) continue;
       may_be_gone = true;
       // A flush spares the increments that it has not seen.
-      must_be_gone |= is_alive(flush) && !write.is_increment;
+      must_be_gone |= is_alive(flush) && !write.is_increment && intersect(flush.owned, own);
     }
-    NodeEngine& engine = *processes_[owner(1, write.key)].engine;
+    NodeEngine& engine = *processes_[owner(first_rack(), write.key)].engine;
     const bool is_gone = engine.run_in(kFlushedDb, {"EXISTS", write.key}) == ":0\r\n";
     is_gone ? probe<"key was flushed">() : probe<"key outlived the flushes">();
     if (is_gone && !may_be_gone) return fail(write.key + " is gone without a flush", write.key);

@@ -38,7 +38,8 @@ void World::move_waiters(NodeIndex node, uint16_t lane) {
   std::vector<uint64_t> moved;
   for (const auto& [id, wait] : process.waits) {
     const Op& op = ledger_.ops.at(id);
-    if (wait.lane != lane || wait.run || op.level != Level::kDcPrimary) continue;
+    if (wait.lane != lane || wait.run) continue;
+    if (op.level != Level::kDcPrimary && !has_operators()) continue;
     const Token token = token_of(op.keys.front(), NodeEngine::kHashSeed);
     const Plan plan = process.lanes[lane]->plan({&token, 1}, true, false, op.level);
     if (plan.kind != Plan::Kind::kLocal) moved.push_back(id);
@@ -51,6 +52,8 @@ void World::move_waiters(NodeIndex node, uint16_t lane) {
 void World::check_served(const Op& op, const std::string& reply) {
   if (op.done || reply == Coordinator::kWithdrawnReply) return;
   if (processes_[op.node].steward->own_state() == NodeState::kLoading) return;
+  // At a safe level, a write fails if it meets a later one.
+  if (op.write && is_safe(op.level)) return;
   fail("request " + std::to_string(op.id) + " has failed in a handover: " + reply, op.keys.front());
 }
 

@@ -131,10 +131,11 @@ struct Op {
   bool done = false;      // Answered with the outcome kDone.
   bool refused = false;   // Answered that nothing was or will be applied.
   bool has_run = false;
-  bool has_taken = false;  // It has waited, and another request's write has served it.
-  bool is_left = false;    // By its client.
-  bool saw_amiss = false;  // The node that ran this quorum write saw that something was amiss.
-  uint64_t healthy = 0;    // The healthy period in which it began; 0: the ring was not healthy.
+  bool had_replicas = false;  // In its data center, when it ran.
+  bool has_taken = false;     // It has waited, and another request's write has served it.
+  bool is_left = false;       // By its client.
+  bool saw_amiss = false;     // The node that ran this quorum write saw that something was amiss.
+  uint64_t healthy = 0;       // The healthy period in which it began; 0: the ring was not healthy.
   // By the data center in which it may run, and by key.
   std::map<uint16_t, std::vector<std::pair<std::string, Due>>> must_see;
   std::map<NodeIndex, std::string> unseen;  // By node: which due write it lacked in its last run.

@@ -1,12 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Runs the simulator over a range of seeds:
-//   simulator [--scene NAME] [--lies] [--seeds A..B] [--seconds S] [--verbose]
+//   simulator [--scene NAME] [--lies] [--seeds A..B] [--seconds S] [--verbose|--brief]
 //   simulator --controls|--control NAME [--seeds A..B] [--seconds S]
 // The first seed of the range runs twice and must do the same both times. Prints what failed, how
 // often each fault was made, how often each rare path was reached, and a hash by which two runs can
 // be compared; ends with a line "N passed, N failed". --seconds starts no further seeds after that
-// time. --scene has every seed play one of scenes.cc. --lies: see lies.cc. If the program
+// time. --scene has every seed play one of scenes.cc. --lies: see lies.cc. --brief: a
+// failure is not shrunk. If the program
 // crashes or is interrupted, its last line names the seed.
 //
 // --controls plants the mistakes of ring/core/planted_fault.h one at a time. Each passes when one
@@ -38,6 +39,7 @@ struct Arguments {
   uint64_t last = 20;
   double seconds = 1e9;
   bool verbose = false;
+  bool is_brief = false;
   bool controls = false;
   std::string control;  // The only control to run; empty: all.
 };
@@ -64,6 +66,8 @@ bool parse(int count, char** words, Arguments* arguments) {
       World::stage(scene);
     } else if (word == "--lies") {
       World::lie();
+    } else if (word == "--brief") {
+      arguments->is_brief = true;
     } else if (word == "--verbose") {
       arguments->verbose = true;
     } else if (word == "--seconds" && i + 1 < count) {
@@ -120,6 +124,7 @@ bool run_seed(uint64_t seed, bool verbose, uint64_t hash, Sums* sums) {
   for (const auto& [name, times] : world.probes()) sums->probes[name] += times;
   sums->trace_hashes += world.trace_hash();
   if (!good || verbose) std::printf("%s\n", world.describe().c_str());
+  if (!good && verbose) std::printf("%s\n", world.history().c_str());
   return good;
 }
 
@@ -232,6 +237,20 @@ constexpr Control kControls[] = {
     {dyno::PlantedFault::kCommitsAfterNo, "commits after no", 201, Scene::kLostCoordinators},
     {dyno::PlantedFault::kLocksForEver, "locks for ever", 201, Scene::kLostCoordinators},
     {dyno::PlantedFault::kYieldsLocks, "yields locks", 203, Scene::kLockedHandovers},
+    {dyno::PlantedFault::kIgnoresAccepted, "ignores accepted", 201, Scene::kChanges},
+    {dyno::PlantedFault::kPromisesUndrained, "promises undrained", 201, Scene::kChanges},
+    {dyno::PlantedFault::kNoJointQuorum, "no joint quorum", 201, Scene::kChanges},
+    {dyno::PlantedFault::kNoBarrier, "no barrier", 201, Scene::kChanges},
+    {dyno::PlantedFault::kLeasesInJoint, "leases in joint", 201, Scene::kChanges},
+    {dyno::PlantedFault::kOvertakesEpoch, "overtakes epoch", 201, Scene::kChanges},
+    {dyno::PlantedFault::kAwaitsDeparted, "awaits departed", 201, Scene::kCalmChanges},
+    {dyno::PlantedFault::kNoFill, "no fill", 201, Scene::kChanges},
+    {dyno::PlantedFault::kNoHandoff, "no handoff", 201, Scene::kChanges},
+    {dyno::PlantedFault::kKeepsActor, "keeps actor", 201, Scene::kChanges},
+    {dyno::PlantedFault::kHorizonMoves, "horizon moves", 201, Scene::kChanges},
+    {dyno::PlantedFault::kNoCleanup, "no cleanup", 201, Scene::kCalmChanges},
+    {dyno::PlantedFault::kFlushesUnclipped, "flushes unclipped", 201, Scene::kCalmChanges},
+    {dyno::PlantedFault::kNoRerouting, "no rerouting", 201, Scene::kCalmChanges},
     {dyno::PlantedFault::kNone, "whole key wins", 201, Scene::kNone,
      &dyno::PlantedFaults::whole_key_wins},
     {dyno::PlantedFault::kNone, "no generations", 202, Scene::kNone,
@@ -287,7 +306,7 @@ int main(int count, char** words) {
   if (!parse(count, words, &arguments)) {
     std::string usage =
         "usage: simulator [--controls|--control NAME|--scene NAME] [--lies] [--seeds A..B] "
-        "[--seconds S] [--verbose]\nscenes:";
+        "[--seconds S] [--verbose|--brief]\nscenes:";
     for (const auto& each : scene_settings()) usage += " " + std::string(each.name);
     std::fprintf(stderr, "%s\n", usage.c_str());
     return 2;
@@ -303,7 +322,7 @@ int main(int count, char** words) {
     const uint64_t hash = seed == arguments.first ? hash_of(seed) : 0;
     const bool good = run_seed(seed, arguments.verbose, hash, &sums);
     ++(good ? passed : failed);
-    if (!good && !arguments.verbose) tell_history(seed);
+    if (!good && !arguments.verbose && !arguments.is_brief) tell_history(seed);
     std::fflush(stdout);
     if (seconds_since(started) > arguments.seconds) break;
   }

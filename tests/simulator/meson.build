@@ -15,6 +15,7 @@ simulator_sources = files(
   'main.cc',
   'network.cc',
   'node_engine.cc',
+  'operators.cc',
   'orphans.cc',
   'partings.cc',
   'partitions.cc',

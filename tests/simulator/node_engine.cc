@@ -96,7 +96,6 @@ NodeEngine::NodeEngine(const Topology& topology, NodeIndex self, uint32_t incarn
     node_.replica.set_ranges(topology.flushed_ranges(self));
     node_.replica.set_near_racks(topology.dcs()[topology.node(self).dc_index].racks);
   }
-  if (topology.is_single_replica()) node_.client.executor().set_recorder(nullptr);
 }
 
 void NodeEngine::use(Disk& disk) {

@@ -22,10 +22,12 @@ void World::move(NodeIndex node) {
 }
 
 void World::start(NodeIndex node) {
+  if (!is_member(node)) return;
   move(node);
   Process& process = processes_[node];
   process.up = true;
   process.paused = false;
+  process.started_us = now_us_;
   ++process.life;
   if (process.incarnation == 0 || !is_planted(PlantedFault::kSameIncarnation)) {
     ++process.incarnation;
@@ -122,6 +124,13 @@ void World::make_machines(NodeIndex node) {
   steward.anti_entropy.piece_bytes = conditions_.piece_bytes;
   // Each round looks at all slots, which is most of what a seed costs.
   if (conditions_.hurry > 1) steward.anti_entropy.background_us = 3 * kSecond;
+  steward.changes = {
+      .gather_us = 200 * kMs, .joiner_patience_us = 6 * kSecond, .left_patience_us = kSecond};
+  if (has_operators()) {
+    steward.make_topology = [this, node](const SharedDocument& next) {
+      return install(node, next);
+    };
+  }
   const Topology& topology = *process.topology;
   process.leases = std::make_unique<Leases>(topology, node, now_of(node).mono_us);
   process.board = std::make_unique<WriteBoard>(steward.lanes);
@@ -315,12 +324,13 @@ void World::settle(NodeIndex node, uint16_t lane) {
       answered(answer.request, answer.outcome, answer.bytes);
     }
     for (uint64_t run : box.withdrawn) withdraw_run(node, lane, run);
+    const uint32_t epoch = process.lanes[lane]->topology().epoch();
     for (const Outbox::Run& run : box.runs) {
       if (network_random_.percent(80)) {
-        run_command(node, lane, run);
+        run_command(node, lane, run, epoch);
       } else {
-        on(node, network_random_.below(3 * kMs), [this, node, lane, run] {
-          run_command(node, lane, run);
+        on(node, network_random_.below(3 * kMs), [this, node, lane, run, epoch] {
+          run_command(node, lane, run, epoch);
           settle(node, lane);
         });
       }
@@ -389,7 +399,8 @@ void World::disk_moved(NodeIndex node) {
   }
 }
 
-void World::run_command(NodeIndex node, uint16_t lane, const Outbox::Run& run) {
+void World::run_command(NodeIndex node, uint16_t lane, const Outbox::Run& run, uint32_t epoch) {
+  check_epoch_of_run(node, epoch);
   std::vector<Frame> frames;
   Process& process = processes_[node];
   if (has_lies && is_made_up(run)) return process.lanes[lane]->ran(now_of(node), run.run, "", {});
@@ -407,8 +418,8 @@ void World::run_command(NodeIndex node, uint16_t lane, const Outbox::Run& run) {
     process.lanes[lane]->ran(now_of(node), run.run, std::move(*reply), std::move(frames), logged);
   } else {
     if (blocks) process.lanes[lane]->paused(run.run);
-    process.parked.push_back([this, node, lane, run] {
-      run_command(node, lane, run);
+    process.parked.push_back([this, node, lane, run, epoch] {
+      run_command(node, lane, run, epoch);
       settle(node, lane);
     });
   }
@@ -421,10 +432,13 @@ std::optional<std::string> World::run_op(NodeIndex node, uint64_t id, const std:
   Op& op = ledger_.ops.at(id);
   op.dc = topology_.node(node).dc_index;
   if (op.dc != topology_.node(op.node).dc_index) {
-    if (!conditions_.fails_over) fail("request " + std::to_string(id) + " left its data center");
+    if (!conditions_.fails_over && !has_operators())
+      fail("request " + std::to_string(id) + " left its data center");
     op.write ? probe<"write run in another data center">()
              : probe<"read run in another data center">();
   }
+  op.had_replicas = process.topology->dcs()[op.dc].racks.size() > 1;
+  if (has_operators()) check_runner(node, op);
   if (!op.write || !op.must_see.empty()) op.unseen[node] = unseen(node, op);
   op.saw_amiss |= op.write && !needs_one_replica(op.level) && !sees_all_well(node);
   if (op.write && !needs_one_replica(op.level)) gather_basis(node, &op);
@@ -505,8 +519,11 @@ void World::route(NodeIndex node, const Note& note) {
   Process& process = processes_[node];
   const auto tell = [&](uint16_t lane) {
     on(node, kNoteDelayUs, [this, node, lane, note] {
-      processes_[node].lanes[lane]->handle_note(now_of(node), note);
+      Lane& told = *processes_[node].lanes[lane];
+      const uint32_t epoch = told.topology().epoch();
+      told.handle_note(now_of(node), note);
       settle(node, lane);
+      if (processes_[node].up && told.topology().epoch() != epoch) disk_moved(node);
     });
   };
   if (std::holds_alternative<ViewChanged>(note)) {
@@ -519,6 +536,9 @@ void World::route(NodeIndex node, const Note& note) {
                        std::to_string(clean->lane) + " of node " + std::to_string(clean->node) +
                        " had skipped");
     tell(lane);
+  } else if (const auto* ended = std::get_if<EditEnded>(&note)) {
+    ended->refusal.empty() ? probe<"edit agreed">() : probe<"edit refused">();
+    this->note("", "an edit has ended at node " + std::to_string(node) + ": " + ended->refusal);
   } else if (const auto* moved = std::get_if<LaneMoved>(&note)) {
     probe<"write waited for another lane">();
     tell(moved->lane);

@@ -9,7 +9,7 @@
 namespace dyno::simulator {
 
 void World::play_scene() {
-  if (calm_ || scene_ == Scene::kNone || scene_ == Scene::kContention) return;
+  if (calm_ || scene_ == Scene::kNone || scene_ == Scene::kContention || has_operators()) return;
   at(scene_ == Scene::kSlowRemovals ? kSecond : 3 * kSecond, [this] { play_scene(); });
   auto first = static_cast<NodeIndex>(fault_random_.below(std::ssize(processes_)));
   auto step = static_cast<NodeIndex>(1 + fault_random_.below(std::ssize(processes_) - 1));

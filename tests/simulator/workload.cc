@@ -313,7 +313,7 @@ Op World::draw_op() {
   op.level = static_cast<Level>(op_random_.percent(30) ? 0 : op_random_.below(4));
   if (is_about_locks() || scene_ == Scene::kCrossedWrites)
     op.level = std::max(op.level, Level::kDcQuorum);
-  if (scene_ == Scene::kHandovers || (conditions_.uses_primaries && op.id % 2 == 0)) {
+  if (is_orderly() || (conditions_.uses_primaries && op.id % 2 == 0)) {
     op.level = Level::kDcPrimary;
   }
   op.node = static_cast<NodeIndex>(op_random_.below(std::ssize(processes_)));
@@ -349,7 +349,8 @@ void World::next_op() {
       conditions_.burst_us > 0 && now_us_ % conditions_.burst_us > conditions_.burst_us / 3;
   if (rests) return;
   // Nodes that start apart do not know of each other.
-  if (scene_ == Scene::kHandovers && !(has_been_whole_ = has_been_whole_ || is_whole())) return;
+  const bool must_serve = scene_ == Scene::kHandovers || scene_ == Scene::kCalmChanges;
+  if (must_serve && !(has_been_whole_ = has_been_whole_ || is_whole())) return;
   submit(scene_ == Scene::kContention ? draw_increments() : draw_op());
 }
 
@@ -361,6 +362,9 @@ void World::use_slot(SlotIndex slot) {
 
 void World::submit(Op op) {
   if (!processes_[op.node].up) return;
+  // Clients wait until a node that joins is ready.
+  const bool is_new = processes_[op.node].steward->own_state() == NodeState::kLoading;
+  if (scene_ == Scene::kCalmChanges && is_new) return;
   for (const std::string& key : op.keys) use_slot(slot_of(token_of(key, NodeEngine::kHashSeed)));
   uint64_t id = op.id;
   NodeIndex node = op.node;
@@ -455,7 +459,7 @@ void World::answered(uint64_t id, Outcome outcome, const std::string& bytes) {
   note(op.keys.front(), "request " + std::to_string(id) + " is answered: " + bytes);
   trace(11, id * 4 + static_cast<uint64_t>(outcome));
   if (scene_ == Scene::kContention) check_turn(op, bytes);
-  if (scene_ == Scene::kHandovers) check_served(op, bytes);
+  if (scene_ == Scene::kHandovers || scene_ == Scene::kCalmChanges) check_served(op, bytes);
   if (has_lies) return;
   if (bytes == Coordinator::kWithdrawnReply) {
     probe<"pop withdrawn on its way">();

@@ -169,6 +169,7 @@ void World::build_topology() {
       if (scene_ == Scene::kUnevenRacks) nodes = random_.between(rack == 0 ? 1 : 2, 3);
       if (scene_ == Scene::kHandovers && seed_ % 2 == 0) nodes = random_.between(1, 2);
       if (Transfers::are_in(scene_)) nodes = seed_ % 5 == 0 ? random_.between(1, 2) : 2;
+      if (has_operators()) nodes = random_.percent(60) ? 1 : 2;
       if (may_be_uneven && dcs == 1) nodes = random_.between(1, 2);
       for (int64_t node = 0; node < nodes; ++node) {
         auto port = static_cast<uint16_t>(1000 + specs.size());
@@ -185,6 +186,14 @@ void World::build_topology() {
   DYNO_CHECK(Topology::make(specs, &topology_).empty());
   processes_.resize(topology_.nodes().size());
   draw_growth(specs);
+  if (has_operators()) {
+    // Engines and events refer to them.
+    constexpr size_t kMembersMax = 48;
+    processes_.reserve(kMembersMax);
+    epochs_[0] = std::make_shared<const Topology>(topology_);
+    for (Process& process : processes_) process.topology = epochs_[0].get();
+    conditions_.lanes = std::min(conditions_.lanes, 2);
+  }
   conditions_.fails_over = scene_ == Scene::kNone && dcs > 1 && Random(seed_ ^ 0xfa11).percent(50);
   // Large rings have many links as it is.
   if (processes_.size() > 6) conditions_.lanes = 1;
@@ -312,6 +321,9 @@ bool World::run() {
   if (transfers_) transfers_->begin();
   // Leaves time for all to start; bursts begin at whole multiples of their period.
   at(6 * kSecond, [this] { play_scene(); });
+  for (int i = 0; i < 2 && has_operators(); ++i) {
+    at(operator_random_.between(1000, 5000) * kMs, [this] { operate(); });
+  }
   if (conditions_.grows) at(6 * kSecond, [this] { grow(0); });
   if (conditions_.flush_every_us > 0) at(3 * kSecond, [this] { next_flush(); });
   if (conditions_.has_disks) copy_disk();

@@ -22,6 +22,7 @@
 //   orphans.cc   stale nodes that are left alone
 //   handovers.cc primaries that change in order
 //   transfers.cc transactions over several owners, with checks of their own
+//   operators.cc nodes, racks and data centers that join and leave
 //   lies.cc      hostile messages
 //   checks.cc, checks_end.cc    what must hold, always and at the end
 #pragma once
@@ -102,6 +103,8 @@ class World {
   struct Process {
     bool up = false;
     bool paused = false;
+    bool has_ended = false;  // For good: the node has left, or is to be removed.
+    int64_t started_us = 0;
     uint64_t life = 0;  // Counts starts and crashes; events meant for another life are dropped.
     uint32_t incarnation = 0;
     bool has_published = false;          // With the data that it has now.
@@ -136,6 +139,8 @@ class World {
     Stamp stamp = 0;
     std::string key;
     bool is_increment = false;
+    RangeSet owned = {};  // By the node at that time.
+    RangeSet held = {};
   };
   // All racks but one are being filled.
   struct Fill {
@@ -191,7 +196,7 @@ class World {
   void tend(NodeIndex node, const View& view);
   void note_given_up(const View& view);
   void note_late(Stamp known_by_all);
-  void run_command(NodeIndex node, uint16_t lane, const Outbox::Run& run);
+  void run_command(NodeIndex node, uint16_t lane, const Outbox::Run& run, uint32_t epoch);
   // Returns nothing when values are on disk.
   [[nodiscard]] std::optional<std::string> run_op(NodeIndex node, uint64_t id,
                                                   const std::string& command,
@@ -367,7 +372,42 @@ class World {
   void check_served(const Op& op, const std::string& reply);
   // Whether later requests at its level must know what the request writes.
   [[nodiscard]] bool is_binding(const Op& op) const {
-    return !needs_one_replica(op.level) || scene_ == Scene::kHandovers;
+    return !needs_one_replica(op.level) || is_orderly();
+  }
+
+  // Operators.
+  [[nodiscard]] bool has_operators() const {
+    return scene_ == Scene::kChanges || scene_ == Scene::kCalmChanges;
+  }
+  [[nodiscard]] SharedTopology install(NodeIndex node, const SharedDocument& document);
+  void note_epoch(NodeIndex proposer, const Topology& topology);
+  void disturb_phase(NodeIndex proposer);
+  void lose_document(NodeIndex node);
+  [[nodiscard]] NodeIndex draw_contact();
+  void ask_for(const MemberEdit& edit);
+  void apply_to_join(const Applicant& applicant, int tries);
+  // Returns the node's name.
+  std::string start_joining(const std::string& dc, const std::string& rack);
+  void add_racks(const std::string& dc, int64_t racks);
+  [[nodiscard]] bool may_drop_racks() const;
+  void drop_racks(const std::vector<RackNumber>& racks);
+  [[nodiscard]] bool may_remove(NodeIndex node) const;
+  void kill_for_good(NodeIndex node);
+  void remove(NodeIndex node, bool is_forced);
+  void lose_node(NodeIndex node);
+  void stop_former_members();
+  void operate();
+  void shrink(int tries);
+  void check_epoch_of_run(NodeIndex node, uint32_t epoch);
+  void check_runner(NodeIndex node, const Op& op);
+  [[nodiscard]] bool has_changed_members(std::string* why) const;
+  // It has not ended for good, and was not removed.
+  [[nodiscard]] bool is_member(NodeIndex node) const {
+    return !processes_[node].has_ended && !topology_.is_gone(node);
+  }
+  // All requests are at DC_PRIMARY, and the ring must behave as one server.
+  [[nodiscard]] bool is_orderly() const {
+    return scene_ == Scene::kHandovers || (scene_ == Scene::kCalmChanges && seed_ % 2 == 0);
   }
 
   // Lies.
@@ -410,6 +450,8 @@ class World {
     return topology_.owner(rack, token_of(key, NodeEngine::kHashSeed));
   }
 
+  [[nodiscard]] RackNumber first_rack() const { return topology_.racks().front().number; }
+
   static constexpr const char* kSceneKey = "s";  // The key of the scenes' own commands.
   static constexpr int kFlushedDb = 1;
 
@@ -428,10 +470,14 @@ class World {
   Random move_random_;
   Random flush_random_;
   std::unique_ptr<Transfers> transfers_;  // Null unless the scene has them.
+  Random operator_random_{seed_ ^ 0x09e4};
   Conditions conditions_;
   Scene scene_ = Scene::kNone;
   bool churn_ = false;  // Much happens to few keys of a small ring.
-  Topology topology_;
+  Topology topology_;   // Of the latest epoch that any node has.
+  std::map<uint32_t, SharedTopology> epochs_;
+  size_t applicants_ = 0;
+  int64_t drops_racks_from_us_ = 0;
   Topology first_topology_;  // Without the data center that is added.
   NodeIndex joined_ = 0;     // How many nodes belong to the ring so far.
   std::vector<std::unique_ptr<NodeEngine>> graveyard_;

@@ -1,0 +1,126 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// What operators and joining nodes may do to a ring's document, and what is refused.
+#include "ring/change/member_edit.h"
+
+#include <doctest/doctest.h>
+
+#include "tests/support/changing_ring.h"
+
+namespace dyno::member_edit_test {
+namespace {
+
+constexpr Token kHalf = Token{1} << 31;
+
+bool says(const std::string& refusal, const char* words) {
+  return refusal.find(words) != std::string::npos;
+}
+
+TEST_CASE("a node of a known name or address replaces that member") {
+  ChangingRing ring({{0}, {0}});
+  const Applicant applicant = ring.applicant("r1");
+  REQUIRE(ring.edit({.joins = {applicant, applicant}}) == "");
+  CHECK(ring.document.members.size() == 3);
+  CHECK(member_for({"host:2", "dc", "r2", "host", 2}, ring.facts(), ring.document) == 1);
+  CHECK(member_for({"other", "dc", "r2", "host", 2}, ring.facts(), ring.document) == kNoNode);
+  CHECK(says(ring.edit({.joins = {{"host:2", "dc", "r1", "host", 2}}}), "in rack r2 of dc"));
+}
+
+TEST_CASE("a node of a new rack is a spare, and a misspelt rack is refused") {
+  ChangingRing ring({{0}, {0}});
+  CHECK(ring.document.members[ring.join("r9")].role == Role::kSpare);
+  CHECK(ring.document.members[ring.join("r1", "far")].role == Role::kSpare);
+  CHECK(says(ring.edit({.joins = {ring.applicant("R1")}}), "spelling"));
+  CHECK(says(ring.edit({.joins = {ring.applicant("r1", "DC")}}), "spelling"));
+  CHECK(says(ring.edit({.joins = {ring.applicant("a:b")}}), "no colon"));
+}
+
+TEST_CASE("the last node of a rack leaves only by a plan, and the last of the ring never") {
+  ChangingRing ring({{0}, {0}});
+  CHECK(says(ring.edit({.leave = {0}}), "last node of rack r1"));
+  CHECK(says(ring.edit({.leave = {0, 1}, .may_drop_racks = true, .is_forced = true}), "last copy"));
+  REQUIRE(ring.edit({.leave = {0}, .may_drop_racks = true}) == "");
+  ring.settle();
+  CHECK(ring.topology().racks().size() == 1);
+  CHECK_FALSE(ring.topology().is_listed(0));
+}
+
+TEST_CASE("only a dead node is removed, and not the last copy or a majority without force") {
+  ChangingRing ring({{0, kHalf}, {0, kHalf}});
+  CHECK(says(ring.edit({.remove = {0}}), "is up"));
+  ring.down = {0, 2, 3};
+  CHECK(says(ring.edit({.leave = {0}}), "is down"));
+  CHECK(says(ring.edit({.remove = {0, 2}}), "last copy"));
+  CHECK(says(ring.edit({.remove = {0, 3}}), "only 2 of 4"));
+  REQUIRE(ring.edit({.remove = {0, 3}, .is_forced = true}) == "");
+  ring.go_to(ChangePhase::kCopy);
+  CHECK(says(ring.edit({.aborts = true}), "cannot be aborted"));
+  ring.settle();
+  CHECK(ring.topology().is_retired(0));
+  CHECK(ring.share(1) == 1);
+}
+
+TEST_CASE("a change that would exceed a node's memory is refused") {
+  ChangingRing ring({{0, kHalf}, {0, kHalf}});
+  ring.memory = {600 << 20, 1000 << 20};
+  CHECK(ring.edit({.leave = {0}}) ==
+        "host:2 would need about 1200 MiB of memory, and has 1000 MiB");
+  Applicant small = ring.applicant("r1");
+  small.limit_bytes = 300 << 20;
+  CHECK(says(ring.edit({.joins = {small}}), "and has 300 MiB"));
+  small.limit_bytes = 500 << 20;
+  CHECK(ring.edit({.joins = {small}}) == "");
+}
+
+TEST_CASE("an abort returns to the old layout, through COPY from JOINT, and not from SWITCH") {
+  for (const ChangePhase phase : {ChangePhase::kPrepare, ChangePhase::kCopy, ChangePhase::kJoint}) {
+    ChangingRing ring({{0}, {0}});
+    const NodeIndex node = ring.join("r1");
+    ring.go_to(phase);
+    const RingDocument before = ring.document;
+    REQUIRE(ring.edit({.aborts = true}) == "");
+    const auto is_up = [node](NodeIndex each) { return each != node; };
+    CHECK(electorate(before, ring.document, is_up) == std::vector<NodeIndex>{0, 1});
+    CHECK(ring.document.is_aborting == (phase == ChangePhase::kJoint));
+    if (ring.document.is_aborting) ring.settle();
+    CHECK(ring.document.members[node].role == Role::kSpare);
+    CHECK(ring.share(0) == 1);
+  }
+  ChangingRing ring({{0}, {0}});
+  ring.join("r1");
+  ring.go_to(ChangePhase::kSwitch);
+  CHECK(says(ring.edit({.aborts = true}), "too late"));
+}
+
+TEST_CASE("removing a node that gains ranges aborts the change, and the others try again") {
+  ChangingRing ring({{0}, {0}});
+  const NodeIndex dead = ring.join("r1");
+  const NodeIndex other = ring.join("r2");
+  ring.go_to(ChangePhase::kCopy);
+  ring.down = {dead};
+  REQUIRE(ring.edit({.remove = {dead}}) == "");
+  CHECK(ring.document.phase == ChangePhase::kStable);
+  ring.settle();
+  CHECK(ring.share(0) == 1);
+  CHECK(ring.share(other) == 0.5);
+}
+
+TEST_CASE("a document follows only its own ancestors") {
+  ChangingRing ring({{0}, {0}});
+  ring.join("r1");
+  ChangingRing fork = ring;
+  const RingDocument common = ring.document;
+  ring.join("r1");
+  fork.join("r2");
+  const RingDocument forked = fork.document;
+  ring.settle();
+  CHECK(ring.document.follows(common));
+  CHECK_FALSE(ring.document.follows(forked));
+  CHECK_FALSE(common.follows(ring.document));
+  RingDocument stranger = common;
+  ++stranger.ring_id;
+  CHECK_FALSE(ring.document.follows(stranger));
+}
+
+}  // namespace
+}  // namespace dyno::member_edit_test
