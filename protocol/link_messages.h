@@ -30,8 +30,9 @@ enum Feature : uint64_t {
   kKeepsCatalog = 1024,  // Has ring.scope = "ring", and exchanges kCatalog.
   kLocksKeys = 2048,     // Takes part in transactions over several owners.
 
-  kTellsFigures = 8192,     // Exchanges the messages of figure_messages.h.
-  kChangesMembers = 16384,  // Knows the messages of change_messages.h.
+  kTellsFigures = 8192,       // Exchanges the messages of figure_messages.h.
+  kChangesMembers = 16384,    // Knows the messages of change_messages.h.
+  kTakesSparseLinks = 32768,  // Does not count on a link from each lane, and knows kPaceTag.
 };
 
 // The dialer's first message on a link. The acceptor answers with the same struct as a kWelcome, or
@@ -223,6 +224,14 @@ struct PrimaryReport {
   // What it has run as the primary of keys that both own has no later stamp; 0: nothing.
   uint64_t ran_until = 0;
   void visit(auto& codec) { codec(is_candidate, is_preferred, yields, is_urgent, ran_until); }
+};
+
+// Extension of a heartbeat, in large rings. See ring/membership/heartbeat_pace.h.
+inline constexpr uint8_t kPaceTag = 152;
+struct Pace {
+  bool is_sparse = false;  // The sender asks seldom, and its other lanes dial on demand.
+  bool has_news = false;   // The receiver should ask now.
+  void visit(auto& codec) { codec(is_sparse, has_news); }
 };
 
 // Where the acceptor has reached nodes, and as which processes. Sent with the flag kSkip, after the

@@ -40,7 +40,8 @@ Lane::Lane(const Topology& topology, const Identity& identity, uint16_t number,
       streams_(topology_, identity.self, options.stream, options.hint_disk),
       coordinator_(topology_, identity.self, number, options.coordinator, store, leases, board,
                    streams_, options.log_disk, outbox_),
-      gateways_(topology_, identity.self, number, identity.lanes, options.stream, streams_) {
+      gateways_(topology_, identity.self, number, identity.lanes, options.stream, streams_),
+      on_demand_(topology_, identity.self, number, options.mesh) {
   DYNO_CHECK((steward != nullptr) == (number == 0) && identity.incarnation > 0);
   add_links();
   auto view = std::make_shared<View>();
@@ -55,7 +56,7 @@ void Lane::dialed(Now now, NodeIndex node) {
   OwnLink& link = own_links_.at(node);
   if (topology_.is_gone(node)) return hang_up(now, node, "it is no member any more");
   link.state = LinkState::kGreeting;
-  link.again_us = now.mono_us + options_.handshake_us;
+  wake_at(link, now.mono_us + options_.handshake_us);
   link.decoder = std::make_unique<PeerDecoder>();
   Hello hello = own_hello(number_, 0);
   std::string extensions = extensions_;
@@ -65,8 +66,11 @@ void Lane::dialed(Now now, NodeIndex node) {
     append_extension(kDocumentTag, document, &extensions);
   }
   hello.extensions = extensions;
-  outbox_.to_nodes[node].clear();
-  write_message(MessageKind::kHello, 0, hello, &outbox_.to_nodes[node]);
+  hold_back(node, link);
+  std::string& out = outbox_.to_nodes[node];
+  out.clear();
+  write_message(MessageKind::kHello, 0, hello, &out);
+  if (on_demand_.is_promised(node)) link.hello_bytes = out.size();
 }
 
 void Lane::dial_failed(Now now, NodeIndex node) {
@@ -86,14 +90,20 @@ void Lane::link_closed(Now now, NodeIndex node) {
     link.pause_us = std::min(link.pause_us, 4 * options_.dial_again_first_us);
   }
   if (!link.has_failed || is_last_address(node, link)) {
-    link.again_us = now.mono_us + link.pause_us;
+    wake_at(link, now.mono_us + link.pause_us);
     link.pause_us = std::min(link.pause_us * 2, options_.dial_again_last_us);
   } else {
-    link.again_us = now.mono_us + options_.dial_again_first_us;
+    wake_at(link, now.mono_us + options_.dial_again_first_us);
   }
-  if (topology_.is_gone(node)) link.again_us = kNever;
+  if (topology_.is_gone(node)) wake_at(link, kNever);
   link.compresses = false;
   link.held.clear();
+  if (on_demand_.is_promised(node)) {
+    hold_back(node, link);
+    outbox_.to_nodes[node].clear();
+    link.hello_bytes = 0;
+    if (!link.has_to_wait) give_up_waiting(now, node, link);
+  }
   if (!was_up) return;
   gateways_.link_down(node);
   if (StreamSender* sender = streams_.to(node)) sender->link_down();
@@ -315,8 +325,9 @@ void Lane::handle_note(Now now, const Note& note) {
     for (LinkId id : outdated) close(id, std::string(kHasSuccessor));
     for (auto& [node, link] : own_links_) {
       // Another lane has reached the node, so the long pause is pointless.
-      if (link.state == LinkState::kIdle && view_->nodes[node].state != NodeState::kDown) {
-        link.again_us = std::min(link.again_us, now.mono_us + options_.dial_again_first_us);
+      if (link.state == LinkState::kIdle && view_->nodes[node].state != NodeState::kDown &&
+          !on_demand_.is_dormant(node)) {
+        wake_at(link, std::min(link.again_us, now.mono_us + options_.dial_again_first_us));
       }
       if (link.state == LinkState::kUp && link.process < view_->nodes[node].process()) {
         hang_up(now, node, std::string(kHasSuccessor));
@@ -349,10 +360,13 @@ void Lane::look_at_silence(Now now, NodeIndex node, OwnLink& link) {
 }
 
 void Lane::handle_timeout(Now now) {
+  if (on_demand_.is_active() && now.mono_us >= next_demand_us_) look_at_demand(now);
+  next_link_us_ = kNever;
   for (auto& [node, link] : own_links_) {
+    if (link.state == LinkState::kIdle && on_demand_.is_dormant(node)) continue;
     if (link.state == LinkState::kIdle && now.mono_us >= link.again_us) {
       if (view_->is_superseded) {
-        link.again_us = now.mono_us + options_.dial_again_last_us;
+        wake_at(link, now.mono_us + options_.dial_again_last_us);
       } else {
         dial(node, link);
       }
@@ -364,6 +378,9 @@ void Lane::handle_timeout(Now now) {
     } else if (link.state == LinkState::kUp) {
       look_at_silence(now, node, link);
       if (link.window) pace(now, node, link, 0, streams_.to(node)->is_backed_up());
+    }
+    if (link.state == LinkState::kIdle || link.state == LinkState::kGreeting) {
+      wake_at(link, link.again_us);
     }
   }
   if (now.mono_us >= next_mark_us_) {
@@ -381,12 +398,8 @@ void Lane::handle_timeout(Now now) {
 }
 
 int64_t Lane::next_timeout() const {
-  int64_t next = std::min(coordinator_.next_timeout(), next_mark_us_);
-  for (const auto& [node, link] : own_links_) {
-    if (link.state == LinkState::kIdle || link.state == LinkState::kGreeting) {
-      next = std::min(next, link.again_us);
-    }
-  }
+  int64_t next = std::min({coordinator_.next_timeout(), next_mark_us_, next_link_us_});
+  if (on_demand_.is_active()) next = std::min(next, next_demand_us_);
   for (const WanBudget& budget : budgets_) next = std::min(next, budget.next_us());
   return steward_ != nullptr ? std::min(next, steward_->next_timeout()) : next;
 }
@@ -482,6 +495,7 @@ Outbox& Lane::drain() {
     }
   }
   if (steward_ != nullptr) take_from(steward_->outbox());
+  if (on_demand_.is_active()) hold_back_all();
   std::erase_if(outbox_.to_nodes, [this](const auto& entry) {
     LinkState state = own_links_.at(entry.first).state;
     return state == LinkState::kIdle || state == LinkState::kDialing;

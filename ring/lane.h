@@ -18,7 +18,8 @@
 // on it. The peer answers on the same link. A link that another node dialed is served by the lane
 // that its hello names, modulo the number of lanes here, so that a stream stays with one thread.
 // hello_lane() tells the driver, which hands the socket to that thread and passes all bytes read so
-// far to accepted().
+// far to accepted(). In a large ring, most links of the other lanes than lane 0 exist only while they are used
+// (on_demand_links.h).
 //
 // A message that needs values from disk holds up its link until they are in memory
 // (held_message.h): the driver calls received() or accepted() again when the disk has made
@@ -34,6 +35,7 @@
 // all that has happened.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <functional>
 #include <map>
@@ -54,6 +56,7 @@
 #include "ring/core/store.h"
 #include "ring/core/topology.h"
 #include "ring/core/view.h"
+#include "ring/on_demand_links.h"
 #include "ring/replication/gateways.h"
 #include "ring/replication/stream_receiver.h"
 #include "ring/replication/streams.h"
@@ -81,6 +84,7 @@ struct LaneOptions {
   HintDisk* hint_disk = nullptr;  // Must outlive the lane. Null: hints are in memory only.
   LogDisk* log_disk = nullptr;    // Likewise. Null: the node keeps no log.
   CoordinatorOptions coordinator;
+  MeshOptions mesh;
   int64_t dial_again_first_us = 100 * kMicrosPerMs;
   int64_t dial_again_last_us = 2000 * kMicrosPerMs;
   int64_t handshake_us = 2000 * kMicrosPerMs;  // A dialed link without a welcome is closed.
@@ -168,15 +172,12 @@ class Lane {
   [[nodiscard]] const Topology& topology() const { return topology_; }
   [[nodiscard]] uint16_t number() const { return number_; }
   [[nodiscard]] const Coordinator& coordinator() const { return coordinator_; }
-  // The lane's own link to the node is up.
-  [[nodiscard]] bool is_linked(NodeIndex node) const {
-    auto found = own_links_.find(node);
-    return found != own_links_.end() && found->second.state == LinkState::kUp;
-  }
+  // The lane's own link to the node is up, or is dialed on demand and the node is up.
+  [[nodiscard]] bool is_linked(NodeIndex node) const;
+  // In a large ring only lane 0 has a link to every node, so it has to do all broadcasts.
+  [[nodiscard]] bool may_broadcast() const { return !on_demand_.is_active(); }
   // Of the process at the other end of the own link, or of the last one there; 0: there was none.
-  [[nodiscard]] uint32_t incarnation_of(NodeIndex node) const {
-    return own_links_.at(node).process.incarnation;
-  }
+  [[nodiscard]] uint32_t incarnation_of(NodeIndex node) const;
   // Where the own link to the node leads, or which address was tried last.
   [[nodiscard]] const PeerAddress& address_of(NodeIndex node) const {
     return own_links_.at(node).address;
@@ -230,6 +231,7 @@ class Lane {
     bool compresses = false;          // The peer is far away, and can read it.
     std::optional<WanWindow> window;  // Of the stream, if the peer is far away.
     std::unique_ptr<PeerDecoder> decoder;
+    size_t hello_bytes = 0;   // Of a link on demand: its hello is still in the outbox.
     size_t unread_bytes = 0;  // What received() has left, and will be given again.
     HeldMessages held;
   };
@@ -261,6 +263,25 @@ class Lane {
   std::string handle_epoch(const AcceptedLink& link, std::string_view body);
   std::string handle_join(LinkId id, const AcceptedLink& link, const PeerMessage& message);
 
+  // These are in lane_on_demand.cc.
+  [[nodiscard]] bool is_promised(NodeIndex node) const;
+  void look_at_demand(Now now);
+  void rest(Now now, NodeIndex node, OwnLink& link);
+  // Takes what has been written for a link that is only promised out of the outbox.
+  void hold_back(NodeIndex node, OwnLink& link);
+  void hold_back_all();
+  void send_waiting(NodeIndex node);
+  void give_up_waiting(Now now, NodeIndex node, OwnLink& link);
+
+  [[nodiscard]] bool is_up(NodeIndex node) const {
+    auto found = own_links_.find(node);
+    return found != own_links_.end() && found->second.state == LinkState::kUp;
+  }
+  // Sets `again_us`.
+  void wake_at(OwnLink& link, int64_t at_us) {
+    link.again_us = at_us;
+    next_link_us_ = std::min(next_link_us_, at_us);
+  }
   void make_extensions();
   void begin_stream(Now now, NodeIndex node, OwnLink& link);
   [[nodiscard]] Hello own_hello(uint16_t lane, uint64_t next) const;
@@ -320,6 +341,7 @@ class Lane {
   Streams streams_;
   Coordinator coordinator_;
   Gateways gateways_;
+  OnDemandLinks on_demand_;
   SharedView view_;
   // What goes to one other data center in a turn.
   struct Parcel {
@@ -338,10 +360,12 @@ class Lane {
   std::map<LinkId, AcceptedLink> accepted_;
   std::map<std::pair<NodeIndex, uint16_t>, Inbound> inbound_;
   int64_t next_mark_us_ = 0;
-  bool not_yet_ = false;     // The current message must be handled again,
-  bool again_ = false;       // or is being handled again.
-  bool no_time_ = false;     // Only because it takes too long for this turn.
-  uint64_t reads_told_ = 0;  // Calls of tell_reads().
+  int64_t next_demand_us_ = 0;
+  int64_t next_link_us_ = 0;  // No link that is to be dialed or greeted is due earlier.
+  bool not_yet_ = false;      // The current message must be handled again,
+  bool again_ = false;        // or is being handled again.
+  bool no_time_ = false;      // Only because it takes too long for this turn.
+  uint64_t reads_told_ = 0;   // Calls of tell_reads().
   uint64_t held_messages_ = 0;
   uint64_t forwards_ = 0;
   uint64_t closed_links_ = 0;

@@ -31,6 +31,8 @@ void Lane::install(Now now, const SharedTopology& topology) {
   store_.follow(topology);
   make_extensions();
   add_links();
+  on_demand_.follow();
+  next_demand_us_ = 0;
   const std::vector<NodeIndex> added = streams_.follow();
   gateways_.follow(topology_);
   coordinator_.follow();
@@ -41,7 +43,7 @@ void Lane::install(Now now, const SharedTopology& topology) {
     if (streams_.to(node) == nullptr) link.window.reset();
     if (link.state == LinkState::kDialing) continue;
     if (link.state == LinkState::kIdle) {
-      link.again_us = topology_.is_gone(node) ? kNever : now.mono_us;
+      wake_at(link, topology_.is_gone(node) ? kNever : now.mono_us);
     } else if (is_gone || topology_.is_gone(node)) {
       hang_up(now, node, "it is no member any more");
     } else if (link.state == LinkState::kGreeting) {
@@ -53,7 +55,7 @@ void Lane::install(Now now, const SharedTopology& topology) {
     }
   }
   for (const NodeIndex node : added) {
-    if (!is_linked(node)) continue;
+    if (!is_up(node)) continue;
     const bool is_good = streams_.to(node)->link_up(/*next=*/0);
     DYNO_CHECK(is_good);
     begin_stream(now, node, own_links_.at(node));

@@ -77,7 +77,7 @@ void Lane::follow_addresses(Now now, const View& before) {
     if (node >= before.addresses->size() || topology_.is_gone(node)) continue;
     bool has_moved = (*view_->addresses)[node].dialed != (*before.addresses)[node].dialed;
     if (!has_moved || link.state != LinkState::kIdle) continue;
-    link.again_us = now.mono_us;
+    wake_at(link, now.mono_us);
     link.has_failed = false;
   }
 }
@@ -116,7 +116,7 @@ Hello Lane::own_hello(uint16_t lane, uint64_t next) const {
   hello.features = kRelays | kSumsRanges | kRestores | kTellsAddresses | kDropsOld | kTellsDamage;
   hello.features |= store_.may_have_streams() ? kKnowsStreams | kHasStreams : kKnowsStreams;
   hello.features |= kHasPrimaries | kLocksKeys | kTellsFigures;
-  hello.features |= kChangesMembers;
+  hello.features |= kChangesMembers | kTakesSparseLinks;
   if (view_->takes_hints) hello.features |= kTakesHints;
   if (identity_.keeps_catalog) hello.features |= kKeepsCatalog;
   hello.next = next;
@@ -234,6 +234,7 @@ bool Lane::handle_welcome(Now now, NodeIndex node, OwnLink& link, const PeerMess
   link.lanes = hello.lanes;
   if (sender != nullptr) begin_stream(now, node, link);
   link.state = LinkState::kUp;
+  if (on_demand_.is_promised(node)) send_waiting(node);
   link.pause_us = options_.dial_again_first_us;
   link.process = {hello.incarnation, claim.draw};
   outbox_.notes.push_back(PeerSeen{node, hello.incarnation, hello.lanes, std::move(claim),
@@ -299,7 +300,7 @@ std::string Lane::handle_hello(LinkId id, AcceptedLink& link, const PeerMessage&
   write_message(MessageKind::kWelcome, message.id, welcome, &outbox_.to_links[id]);
   // It is up, so the long pause is pointless.
   auto own = own_links_.find(node);
-  if (own != own_links_.end() && own->second.state == LinkState::kIdle) own->second.again_us = 0;
+  if (own != own_links_.end() && own->second.state == LinkState::kIdle) wake_at(own->second, 0);
   outbox_.notes.push_back(PeerSeen{node,
                                    hello.incarnation,
                                    hello.lanes,

@@ -11,6 +11,8 @@ ring_sources += files(
   'lane_accepted.cc',
   'lane_epochs.cc',
   'lane_greeting.cc',
+  'lane_on_demand.cc',
+  'on_demand_links.cc',
   'steward.cc',
 )
 dyno_ring = static_library(

@@ -24,6 +24,7 @@ Steward::Steward(const Topology& topology, NodeIndex self, uint32_t incarnation,
       leases_(leases),
       levels_(options.levels),
       members_(topology_, self, {incarnation, options.claim.draw}, options.absence),
+      pace_(topology_, self, options.mesh, members_.reports),
       addresses_(topology_, self, {incarnation, options.claim.draw}, options.claim),
       clocks_(topology_, self, options.may_leave_dc, members_),
       data_(topology_, self, options.anti_entropy.age, store.clock(), members_),
@@ -58,6 +59,7 @@ void Steward::install(Now now, SharedDocument document) {
   topology_ = *shared_topology_;
   progress_.follow(*before);
   members_.follow(now);
+  pace_.follow();
   addresses_.follow();
   const bool gains = !without(topology_.node(self_).ranges, before->node(self_).ranges).empty() &&
                      !is_planted(PlantedFault::kKeepsActor);
@@ -140,6 +142,8 @@ void Steward::handle_note(const Note& note) {
     progress_.lane_drained(drained->lane, drained->epoch);
   } else if (const auto* epoch = std::get_if<EpochSeen>(&note)) {
     epoch->document ? changes_.offer(epoch->document) : changes_.fetch_from(epoch->node);
+  } else if (const auto* awaited = std::get_if<PeersAwaited>(&note)) {
+    pace_.await(awaited->nodes);
   } else if (std::holds_alternative<PrimaryWanted>(note)) {
     primacy_.hurry(Primacy::Hurry::kForRequests);
   }
@@ -153,13 +157,18 @@ void Steward::peer_seen(const PeerSeen& seen) {
   members_.reports.set_lacks_dcs(seen.node, seen.lacks_dcs);
   primacy_.greeted(seen.node, (seen.features & kHasPrimaries) != 0);
   members_.absence.came_back(seen.node);
-  data_.count_awaited(store_.clock());
-  // Lowers what is published if the peer was given up: it may have writes that this node lacks.
-  publish();
+  // A node that starts meets hundreds of sparse peers at once. The next round has a view for all.
+  const bool can_wait = pace_.is_sparse(seen.node) && (process == known || known.incarnation == 0);
+  if (!can_wait) {
+    data_.count_awaited(store_.clock());
+    // Lowers what is published if the peer was given up: it may have writes that this node lacks.
+    publish();
+  }
   addresses_.peer_seen(seen);
   if (process != known) primacy_.replace_process(seen.node, seen.lanes);
   if (seen.dialer_lane) primacy_.reached_by(seen.node, *seen.dialer_lane);
   if (process == known) {
+    if (can_wait) return;
     const bool is_outdated =
         view_->addresses != addresses_.shared() || view_->horizon > data_.frontier.droppable();
     if (is_outdated) make_view();
@@ -170,6 +179,7 @@ void Steward::peer_seen(const PeerSeen& seen) {
   actor_lease_.peer_restarted();
   repairs_.allow_pulls_from(seen.node);
   repairs_.anti_entropy.peer_seen(seen.node, seen.incarnation);
+  if (can_wait) return;
   publish();
   make_view();
 }
@@ -259,6 +269,11 @@ Handled Steward::answer_heartbeat(Now now, NodeIndex from, const PeerMessage& me
   if (!heartbeat.read(message.body)) return Handled::kBroken;
   note_presence(now, from);
   members_.detector.asked(now, from);
+  pace_.heard(from, heartbeat.pace);
+  primacy_.set_sparse(from, heartbeat.pace.is_sparse);
+  if (heartbeat.pace.has_news && members_.detector.is_linked(from)) {
+    send_heartbeat(now, from, /*is_urgent=*/false);
+  }
   if (heartbeat.primary.is_urgent) primacy_.hurry(Primacy::Hurry::kForPeer);
   if (is_of_known_epoch(from, heartbeat.standing))
     data_.called(now, from, heartbeat, store_.clock());
@@ -266,7 +281,7 @@ Handled Steward::answer_heartbeat(Now now, NodeIndex from, const PeerMessage& me
   (void)store_.observe(head.stamp);
   head.unix_ms = now.unix_ms;
   write_heartbeat(MessageKind::kHeartbeatAnswer, message.id, from, head, out);
-  addresses_.tell(from, out);
+  addresses_.tell(from, /*is_brief=*/pace_.is_sparse(from), out);
   if (!leases_.is_near(from)) return Handled::kDone;
   if (!View::may_write(static_cast<NodeState>(head.state))) {
     leases_.release(from);
@@ -280,7 +295,7 @@ Handled Steward::answer_heartbeat(Now now, NodeIndex from, const PeerMessage& me
 }
 
 void Steward::write_heartbeat(MessageKind kind, uint64_t id, NodeIndex to, const Heartbeat& head,
-                              std::string* out, bool is_urgent) const {
+                              std::string* out, bool is_urgent, Pace pace) const {
   const Completeness& completeness = data_.completeness;
   FullHeartbeat own{
       .head = head,
@@ -293,7 +308,8 @@ void Steward::write_heartbeat(MessageKind kind, uint64_t id, NodeIndex to, const
       .gaps = view_->gaps,
       .levels = {},
       .primary = primacy_.report_for(to),
-      .standing = progress_.standing()};
+      .standing = progress_.standing(),
+      .pace = pace};
   own.primary.is_urgent = is_urgent;
   if (levels_ != nullptr) {
     const auto change =
@@ -311,7 +327,14 @@ void Steward::write_heartbeat(MessageKind kind, uint64_t id, NodeIndex to, const
 void Steward::send_heartbeat(Now now, NodeIndex to, bool is_urgent) {
   const Heartbeat head = members_.detector.heartbeat(now, to);
   primacy_.asked(to, head.number);
-  write_heartbeat(MessageKind::kHeartbeat, 0, to, head, &outbox_.to_nodes[to], is_urgent);
+  write_heartbeat(MessageKind::kHeartbeat, 0, to, head, &outbox_.to_nodes[to], is_urgent,
+                  pace_.take_pace(to));
+}
+
+void Steward::tell_news(Now now) {
+  for (const NodeIndex node : pace_.take_uninformed()) {
+    if (members_.detector.is_linked(node)) send_heartbeat(now, node, /*is_urgent=*/false);
+  }
 }
 
 void Steward::hurry(Now now) {
@@ -321,7 +344,7 @@ void Steward::hurry(Now now) {
   make_view(/*wants_marks=*/true);
   for (NodeIndex node = 0; node < topology_.nodes().size(); ++node) {
     if (topology_.same_dc(node, self_) && members_.detector.is_linked(node) &&
-        !members_.is_down(node)) {
+        !members_.is_down(node) && !pace_.is_sparse(node)) {
       send_heartbeat(now, node, why == Primacy::Hurry::kForRequests);
     }
   }
@@ -331,17 +354,19 @@ void Steward::handle_timeout(Now now) {
   if (now.mono_us >= members_.detector.next_timeout()) look_at_all(now);
   if (changes_.has_news()) install(now, changes_.take_news());
   hurry(now);
+  tell_news(now);
   repairs_.anti_entropy.handle_timeout(now);
 }
 
 int64_t Steward::next_timeout() const {
-  if (changes_.has_news()) return 0;
+  if (changes_.has_news() || pace_.has_news()) return 0;
   return std::min({members_.detector.next_timeout(), repairs_.anti_entropy.next_timeout(),
                    primacy_.next_hurry_us()});
 }
 
 void Steward::look_at_all(Now now) {
   members_.detector.handle_timeout(now);
+  pace_.set_time(now);
   primacy_.set_time(now);
   handoff_.set_time(now);
   // Watermarks advance with time even when nothing is written.
@@ -393,6 +418,7 @@ void Steward::look_at_peers(Now now) {
     data_.forget_if_gone(node);
     data_.rate_donor(node);
     repairs_.note_supply(node);
+    members_.detector.set_slow(node, pace_.is_slow(node));
     if (members_.detector.is_due(now, node)) send_heartbeat(now, node, /*is_urgent=*/false);
   }
 }
@@ -447,6 +473,7 @@ void Steward::make_view(bool wants_marks) {
   claims_.keep_horizon();
   auto view = std::make_shared<View>();
   view->epoch = shared_topology_;
+  view->nodes.reserve(topology_.nodes().size());
   for (NodeIndex node = 0; node < topology_.nodes().size(); ++node) {
     View::NodeView& seen = view->nodes.emplace_back(members_.view_of(node));
     if (completeness.trusts(node)) continue;
@@ -477,6 +504,9 @@ void Steward::make_view(bool wants_marks) {
   handoff_.decide(view.get());
   if (view->awaits_handoff && !view->is_handoff_late) primacy_.hurry(Primacy::Hurry::kForRequests);
   primacy_.decide(view.get());
+  pace_.note_own({own_state(), primacy_.is_candidate(),
+                  levels_ != nullptr ? levels_->read.change() : 0,
+                  levels_ != nullptr ? levels_->write.change() : 0});
   view_ = std::move(view);
   outbox_.notes.emplace_back(ViewChanged{view_});
 }

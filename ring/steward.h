@@ -6,6 +6,7 @@
 // that all lanes use. A part knows only those above it.
 //
 //   Membership        which peers are up or given up, and what they report
+//   HeartbeatPace     which of them are asked seldom
 //   Admission         whether the ring accepts this process
 //   AddressGossip     where the nodes are reached
 //   ClockFence        whether this node's clocks allow it to serve
@@ -45,6 +46,7 @@
 #include "ring/membership/address_gossip.h"
 #include "ring/membership/admission.h"
 #include "ring/membership/clock_fence.h"
+#include "ring/membership/heartbeat_pace.h"
 #include "ring/membership/membership.h"
 #include "ring/membership/own_state.h"
 #include "ring/membership/primacy.h"
@@ -64,6 +66,7 @@ struct StewardOptions {
   AntiEntropyOptions anti_entropy;
   SharedLevels* levels = nullptr;  // Kept equal on all nodes; must outlive the steward. Null: none.
   ChangeOptions changes;
+  MeshOptions mesh;  // As in LaneOptions.
   // What a node that joins must have as this one does. May be empty.
   std::function<std::vector<RingSetting>()> settings;
   // Simulated nodes share the result. May be empty.
@@ -170,10 +173,11 @@ class Steward {
                                          std::string* out);
   // Adds what this node reports about itself to `head`, and writes the message.
   void write_heartbeat(MessageKind kind, uint64_t id, NodeIndex to, const Heartbeat& head,
-                       std::string* out, bool is_urgent = false) const;
+                       std::string* out, bool is_urgent = false, Pace pace = {}) const;
   void send_heartbeat(Now now, NodeIndex to, bool is_urgent);
   // Heartbeats and a view ahead of their time, while requests wait for a primary.
   void hurry(Now now);
+  void tell_news(Now now);
 
   // The round of each heartbeat, and its steps.
   void look_at_all(Now now);
@@ -197,6 +201,7 @@ class Steward {
   SharedLevels* const levels_;
   Outbox outbox_;
   Membership members_;
+  HeartbeatPace pace_;
   Admission admission_;
   AddressGossip addresses_;
   ClockFence clocks_;

@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <memory>
 #include <optional>
+#include <set>
 #include <utility>
 #include <variant>
 
@@ -344,6 +345,23 @@ void Coordinator::link_down(Now now, NodeIndex node) {
   dependencies_.link_down(node);
   repair_.link_down(node);
   lose(now, operations_.ids(), node);
+}
+
+void Coordinator::link_failed(Now now, NodeIndex node) {
+  replicas_.link_down(node);
+  ForwardReply unsent;
+  unsent.outcome = static_cast<uint8_t>(Outcome::kElsewhere);
+  for (const uint64_t id : operations_.ids()) handle_reply(now, node, id, unsent);
+  link_down(now, node);
+}
+
+std::vector<NodeIndex> Coordinator::awaited_nodes() const {
+  std::set<NodeIndex> nodes;
+  for (const uint64_t id : operations_.ids()) {
+    const std::vector<NodeIndex>& pending = operations_.find(id)->forward.pending;
+    nodes.insert(pending.begin(), pending.end());
+  }
+  return {nodes.begin(), nodes.end()};
 }
 
 void Coordinator::node_silent(Now now, NodeIndex node) {

@@ -151,6 +151,10 @@ class Coordinator {
 
   void link_up(Now now, NodeIndex node, uint32_t incarnation);
   void link_down(Now now, NodeIndex node);
+  // A link on demand has not come up: nothing that was written for it has been sent.
+  void link_failed(Now now, NodeIndex node);
+  // Ascending: the nodes that owe the answer to a forwarded request.
+  [[nodiscard]] std::vector<NodeIndex> awaited_nodes() const;
   // The node has been down for a while, although its link is up. Requests without a deadline, such
   // as KEYS, stop waiting for it.
   void node_silent(Now now, NodeIndex node);

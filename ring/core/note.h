@@ -7,6 +7,7 @@
 #include <cstdint>
 #include <optional>
 #include <variant>
+#include <vector>
 
 #include "engine/replica/delta/stamp.h"
 #include "ring/core/slot_set.h"
@@ -93,8 +94,13 @@ struct EditEnded {
   std::string refusal;  // Empty: the ring has agreed to the edit.
 };
 
+// Forwarded requests wait for these nodes. Repeated while they do, in large rings. To the steward.
+struct PeersAwaited {
+  std::vector<NodeIndex> nodes;
+};
+
 using Note =
     std::variant<PeerSeen, MarkSeen, SlotsDirty, SlotsClean, LaneMoved, ViewChanged, Superseded,
-                 PrimaryWanted, LaneYielded, LaneDrained, EpochSeen, EditEnded>;
+                 PrimaryWanted, LaneYielded, LaneDrained, EpochSeen, EditEnded, PeersAwaited>;
 
 }  // namespace dyno

@@ -83,6 +83,7 @@ struct View {
     // It has run commands on keys that this node now owns, and may not have stopped, or this node
     // lacks its last writes. See ring/change/handoff.h.
     bool owes_handoff = false;
+    bool needs_all_links = false;  // Its last process was of a version without sparse links.
 
     [[nodiscard]] ProcessId process() const { return {incarnation, draw}; }
     [[nodiscard]] bool is_candidate() const { return primary_rank != kNoCandidate; }

@@ -40,16 +40,18 @@ void Absence::look(Now now, const std::vector<bool>& is_there, bool is_crowded) 
 
 void Absence::look_for(Now now, const std::vector<bool>& is_there, bool is_crowded) {
   missing_ = {};
+  std::set<uint16_t> ordered_by_others;
+  for (NodeIndex other = 0; other < peers_.size(); ++other) {
+    const std::vector<uint16_t>& ordered = peers_[other].said.ordered;
+    if (is_there[other]) ordered_by_others.insert(ordered.begin(), ordered.end());
+  }
   for (NodeIndex node = 0; node < peers_.size(); ++node) {
     Peer& peer = peers_[node];
     if (node == self_ || is_there[node] || topology_.is_gone(node)) {
       peer.is_ordered = false;
       continue;
     }
-    bool is_ordered = peer.is_ordered;
-    for (NodeIndex other = 0; other < peers_.size(); ++other) {
-      is_ordered |= is_there[other] && is_among_sorted(peers_[other].said.ordered, node);
-    }
+    bool is_ordered = peer.is_ordered || ordered_by_others.contains(node);
     is_ordered &= now.mono_us - peer.heard_us >= options_.ordered_us;
     if (is_ordered) missing_.ordered.push_back(node);
     if (is_ordered || is_missed(now, node, is_there, is_crowded)) missing_.nodes.push_back(node);

@@ -18,15 +18,16 @@ void AddressGossip::peer_seen(const PeerSeen& seen) {
   if (seen.reached.port != 0) book_.reached(seen.node, process, seen.reached);
 }
 
-void AddressGossip::tell(NodeIndex to, std::string* out) {
+void AddressGossip::tell(NodeIndex to, bool is_brief, std::string* out) {
   const std::vector<AddressBook::Reached> reached =
       book_.reached_since(std::exchange(told_[to], book_.version()));
-  if (reached.empty()) return;
   Addresses addresses;
   for (const auto& [node, process, address, listens] : reached) {
+    if (is_brief && node != to && address == topology_.node(node).address) continue;
     addresses.nodes.push_back({node, process.incarnation, process.draw, address.host, address.port,
                                listens.host, listens.port});
   }
+  if (addresses.nodes.empty()) return;
   write_message(MessageKind::kAddresses, 0, addresses, out, kSkip);
 }
 

@@ -24,7 +24,8 @@ class AddressGossip {
   // The peer has opened a new link to this node, and is told everything again.
   void greeted(NodeIndex node) { told_.erase(node); }
   // Appends a kAddresses message with what has changed since the peer was last told, if anything.
-  void tell(NodeIndex to, std::string* out);
+  // `is_brief`: leaves out other nodes that are where the topology says.
+  void tell(NodeIndex to, bool is_brief, std::string* out);
   // Takes the body of such a message. False: it is invalid.
   [[nodiscard]] bool take(std::string_view body);
 

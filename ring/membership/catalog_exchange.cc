@@ -7,6 +7,8 @@
 #include "protocol/contains.h"
 #include "protocol/peer_message.h"
 
+#include "ring/core/mesh.h"
+
 namespace dyno {
 
 CatalogExchange::CatalogExchange(Catalog& catalog, uint64_t process,
@@ -76,7 +78,9 @@ void CatalogExchange::handle_timeout(Now now) {
   if (!progress_us_) progress_us_ = now.mono_us;
   look_at_start(now);
   if (now.mono_us < next_repeat_us_) return;
-  next_repeat_us_ = now.mono_us + kRepeatUs;
+  // In a large ring, no more often than heartbeats.
+  const bool is_large = peers_.size() >= MeshOptions{}.full_nodes_max;
+  next_repeat_us_ = now.mono_us + (is_large ? 4 : 1) * kRepeatUs;
   for (auto& [node, peer] : peers_) peer.is_due = true;
 }
 

@@ -2,6 +2,7 @@
 #include "ring/membership/failure_detector.h"
 
 #include <algorithm>
+#include <utility>
 
 namespace dyno {
 
@@ -18,6 +19,7 @@ void FailureDetector::follow(const Topology& topology) {
 void FailureDetector::link_up(Now now, NodeIndex node) {
   Peer& peer = peers_[node];
   peer.linked = true;
+  peer.is_paused = false;
   heard(now, node);
   peer.sent_us = 0;
   peer.round_trips = {};
@@ -31,12 +33,21 @@ void FailureDetector::link_down(Now now, NodeIndex node) {
 
 bool FailureDetector::is_due(Now now, NodeIndex node) const {
   const Peer& peer = peers_[node];
-  return peer.linked && now.mono_us - peer.sent_us >= kHeartbeatUs;
+  int64_t pause_us = kHeartbeatUs;
+  if (peer.is_slow) {
+    const bool is_settled = peer.is_paused || peer.state == NodeState::kDown;
+    pause_us = is_settled ? kSlowHeartbeatUs : kHeartbeatUs + peer.round_trip_us;
+  }
+  return peer.linked && now.mono_us - peer.sent_us >= pause_us;
 }
 
 Heartbeat FailureDetector::heartbeat(Now now, NodeIndex node) {
   Peer& peer = peers_[node];
   peer.sent_us = now.mono_us;
+  if (std::exchange(peer.is_paused, false)) {
+    peer.heard_us = std::max(peer.heard_us, now.mono_us - kHeartbeatUs);
+    peer.traffic_us = 0;
+  }
   Heartbeat heartbeat;
   heartbeat.number = ++peer.number;
   heartbeat.sent_us = now.mono_us;
@@ -55,6 +66,7 @@ void FailureDetector::handle_answer(Now now, NodeIndex node, const Heartbeat& an
   int64_t interval_us = std::clamp<int64_t>(now.mono_us - peer.heard_us, 0, kSilenceLeastUs);
   peer.interval_us = std::max(kHeartbeatUs, (peer.interval_us * 7 + interval_us) / 8);
   heard(now, node);
+  peer.is_paused = peer.is_slow;
   peer.round_trips.note(now, round_trip_us);
   bool known = answer.state >= static_cast<uint8_t>(NodeState::kLoading) &&
                answer.state <= static_cast<uint8_t>(NodeState::kRefilling);
@@ -99,7 +111,8 @@ void FailureDetector::handle_timeout(Now now) {
       continue;
     }
     int64_t silence_us = now.mono_us - peer.heard_us - peer.traffic_us;
-    bool silent = silence_us > std::max(kSilenceLeastUs, kIntervals * peer.interval_us);
+    bool silent =
+        !peer.is_paused && silence_us > std::max(kSilenceLeastUs, kIntervals * peer.interval_us);
     bool cut = !peer.linked && now.mono_us - peer.linkless_since_us > kLinklessUs;
     if (silent || cut) peer.state = NodeState::kDown;
   }

@@ -9,6 +9,9 @@
 // was itself stopped notices that its timers are late, and gives every peer that time again (local
 // health, as in Lifeguard, Dadgar et al. 2018).
 //
+// A *slow* peer (heartbeat_pace.h) gets the next heartbeat only a second after one that it has
+// answered. That pause is no silence.
+//
 // A heartbeat or its answer may queue behind large requests or replies. So other traffic from the
 // peer ends a silence too, but only for a while: a link on which all takes that long is of no use.
 #pragma once
@@ -30,6 +33,7 @@ namespace dyno {
 class FailureDetector {
  public:
   static constexpr int64_t kHeartbeatUs = 100 * kMicrosPerMs;
+  static constexpr int64_t kSlowHeartbeatUs = 1000 * kMicrosPerMs;
   static constexpr int64_t kSilenceLeastUs = 600 * kMicrosPerMs;
   static constexpr int64_t kTrafficUs = 1500 * kMicrosPerMs;  // Counts so long after an answer.
   static constexpr int64_t kLinklessUs = 300 * kMicrosPerMs;
@@ -43,6 +47,7 @@ class FailureDetector {
   void link_up(Now now, NodeIndex node);
   void link_down(Now now, NodeIndex node);
   [[nodiscard]] bool is_linked(NodeIndex node) const { return peers_[node].linked; }
+  void set_slow(NodeIndex node, bool is_slow) { peers_[node].is_slow = is_slow; }
   // Whether a heartbeat is due.
   [[nodiscard]] bool is_due(Now now, NodeIndex node) const;
   [[nodiscard]] Heartbeat heartbeat(Now now, NodeIndex node);
@@ -84,6 +89,8 @@ class FailureDetector {
   struct Peer {
     NodeState state = NodeState::kDown;
     bool linked = false;
+    bool is_slow = false;
+    bool is_paused = false;  // It has answered, and has not been asked since.
     int64_t linkless_since_us = 0;
     int64_t heard_us = 0;
     int64_t traffic_us = 0;  // How long after that it last counted.

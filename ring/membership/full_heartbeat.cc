@@ -13,7 +13,7 @@ bool FullHeartbeat::read(std::string_view body) {
   return take(kMissingTag, &missing) && take(kHorizonsTag, &horizons) && take(kBirthTag, &birth) &&
          take(kSoundUntilTag, &until) && take(kKnownNearTag, &known) && take(kGapsTag, &gaps) &&
          take(kLevelsTag, &levels) && take(kPrimaryTag, &primary) &&
-         take(kStandingTag, &standing) && gaps.gaps.size() <= kNodesMax &&
+         take(kStandingTag, &standing) && take(kPaceTag, &pace) && gaps.gaps.size() <= kNodesMax &&
          horizons.nodes.size() <= kNodesMax + 1 && missing.nodes.size() <= kNodesMax &&
          missing.ordered.size() <= kNodesMax;
 }
@@ -29,6 +29,7 @@ void FullHeartbeat::write(MessageKind kind, uint64_t id, bool is_near, std::stri
   if (levels.read != 0 || levels.write != 0) append_extension(kLevelsTag, levels, &extensions);
   append_extension(kPrimaryTag, primary, &extensions);
   append_extension(kStandingTag, standing, &extensions);
+  if (pace.is_sparse || pace.has_news) append_extension(kPaceTag, pace, &extensions);
   Heartbeat body = head;
   body.extensions = extensions;
   write_message(kind, id, body, out);

@@ -29,6 +29,7 @@ struct FullHeartbeat {
   LevelChanges levels;
   PrimaryReport primary = {};
   Standing standing = {};
+  Pace pace = {};  // Not in answers.
 };
 
 }  // namespace dyno

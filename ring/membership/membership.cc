@@ -52,7 +52,8 @@ View::NodeView Membership::view_of(NodeIndex node) const {
           .epoch_ms = detector.epoch_ms(node),
           .survives = report.survives,
           .former = report.former,
-          .round_trip_us = detector.least_round_trip_us(node)};
+          .round_trip_us = detector.least_round_trip_us(node),
+          .needs_all_links = report.needs_all_links()};
 }
 
 }  // namespace dyno

@@ -8,6 +8,7 @@ ring_sources += files(
   'clock_vote.cc',
   'failure_detector.cc',
   'full_heartbeat.cc',
+  'heartbeat_pace.cc',
   'membership.cc',
   'own_state.cc',
   'peer_reports.cc',

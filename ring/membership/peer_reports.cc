@@ -14,6 +14,10 @@ PeerReports::PeerReports(const Topology& topology, NodeIndex self, const Process
   reports_[self].process = own;
 }
 
+void PeerReports::set_lacks_dcs(NodeIndex node, bool lacks) {
+  if (std::exchange(reports_[node].lacks_dcs, lacks) != lacks) lacking_dcs_ += lacks ? 1 : -1;
+}
+
 void PeerReports::replace_process(NodeIndex node, const ProcessId& process) {
   Report& report = reports_[node];
   DYNO_CHECK(report.process < process);
@@ -87,7 +91,7 @@ bool PeerReports::has_last_dc() const {
 
 bool PeerReports::is_unborn(NodeIndex node) const {
   return topology_.epoch() == 0 && is_of_last_dc(node) && reports_[node].process.incarnation == 0 &&
-         std::ranges::any_of(reports_, &Report::lacks_dcs);
+         lacking_dcs_ != 0;
 }
 
 }  // namespace dyno

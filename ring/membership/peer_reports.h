@@ -31,12 +31,16 @@ class PeerReports {
     uint16_t lanes = 0;
     uint64_t features = 0;
     Standing standing;
+
+    [[nodiscard]] bool needs_all_links() const {
+      return lanes != 0 && (features & kTakesSparseLinks) == 0;
+    }
   };
 
   // Of this node, only the process and `survives` are kept.
   PeerReports(const Topology& topology, NodeIndex self, const ProcessId& own);
 
-  void set_lacks_dcs(NodeIndex node, bool lacks) { reports_[node].lacks_dcs = lacks; }
+  void set_lacks_dcs(NodeIndex node, bool lacks);
   // REQUIRES: the process is younger than the one that had the place.
   void replace_process(NodeIndex node, const ProcessId& process);
   void greeted(NodeIndex node, uint16_t lanes, uint64_t features);
@@ -66,6 +70,7 @@ class PeerReports {
 
   const Topology& topology_;
   std::vector<Report> reports_;  // By node.
+  int lacking_dcs_ = 0;          // How many of them say so.
 };
 
 }  // namespace dyno

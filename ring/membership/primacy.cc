@@ -14,6 +14,11 @@ bool Primacy::Peer::has_sent(Stamp stamp) const {
   return stamp == 0 || (!applied.empty() && std::ranges::min(applied) >= stamp);
 }
 
+bool Primacy::Peer::lacks_links() const {
+  if (has_dialed.empty()) return false;
+  return is_sparse ? !has_dialed.front() : std::ranges::count(has_dialed, false) != 0;
+}
+
 std::vector<Primacy::Segment> Primacy::segments_of(const Topology& topology, NodeIndex self) {
   const Topology::Node& own = topology.node(self);
   const std::vector<RackNumber>& racks = topology.dcs()[own.dc_index].racks;
@@ -171,7 +176,7 @@ bool Primacy::would_strand_requests(const View& view) const {
   for (NodeIndex node = 0; node < peers_.size(); ++node) {
     const bool is_there =
         topology_.same_dc(node, self_) && view.nodes[node].state != NodeState::kDown;
-    if (is_there && std::ranges::count(peers_[node].has_dialed, false) != 0) return true;
+    if (is_there && peers_[node].lacks_links()) return true;
   }
   return false;
 }

@@ -52,6 +52,8 @@ class Primacy {
   void greeted(NodeIndex node, bool knows_level) { peers_[node].lacks_level = !knows_level; }
   // A lane of the process has opened a link to this one.
   void reached_by(NodeIndex node, uint16_t lane);
+  // The peer's other lanes than lane 0 dial on demand.
+  void set_sparse(NodeIndex node, bool is_sparse) { peers_[node].is_sparse = is_sparse; }
   // The heartbeat with this number is being sent.
   void asked(NodeIndex node, uint64_t number) { peers_[node].asked = number; }
   // From the answer to a heartbeat.
@@ -65,6 +67,7 @@ class Primacy {
   // Takes the states of all nodes from a new view, and adds all that concerns primaries.
   void decide(View* view);
   [[nodiscard]] PrimaryReport report_for(NodeIndex node) const;
+  [[nodiscard]] bool is_candidate() const { return is_candidate_; }
   // See applied().
   [[nodiscard]] bool has_applied(NodeIndex node, Stamp stamp) const {
     return peers_[node].has_sent(stamp);
@@ -84,6 +87,7 @@ class Primacy {
   struct Peer {
     // What is known of its present process.
     bool lacks_level = false;
+    bool is_sparse = false;
     bool has_reported = false;
     PrimaryReport report;
     Stamp clock = 0;
@@ -102,6 +106,7 @@ class Primacy {
     Stamp ran_until = 0;
 
     [[nodiscard]] bool has_sent(Stamp stamp) const;
+    [[nodiscard]] bool lacks_links() const;
   };
   // Tokens of this node that have the same owners in the data center.
   struct Segment {

@@ -169,6 +169,8 @@ struct Config {
     std::atomic<int64_t> shutdown_wait_s{0};
     std::atomic<int64_t> pending_bytes_max{0};  // of one thread
     std::atomic<bool> log_conflicts{false};
+    std::atomic<int64_t> full_mesh_max{0};
+    std::atomic<int64_t> link_idle_ms{0};
     std::atomic<bool> wan_compression{true};
     std::atomic<int64_t> wan_rate{0};  // bytes per second; 0: no limit
   } ring;

@@ -273,6 +273,26 @@ void add_request_rows(std::vector<ConfigRow>& rows, Config& config) {
                "a second."}});
 }
 
+void add_mesh_rows(std::vector<ConfigRow>& rows, Config& config) {
+  Config::Ring& ring = config.ring;
+  rows.insert(rows.end(),
+              {{.name = "ring.full_mesh_max",
+                .alias = "ring-full-mesh-max",
+                .shape = integer(0, kInt32Max),
+                .fallback = "24",
+                .number = bind(ring.full_mesh_max),
+                .doc = "In a ring of up to this many nodes, each thread stays connected to each "
+                       "node. In a larger one, this node keeps one connection to each node that "
+                       "shares no keys with it, and opens more on demand."},
+               {.name = "ring.link_idle_timeout",
+                .alias = "ring-link-idle-timeout",
+                .shape = duration(ConfigUnit::kMilliseconds, 1000, kInt32Max),
+                .fallback = "30000",
+                .number = bind(ring.link_idle_ms),
+                .doc = "A connection that was opened on demand is closed after so long without "
+                       "use."}});
+}
+
 // Between data centers.
 void add_wan_rows(std::vector<ConfigRow>& rows, Config& config) {
   Config::Ring& ring = config.ring;
@@ -367,6 +387,7 @@ void add_ring_config_rows(std::vector<ConfigRow>& rows, Config& config) {
   add_http_rows(rows, config);
   add_place_rows(rows, config);
   add_request_rows(rows, config);
+  add_mesh_rows(rows, config);
   add_wan_rows(rows, config);
   add_storage_rows(rows, config);
 }

@@ -334,6 +334,7 @@ std::optional<size_t> LaneDriver::unsent_on(LinkId id) const {
 void LaneDriver::broadcast(const Outbox::Publication& publication) {
   const auto unsent = [this](NodeIndex node) { return unsent_to(node); };
   Published published{publication.sharded, publication.channel, publication.message};
+  if (!lane_->may_broadcast()) return funnel_.send(published);
   node_.context().channels.note_dropped(lane_->broadcast(published, unsent));
 }
 

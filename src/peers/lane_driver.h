@@ -29,6 +29,7 @@
 #include "src/peers/collector.h"
 #include "src/peers/lane_host.h"
 #include "src/peers/peer_link.h"
+#include "src/peers/publication_funnel.h"
 #include "src/peers/remote_runs.h"
 #include "src/peers/ring_store.h"
 #include "src/storage/hint_file.h"
@@ -172,6 +173,7 @@ class LaneDriver {
   std::atomic<Stamp> horizon_{0};  // That of view_.
   std::atomic<bool> has_closed_{false};
 
+  PublicationFunnel funnel_{node_, [](NodeIndex) { return true; }};
   std::map<NodeIndex, std::unique_ptr<PeerLink>> own_links_;
   std::map<LinkId, std::unique_ptr<PeerLink>> accepted_;
   std::vector<std::unique_ptr<PeerLink>> greeting_;

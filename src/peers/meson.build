@@ -25,6 +25,7 @@ dyno_server_sources += files(
   'remote_runs_waits.cc',
   'request_text.cc',
   'ring_backlog.cc',
+  'publication_funnel.cc',
   'ring_node.cc',
   'ring_store.cc',
   'ring_store_repair.cc',

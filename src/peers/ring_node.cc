@@ -94,6 +94,10 @@ RingTask disk_task(const WarmUp& data, int64_t taken_us) {
   return task;
 }
 
+MeshOptions mesh_options(const Config::Ring& ring) {
+  return {static_cast<size_t>(ring.full_mesh_max.load()), ring.link_idle_ms.load() * kMicrosPerMs};
+}
+
 }  // namespace
 
 RingNode::RingNode(RingContext context, RingMembership membership, int lanes)
@@ -133,6 +137,7 @@ RingNode::RingNode(RingContext context, RingMembership membership, int lanes)
   StewardOptions steward;
   steward.lanes = identity_.lanes;
   steward.claim = identity_.claim;
+  steward.mesh = mesh_options(context_.config.ring);
   steward.may_leave_dc = may_leave_dc(context_.config.ring);
   steward.is_preferred = context_.config.ring.primary_rack.get() == own.rack;
   steward.levels = &context_.config.ring.levels;
@@ -176,6 +181,7 @@ LaneOptions RingNode::lane_options(HintDisk& disk, LogDisk* log) const {
   options.stream.shelf.disk_bytes_max = static_cast<size_t>(ring.hint_disk_bytes_max.load());
   if (context_.config.storage.mode.load() != StorageMode::kOff) options.hint_disk = &disk;
   options.log_disk = log;
+  options.mesh = mesh_options(ring);
   options.coordinator.hash = identity_.hash;
   options.coordinator.request_bytes_max = static_cast<size_t>(ring.pending_bytes_max.load());
   options.coordinator.may_leave_dc = may_leave_dc(ring);

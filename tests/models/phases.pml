@@ -8,7 +8,8 @@
  * in any phase that allows it, and then begins again. Reads are not steps: after each step, every
  * quorum of every epoch in which a request may still run is examined. No node crashes.
  *
- *   by default   the key moves from node 0 to node 1 of its rack; 2 and 3 are two other racks
+ *   by default   the key moves from node 0 to node 1 of its rack; 2 and 3 are two other racks,
+ *                of which 3 has no clients
  *   JOIN         two racks join one
  *   LEAVE        two of three racks leave
  *
@@ -126,7 +127,7 @@ inline examine() {
   }
 }
 
-#define MAY_WRITE(n) (RUNS(n) && written < DEL && has[n] == written)
+#define MAY_WRITE(n) ((n) != 3 && RUNS(n) && written < DEL && has[n] == written)
 inline write(by) {
   written++;
   has[by] = written;
@@ -149,7 +150,7 @@ inline deliver(to, w) {
 inline install(node) {
   at[node] = epoch;
   if :: PHASE(epoch) != COPY -> pulled[node] = 0 :: else fi;
-  if :: !IN(node, BOTH & (OLD | OWNERS(epoch))) -> drained[node] = epoch :: else fi;
+  if :: node == 3 || !IN(node, OLD | OWNERS(epoch)) -> drained[node] = epoch :: else fi;
 #ifndef KEEPS_BACKLOG
   for (i : SET .. DEL) {
     if

@@ -1,13 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Runs the simulator over a range of seeds:
-//   simulator [--scene NAME] [--lies] [--seeds A..B] [--seconds S] [--verbose|--brief]
+//   simulator [--scene NAME] [--lies] [--sparse] [--seeds A..B] [--seconds S] [--verbose|--brief]
 //   simulator --controls|--control NAME [--seeds A..B] [--seconds S]
 // The first seed of the range runs twice and must do the same both times. Prints what failed, how
 // often each fault was made, how often each rare path was reached, and a hash by which two runs can
 // be compared; ends with a line "N passed, N failed". --seconds starts no further seeds after that
 // time. --scene has every seed play one of scenes.cc. --lies: see lies.cc. --brief: a
-// failure is not shrunk. If the program
+// failure is not shrunk. --sparse: links are as in a large ring. If the program
 // crashes or is interrupted, its last line names the seed.
 //
 // --controls plants the mistakes of ring/core/planted_fault.h one at a time. Each passes when one
@@ -68,6 +68,8 @@ bool parse(int count, char** words, Arguments* arguments) {
       World::lie();
     } else if (word == "--brief") {
       arguments->is_brief = true;
+    } else if (word == "--sparse") {
+      World::thin_out();
     } else if (word == "--verbose") {
       arguments->verbose = true;
     } else if (word == "--seconds" && i + 1 < count) {
@@ -305,8 +307,8 @@ int main(int count, char** words) {
   Arguments arguments;
   if (!parse(count, words, &arguments)) {
     std::string usage =
-        "usage: simulator [--controls|--control NAME|--scene NAME] [--lies] [--seeds A..B] "
-        "[--seconds S] [--verbose|--brief]\nscenes:";
+        "usage: simulator [--controls|--control NAME|--scene NAME] [--lies] [--sparse] "
+        "[--seeds A..B] [--seconds S] [--verbose|--brief]\nscenes:";
     for (const auto& each : scene_settings()) usage += " " + std::string(each.name);
     std::fprintf(stderr, "%s\n", usage.c_str());
     return 2;

@@ -44,6 +44,8 @@ test('simulator', simulator, args: ['--seeds', '1..1000', '--seconds', '60'], su
      priority: 6, timeout: hung_s)
 test('simulator_lies', simulator, args: ['--lies', '--seeds', '1..15'], suite: ['unit', 'ring'],
      timeout: hung_s)
+test('simulator_sparse', simulator, args: ['--sparse', '--seeds', '1..60', '--seconds', '10'],
+     suite: ['unit', 'ring'], timeout: hung_s)
 # Seeds that have found a defect.
 foreach name, args : {
   # A node that was given up while it stood still brought removed elements back.
@@ -75,3 +77,16 @@ endforeach
 # a change of the ring makes these seeds miss it, others find it (--control NAME --seeds 601..1000).
 test('simulator_controls', simulator, args: ['--controls', '--seeds', '201..600'], suite: ['unit', 'ring'],
      priority: 6, timeout: hung_s)
+
+large_ring = executable(
+  'large_ring',
+  ['large_ring.cc', 'light_ring.cc'],
+  include_directories: root,
+  implicit_include_directories: false,
+  link_with: doctest_main,
+  dependencies: [planted_ring_dep, engine_dep, libraries['doctest']] + allocator_deps,
+  build_by_default: false,
+  override_options: long_running,
+  link_args: without_lto,
+)
+test('large_ring', large_ring, suite: ['unit', 'ring'], timeout: hung_s)

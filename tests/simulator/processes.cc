@@ -119,6 +119,7 @@ void World::make_machines(NodeIndex node) {
   if (conditions_.absence_us > 0) steward.absence.window_us = conditions_.absence_us;
   steward.is_preferred = topology_.node(node).rack_number == conditions_.primary_rack;
   steward.absence.ordered_us /= conditions_.hurry;
+  steward.mesh = mesh;
   steward.anti_entropy.age = age;
   steward.anti_entropy.wan_bytes_per_second = conditions_.wan_rate;
   steward.anti_entropy.piece_bytes = conditions_.piece_bytes;
@@ -145,6 +146,7 @@ void World::make_machines(NodeIndex node) {
     process.steward->begin(process.disk.known(), process.disk.horizon(), process.disk.lineage());
   }
   LaneOptions options;
+  options.mesh = mesh;
   options.coordinator.age = age;
   options.coordinator.may_leave_dc = conditions_.fails_over;
   options.coordinator.hash = NodeEngine::kHashSeed;

@@ -197,6 +197,7 @@ void World::build_topology() {
   conditions_.fails_over = scene_ == Scene::kNone && dcs > 1 && Random(seed_ ^ 0xfa11).percent(50);
   // Large rings have many links as it is.
   if (processes_.size() > 6) conditions_.lanes = 1;
+  if (mesh.full_nodes_max == 0) conditions_.lanes = std::max(conditions_.lanes, 2);
   for (NodeIndex node = 0; node < processes_.size(); ++node) {
     processes_[node].address = topology_.node(node).address;
   }

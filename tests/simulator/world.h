@@ -65,6 +65,8 @@ class World {
   static void stage(Scene scene) { staged = scene; }
   // In all further worlds nodes are lied to, and nothing is checked but that they survive it.
   static void lie() { has_lies = true; }
+  // All further worlds have the sparse links of a large ring, and several lanes.
+  static void thin_out() { mesh = {.full_nodes_max = 0, .idle_us = 300 * kMs}; }
 
   // True when all checks passed; failures() says which did not.
   bool run();
@@ -457,6 +459,7 @@ class World {
 
   static inline bool PlantedFaults::*engine_fault = nullptr;
   static inline Scene staged = Scene::kNone;
+  static inline MeshOptions mesh;
   static inline bool has_lies = false;
   const uint64_t seed_;
   const bool verbose_;

@@ -21,14 +21,14 @@ TEST_CASE("a peer learns an address once for each link") {
   const PeerAddress moved{"10.0.0.9", 9};
   teller.peer_seen({2, 5, 1, {}, moved});
   std::string first;
-  teller.tell(1, &first);
+  teller.tell(1, /*is_brief=*/false, &first);
   REQUIRE(listener.take(body_of(first)));
   CHECK((*listener.shared())[2].dialed.back() == moved);
   std::string second;
-  teller.tell(1, &second);
+  teller.tell(1, /*is_brief=*/false, &second);
   CHECK(second.empty());
   teller.greeted(1);
-  teller.tell(1, &second);
+  teller.tell(1, /*is_brief=*/false, &second);
   CHECK(second == first);
 }
 
