@@ -6,8 +6,9 @@
 #include <cstdint>
 #include <string>
 
+#include "protocol/change_messages.h"
 #include "protocol/check.h"
-#include "protocol/peer_message.h"
+#include "protocol/peer_codec.h"
 
 namespace dyno {
 namespace {
@@ -101,5 +102,19 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   dyno::Claim claim;
   (void)dyno::read_extension(bytes, dyno::kClaimTag, &claim);
   dyno::read_and_write<dyno::RefusedFrame>(bytes);
+  dyno::read_and_write<dyno::MemberOf>(bytes);
+  dyno::read_and_write<dyno::DocumentBytes>(bytes);
+  dyno::read_and_write<dyno::EpochNumber>(bytes);
+  dyno::read_and_write<dyno::Standing>(bytes);
+  dyno::read_and_write<dyno::Pace>(bytes);
+  dyno::read_and_write<dyno::ChangeSummary>(bytes);
+  dyno::read_and_write<dyno::Progress>(bytes);
+  dyno::read_and_write<dyno::Prepare>(bytes);
+  dyno::read_and_write<dyno::Promise>(bytes);
+  dyno::read_and_write<dyno::Accept>(bytes);
+  dyno::read_and_write<dyno::Accepted>(bytes);
+  dyno::read_and_write<dyno::Petition>(bytes);
+  dyno::read_and_write<dyno::Join>(bytes);
+  dyno::read_and_write<dyno::JoinAnswer>(bytes);
   return 0;
 }

@@ -83,6 +83,7 @@ foreach name : [
   'ring_scope',
   'ring_script',
   'ring_scripts',
+  'ring_sparse',
   'ring_strangers',
   'ring_streams',
   'ring_takeover',

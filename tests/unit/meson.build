@@ -126,6 +126,7 @@ unit_names = [
   'ring/coordinator/write_board',
   'ring/coordinator/write_throttle',
   'ring/core/address_book',
+  'ring/core/document',
   'ring/core/pool',
   'ring/core/shared_level',
   'ring/core/timer_queue',

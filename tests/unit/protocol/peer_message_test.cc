@@ -6,6 +6,9 @@
 
 #include <doctest/doctest.h>
 
+#include "protocol/change_messages.h"
+#include "protocol/peer_codec.h"
+
 namespace dyno::peer_message_test {
 namespace {
 
@@ -261,6 +264,46 @@ TEST_CASE("counts that the bytes cannot hold are refused") {
   Compare compare;
   CHECK_FALSE(read_body(body, &compare));
   CHECK(compare.keys.empty());
+}
+
+// `size` follows from the fields in docs/internals/peer-protocol.md.
+template <class Body>
+void check_body(Body body, size_t size) {
+  const std::string bytes = body_bytes(body);
+  CHECK(bytes.size() == size);
+  Body read;
+  REQUIRE(read_body(bytes, &read));
+  CHECK(body_bytes(read) == bytes);
+  for (size_t cut = 0; cut < bytes.size(); ++cut) {
+    CHECK_FALSE(read_body(std::string_view(bytes).substr(0, cut), &read));
+  }
+}
+
+TEST_CASE("the messages that change the members are read as they were written, and only whole") {
+  const Progress progress{1, true, false, 2, 3, true, {4, 5, 6, 7}};
+  const Applicant applicant{"n", "d", "r", "h", 8101, false, 9};
+  check_body(MemberOf{1, 2, 3, 4, 5}, 30);
+  check_body(EpochNumber{1}, 4);
+  check_body(DocumentBytes{"doc"}, 7);
+  check_body(Standing{1, 2, {3, 4}}, 28);
+  check_body(Pace{true, false}, 2);
+  check_body(progress, 55);
+  check_body(ChangeSummary{1, {2, 3, 4, 5}, ChangeSummary::Wait::kWorks, 6}, 39);
+  check_body(Prepare{1, 2, 3}, 20);
+  check_body(Promise{1, 2, 3, 4, "doc", progress}, 90);
+  check_body(Accept{1, 2, "doc"}, 19);
+  check_body(Accepted{1, 2, true}, 13);
+  check_body(Petition{1, {{applicant}, {2}, {3}, {4}, {5}, true, false, true}}, 65);
+  check_body(Join{kPeerMagic, "c", 1, applicant}, 48);
+  check_body(JoinAnswer{JoinAnswer::Result::kJoined, "", 1, "doc", {{"a", "b"}}}, 28);
+}
+
+TEST_CASE("unknown values of enums are refused") {
+  ChangeSummary summary{1, {}, static_cast<ChangeSummary::Wait>(5), 0};
+  CHECK_FALSE(read_body(body_bytes(summary), &summary));
+  JoinAnswer answer;
+  answer.result = static_cast<JoinAnswer::Result>(3);
+  CHECK_FALSE(read_body(body_bytes(answer), &answer));
 }
 
 }  // namespace
