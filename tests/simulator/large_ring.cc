@@ -77,6 +77,7 @@ void live_through_all(size_t nodes) {
 
   const uint32_t epoch = ring.topology().epoch();
   const NodeIndex joined = ring.join("r1", 5);
+  ring.pass(200);  // Until it has met the others.
   for (int round = 0; !ring.is_whole() || ring.topology().node(joined).ranges.empty(); ++round) {
     REQUIRE(round < 100);
     check_requests(ring, "?", "first", round % 2 == 0 ? Level::kDcOne : Level::kDcPrimary);

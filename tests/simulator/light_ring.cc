@@ -279,11 +279,12 @@ void LightRing::connect(LinkId link) {
   if (!dialer.is_open) return;
   Thread& thread = nodes_[dialer.node]->threads[lane];
   thread.has_work = true;
-  Node& other = *nodes_[acceptor.node];
-  if (!other.steward || (lane != 0 && acceptor.node == refuses_lanes_)) {
+  const bool listens = acceptor.node < nodes_.size() && nodes_[acceptor.node]->steward;
+  if (!listens || (lane != 0 && acceptor.node == refuses_lanes_)) {
     close(link, true);
     return thread.lane->dial_failed(now_, acceptor.node);
   }
+  Node& other = *nodes_[acceptor.node];
   acceptor.is_open = true;
   ++other.connections;
   other.threads[lane].lane->accepted_from(link, topology().node(dialer.node).address.host);
