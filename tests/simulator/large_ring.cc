@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Rings with sparse links (ring/core/mesh.h) in virtual time. The case of 300 nodes takes minutes,
-// and runs only when it is asked for:
+// Rings with sparse links (ring/core/mesh.h) in virtual time. The case of 300 nodes takes a minute
+// and 6 GB, and runs only when it is asked for:
 //   large_ring --no-skip --test-case='300 nodes*'
 #include <algorithm>
 #include <cstdio>
