@@ -18,8 +18,8 @@
 // on it. The peer answers on the same link. A link that another node dialed is served by the lane
 // that its hello names, modulo the number of lanes here, so that a stream stays with one thread.
 // hello_lane() tells the driver, which hands the socket to that thread and passes all bytes read so
-// far to accepted(). In a large ring, most links of the other lanes than lane 0 exist only while they are used
-// (on_demand_links.h).
+// far to accepted(). In a large ring, most links of the other lanes than lane 0 exist only
+// while they are used (on_demand_links.h).
 //
 // A message that needs values from disk holds up its link until they are in memory
 // (held_message.h): the driver calls received() or accepted() again when the disk has made

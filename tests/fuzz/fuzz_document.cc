@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Fuzz target of the ring's document, which comes from peers and from the disk. One that can be read
-// must be written back as the same bytes, and a topology must follow from it.
+// Fuzz target of the ring's document, which comes from peers and from the disk. One that can be
+// read must be written back as the same bytes, and a topology must follow from it.
 #include <cstdint>
 #include <memory>
 #include <optional>

@@ -19,7 +19,7 @@ void form(LightRing& ring) {
   ring.pass_until(10'000, [&] { return ring.is_whole(); });
 }
 
-std::string key_of(const LightRing& ring, NodeIndex owner) {
+std::string key_owned_by(const LightRing& ring, NodeIndex owner) {
   for (int i = 0;; ++i) {
     std::string key = "k" + std::to_string(i);
     if (ring.topology().owns(owner, token_of(key, 0))) return key;
@@ -84,7 +84,7 @@ void live_through_all(size_t nodes) {
     ring.pass(250);
   }
   CHECK(ring.topology().epoch() == epoch + 6);
-  CHECK(ring.ask(joined, 1, key_of(ring, joined) + "=own", Level::kDcOne) == "0 OK");
+  CHECK(ring.ask(joined, 1, key_owned_by(ring, joined) + "=own", Level::kDcOne) == "0 OK");
   CHECK(ring.downs() == 0);
 
   std::set<NodeIndex> rack;
@@ -92,7 +92,7 @@ void live_through_all(size_t nodes) {
   ring.cut_off(rack);
   ring.pass(2000);
   CHECK(ring.downs() == 2 * rack.size() * (ring.size() - rack.size()));
-  const std::string key = key_of(ring, 7);
+  const std::string key = key_owned_by(ring, 7);
   CHECK(ring.ask(0, 1, key + "=apart", Level::kDcQuorum) == "0 OK");
   ring.heal();
   form(ring);
@@ -139,7 +139,7 @@ struct SparseRing {
   }
 
   LightRing ring{6, kLanes, kSparse};
-  const std::string key = key_of(ring, 1);
+  const std::string key = key_owned_by(ring, 1);
   const size_t idle = 2 * (3 + kSharers * kLanes);
 };
 

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// A ring of many nodes in virtual time, for large_ring.cc: the real lanes and stewards, but stores of
-// registers in place of engines, and a network without chance. Everything takes one tick to arrive.
-// Commands are "key=value" and "key?".
+// A ring of many nodes in virtual time, for large_ring.cc: the real lanes and stewards, but stores
+// of registers in place of engines, and a network without chance. Everything takes one tick to
+// arrive. Commands are "key=value" and "key?".
 #pragma once
 
 #include <cstdint>
@@ -52,7 +52,7 @@ class LightRing {
   [[nodiscard]] Steward& steward(NodeIndex node) { return *nodes_[node]->steward; }
   [[nodiscard]] const Topology& topology() const { return *topologies_.rbegin()->second; }
   [[nodiscard]] NodeState state(NodeIndex of, NodeIndex seen_by) const;
-  // All nodes have the last epoch, no change runs, and each takes all others for able to be a primary.
+  // All nodes have the last epoch, no change runs, and each sees all as candidates for primary.
   [[nodiscard]] bool is_whole() const;
   [[nodiscard]] size_t connections(NodeIndex node) const;  // In both directions.
   [[nodiscard]] uint64_t messages(NodeIndex node) const;   // Sent and received so far.
