@@ -19,6 +19,7 @@
 #include "engine/execution/context.h"
 #include "engine/execution/executor.h"
 #include "engine/keyspace/reclaimer.h"
+#include "engine/keyspace/shown_keys.h"
 #include "engine/keyspace/slot_draw.h"
 #include "engine/types/scan_cursor.h"
 #include "protocol/glob.h"
@@ -44,13 +45,16 @@ constexpr int64_t kOtherKeys = 16'384;
 
 // Selects the keys that an iteration returns.
 struct KeyFilter {
+  explicit KeyFilter(const Context& c) : db(c.db), now_ms(c.now_ms), shown(c.keyspace) {}
+
   int db;
   int64_t now_ms;
+  ShownKeys shown;
   std::optional<std::string_view> pattern;
   std::optional<Type> type;
 
   [[nodiscard]] bool is_live(const Entry* entry) const {
-    return entry->db() == db && !entry->is_expired(now_ms);
+    return entry->db() == db && !entry->is_expired(now_ms) && shown.have(entry);
   }
   [[nodiscard]] bool shows(const Entry* entry) const {
     return is_live(entry) && (!type || entry->type() == *type) &&
@@ -61,9 +65,9 @@ struct KeyFilter {
 // Calls visit(const Entry*) for about `wanted` keys of all databases from `position` on; returns
 // the next position, or kTableEnd at the end.
 template <class Visit>
-uint64_t visit_piece(Context& c, SlotIndex index, uint32_t position, uint32_t wanted, Visit&& visit,
-                     bool shows_hidden = false) {
-  if (!shows_hidden && c.keyspace.is_hidden(index)) return kTableEnd;
+uint64_t visit_piece(Context& c, const ShownKeys& shown, SlotIndex index, uint32_t position,
+                     uint32_t wanted, Visit&& visit, bool shows_hidden = false) {
+  if (shows_hidden ? shown.are_foreign(tokens_of(index)) : shown.skip(index)) return kTableEnd;
   Slot& slot = c.keyspace.slot(index);
   const auto lock = c.lock_slot(index);
   if (!c.keyspace.databases().may_have(index, c.db)) return kTableEnd;
@@ -112,7 +116,6 @@ std::optional<Type> read_type(std::string_view name) {
 }
 
 bool read_scan_options(Context& c, ScanOptions* options) {
-  options->filter = {c.db, c.now_ms, {}, {}};
   for (size_t i = 2; i < c.args.size(); i += 2) {
     if (i + 1 == c.args.size()) return c.error(errors::kSyntax), false;
     std::string_view value = c.args[i + 1];
@@ -162,7 +165,7 @@ uint64_t scan_some(Context& c, const ScanOptions& options, uint64_t cursor, Repl
     auto wanted = static_cast<uint32_t>(
         std::clamp<int64_t>(whole ? kPieceKeys : options.count - visited, 1, kPieceKeys));
     uint64_t next = visit_piece(
-        c, static_cast<SlotIndex>(slot), position, wanted,
+        c, options.filter.shown, static_cast<SlotIndex>(slot), position, wanted,
         [&](const Entry* entry) {
           entry->db() == options.filter.db ? ++visited : --other_keys;
           if (!options.filter.shows(entry)) return;
@@ -184,7 +187,7 @@ uint64_t scan_some(Context& c, const ScanOptions& options, uint64_t cursor, Repl
 void scan(Context& c) {
   auto cursor = parse_cursor(c.args[1]);
   if (!cursor) return c.error(errors::kInvalidCursor);
-  ScanOptions options;
+  ScanOptions options{.filter = KeyFilter(c)};
   if (!read_scan_options(c, &options)) return;
   ByteBuffer bytes;
   Reply keys(&bytes, c.reply.version());
@@ -202,15 +205,15 @@ void keys_exact(Context& c, std::string_view name, const KeyFilter& filter) {
   KeyHash hash = c.keyspace.hash(name);
   const auto lock = c.lock_slot(hash.slot());
   const uint64_t* word = c.keyspace.find_word(hash, c.db, name);
-  bool found = !c.keyspace.is_hidden(hash.slot()) && word != nullptr &&
-               filter.is_live(EntryTable::node(*word));
+  bool found =
+      !filter.shown.skip(hash.slot()) && word != nullptr && filter.is_live(EntryTable::node(*word));
   c.reply.array(found ? 1 : 0);
   if (found) c.reply.bulk(name);
 }
 
 void keys(Context& c) {
   std::string_view pattern = c.args[1];
-  KeyFilter filter{c.db, c.now_ms, {}, {}};
+  KeyFilter filter(c);
   if (literal_prefix(pattern).size() == pattern.size()) return keys_exact(c, pattern, filter);
   if (pattern != "*") filter.pattern = pattern;
   auto only = slot_of_pattern(c, pattern);
@@ -220,8 +223,8 @@ void keys(Context& c) {
   size_t found = 0;
   for (uint32_t i = first; i <= last; ++i) {
     for (uint64_t at = 0; at < kTableEnd;) {
-      at = visit_piece(c, static_cast<SlotIndex>(i), static_cast<uint32_t>(at), kPieceKeys,
-                       [&](const Entry* entry) {
+      at = visit_piece(c, filter.shown, static_cast<SlotIndex>(i), static_cast<uint32_t>(at),
+                       kPieceKeys, [&](const Entry* entry) {
                          if (!filter.shows(entry)) return;
                          c.reply.bulk(entry->key());
                          ++found;
@@ -231,22 +234,24 @@ void keys(Context& c) {
   c.reply.finish_array(begun, found);
 }
 
-// Counts the keys of the client's database, except for those in hidden slots.
-int64_t count_keys(Context& c) {
-  if (!c.keyspace.hides_some()) return c.keyspace.key_count(c.session.db);
+// Counts the keys of the client's database, as far as they are shown.
+int64_t count_keys(Context& c, const ShownKeys& shown) {
+  if (shown.are_all()) return c.keyspace.key_count(c.session.db);
   const bool counts_all = c.keyspace.is_alone(c.session.db);
   int64_t count = 0;
   for (uint32_t i = 0; i < kSlotCount; ++i) {
     const auto index = static_cast<SlotIndex>(i);
-    if (c.keyspace.is_hidden(index)) continue;
+    if (shown.skip(index)) continue;
     Slot& slot = c.keyspace.slot(index);
     const auto lock = c.lock_slot(index);
-    if (counts_all) {
+    const bool has_all = shown.have_all_of(index);
+    if (counts_all && has_all) {
       count += static_cast<int64_t>(slot.table.size());
       continue;
     }
     (void)slot.table.for_each([&](const uint64_t* word) {
-      count += EntryTable::node(*word)->db() == c.db;
+      const Entry* entry = EntryTable::node(*word);
+      count += entry->db() == c.db && (has_all || shown.have(entry));
       return true;
     });
   }
@@ -255,7 +260,7 @@ int64_t count_keys(Context& c) {
 
 // Replies with a random key of the slot, if it is a live key of the database.
 bool reply_random(Context& c, SlotIndex index, const KeyFilter& filter, SlotDraw* slots) {
-  if (c.keyspace.is_hidden(index)) return false;
+  if (filter.shown.skip(index)) return false;
   Slot& slot = c.keyspace.slot(index);
   const auto lock = c.lock_slot(index);
   const uint64_t* word = slot.table.random([&] { return c.random(); });
@@ -267,7 +272,7 @@ bool reply_random(Context& c, SlotIndex index, const KeyFilter& filter, SlotDraw
 
 // Replies with the first live key of the database in the slot.
 bool reply_first(Context& c, SlotIndex index, const KeyFilter& filter) {
-  if (c.keyspace.is_hidden(index)) return false;
+  if (filter.shown.skip(index)) return false;
   Slot& slot = c.keyspace.slot(index);
   const auto lock = c.lock_slot(index);
   if (!c.keyspace.databases().may_have(index, c.db)) return false;
@@ -282,7 +287,7 @@ bool reply_first(Context& c, SlotIndex index, const KeyFilter& filter) {
 void randomkey(Context& c) {
   constexpr int kDraws = 64;
   static thread_local SlotDraw slots;
-  KeyFilter filter{c.db, c.now_ms, {}, {}};
+  KeyFilter filter(c);
   if (c.keyspace.key_count(c.session.db) == 0) return c.reply.null();
   for (int i = 0; i < kDraws; ++i) {
     auto index = slots.draw(c.keyspace, SlotDraw::Of::kAll, c.random(), c.now_ms);
@@ -298,10 +303,11 @@ void randomkey(Context& c) {
 }
 
 void dbsize(Context& c) {
-  if (c.keyspace.hides_some() && c.in_exec && !c.holds_all) {
+  const ShownKeys shown(c.keyspace);
+  if (!shown.are_all() && c.in_exec && !c.holds_all) {
     return c.error("ERR DBSIZE is not possible in a transaction or script of this ring");
   }
-  c.reply.integer(count_keys(c));
+  c.reply.integer(count_keys(c, shown));
 }
 
 // --- Whole databases.

@@ -128,6 +128,19 @@ void Keyspace::hide(const SlotBits& hidden) {
   hides_.store(hidden.any(), std::memory_order_relaxed);
 }
 
+void Keyspace::set_foreign_tokens(std::vector<TokenRange> ranges) {
+  const std::lock_guard lock(foreign_mutex_);
+  has_foreign_.store(!ranges.empty());
+  foreign_ =
+      ranges.empty() ? nullptr : std::make_shared<std::vector<TokenRange>>(std::move(ranges));
+}
+
+Keyspace::Tokens Keyspace::foreign_tokens() const {
+  if (!has_foreign_.load()) return nullptr;
+  const std::lock_guard lock(foreign_mutex_);
+  return foreign_;
+}
+
 template <class SlotAt>
 Keyspace::Locking Keyspace::lock_in_order(size_t count, const SlotAt& slot_at, bool gives_up) {
   constexpr int64_t kLookUs = 2000;  // How soon it gives way, or gives up.

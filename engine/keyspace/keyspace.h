@@ -28,7 +28,7 @@
 #include "engine/keyspace/slot_deadlines.h"
 #include "engine/keyspace/slot_lock.h"
 #include "engine/keyspace/table.h"
-#include "protocol/token.h"
+#include "protocol/token_range.h"
 
 namespace dyno {
 
@@ -109,6 +109,11 @@ class Keyspace {
     return (hidden_[index / 64].load(std::memory_order_relaxed) >> index % 64 & 1) != 0;
   }
   [[nodiscard]] bool hides_some() const { return hides_.load(std::memory_order_relaxed); }
+  // They also skip foreign keys, which this node has only while they move to it or away from it.
+  // The ranges ascend and do not touch; null: there are none. Any thread.
+  using Tokens = std::shared_ptr<const std::vector<TokenRange>>;
+  void set_foreign_tokens(std::vector<TokenRange> ranges);
+  [[nodiscard]] Tokens foreign_tokens() const;
 
   // Locks slots that are given in ascending order, so that no two callers wait for each other;
   // returns whether it had to wait.
@@ -268,6 +273,9 @@ class Keyspace {
   std::atomic<uint32_t> told_events_{0};
   std::atomic<KeyTracker*> tracker_{nullptr};
   std::array<std::atomic<uint64_t>, kSlotCount / 64> hidden_{};
+  std::atomic<bool> has_foreign_{false};
+  mutable std::mutex foreign_mutex_;
+  Tokens foreign_;  // Guarded by foreign_mutex_.
 };
 
 // The process has one seed for positions of collections' elements, drawn at start, so that nobody

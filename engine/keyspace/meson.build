@@ -5,6 +5,7 @@ engine_sources += files(
   'lost_keys.cc',
   'read_sample.cc',
   'reclaimer.cc',
+  'shown_keys.cc',
   'slot_deadlines.cc',
   'slot_draw.cc',
   'slot_lock.cc',

@@ -10,6 +10,7 @@
 
 #include "protocol/check.h"
 #include "ring/core/planted_fault.h"
+#include "ring/transactions/lock_order.h"
 
 namespace dyno {
 
@@ -23,7 +24,8 @@ Coordinator::Coordinator(const Topology& topology, NodeIndex self, uint16_t lane
       replies_(operations_, log, outbox),
       forwarder_(replicas_, outbox, counts_),
       primaries_(lane, replicas_, operations_, store, options.locks, outbox),
-      drain_(lane, replicas_, operations_, store, outbox),
+      moving_locks_(replicas_, options.locks),
+      drain_(lane, replicas_, operations_, moving_locks_, store, outbox),
       throttle_(options.writes, replicas_, operations_, counts_),
       arbiter_(replicas_, store, leases, outbox, counts_),
       acks_(replicas_, operations_, store, streams),
@@ -136,7 +138,8 @@ bool Coordinator::has_come_apart(const Operation& op) const {
 
 NextStep Coordinator::wait_for_move(Now now, Operation& op) {
   if (!op.requester.is_client) return op.conclude(Outcome::kElsewhere, std::string(kMovedError));
-  if (is_planted(PlantedFault::kNoRerouting)) {
+  // The handoff may wait for other locks of the transaction.
+  if (has_lock_order(op.request.context) || is_planted(PlantedFault::kNoRerouting)) {
     return op.conclude(Outcome::kNotApplied, std::string(kMovedError));
   }
   op.reply.clear();
@@ -163,6 +166,7 @@ NextStep Coordinator::dispatch(Now now, Operation& op, NodeIndex node) {
   if (is_here && op.request.only_node == kNoNode && !replicas_.runs_here(op.tokens)) {
     return pass_on(now, op);
   }
+  if (is_here && moving_locks_.holds_back(op)) return wait_for_move(now, op);
   if (!throttle_.admit(now, op, node)) return NextStep::kWait;
   if (is_here) {
     op.tally.pin(&replicas_.rules());
@@ -241,7 +245,10 @@ void Coordinator::finish(Operation& op) {
   if (op.outcome == Outcome::kUnknown) ++counts_.unknown;
   arbiter_.finish(op);
   throttle_.leave(op);
+  const bool returns =
+      op.outcome == Outcome::kNotApplied && op.requester.is_client && op.reply == kMovedError;
   replies_.answer(op);
+  if (returns) outbox_.answers.back().returned = std::make_shared<Request>(op.request);
   operations_.erase(op);
 }
 
@@ -317,6 +324,7 @@ void Coordinator::handle_acknowledged(Now now, NodeIndex from,
 
 void Coordinator::follow() {
   std::unique_ptr<const QuorumRules> former = replicas_.follow();
+  moving_locks_.follow();
   acks_.follow();
   repair_.follow();
   fetcher_.follow();

@@ -11,6 +11,7 @@
 //   ReplySender         answers, and their wait for the log
 //   Forwarder           requests that run at another node
 //   PrimaryRouter       requests that meet the change of a primary
+//   MovingLocks         locks on keys that get another owner or origin
 //   EpochDrain          requests that outlast an epoch
 //   WriteThrottle       large writes that wait for each other
 //   WriteArbiter        which node may write: leases and reservations
@@ -84,6 +85,7 @@ class Coordinator {
   }
   [[nodiscard]] bool is_quorum(Level level) const { return replicas_.is_quorum(level); }
   [[nodiscard]] Level in_force(Level level) const { return replicas_.in_force(level); }
+  [[nodiscard]] RackNumber near_rack() const { return replicas_.near_rack(); }
   [[nodiscard]] NodeIndex sole_primary() const { return replicas_.sole_primary(); }
   [[nodiscard]] bool is_primary_of_own() const { return replicas_.view().is_primary_of_own; }
   // This node may be giving up keys, as their primary or their owner. Before the next drain(),
@@ -202,6 +204,7 @@ class Coordinator {
   ReplySender replies_;
   Forwarder forwarder_;
   PrimaryRouter primaries_;
+  MovingLocks moving_locks_;
   EpochDrain drain_;
   WriteThrottle throttle_;
   WriteArbiter arbiter_;

@@ -37,7 +37,7 @@ void EpochDrain::tell_steward() {
     if (op->is_blocked && !has_moved(*op)) op->tally.pin(&replicas_.rules());
     return &op->tally.rules(replicas_) == &replicas_.rules();
   });
-  if (!awaited_.empty() || store_.runs_command_from(since_)) return;
+  if (!awaited_.empty() || store_.runs_command_from(since_) || locks_.are_held()) return;
   former_.clear();
   outbox_.notes.emplace_back(LaneDrained{lane_, replicas_.topology().epoch()});
 }

@@ -12,6 +12,7 @@
 #include <memory>
 #include <vector>
 
+#include "ring/coordinator/moving_locks.h"
 #include "ring/coordinator/operation_table.h"
 #include "ring/coordinator/replica_selector.h"
 #include "ring/core/outbox.h"
@@ -22,8 +23,13 @@ namespace dyno {
 class EpochDrain {
  public:
   EpochDrain(uint16_t lane, const ReplicaSelector& replicas, OperationTable& operations,
-             Store& store, Outbox& outbox)
-      : lane_(lane), replicas_(replicas), operations_(operations), store_(store), outbox_(outbox) {}
+             MovingLocks& locks, Store& store, Outbox& outbox)
+      : lane_(lane),
+        replicas_(replicas),
+        operations_(operations),
+        locks_(locks),
+        store_(store),
+        outbox_(outbox) {}
 
   // The lane has installed an epoch; `former` are the rules of the one before. Returns the requests
   // that run here on keys that have moved away.
@@ -38,6 +44,7 @@ class EpochDrain {
   const uint16_t lane_;
   const ReplicaSelector& replicas_;
   OperationTable& operations_;
+  MovingLocks& locks_;
   Store& store_;
   Outbox& outbox_;
   std::vector<std::unique_ptr<const QuorumRules>> former_;  // Requests may be pinned to them.

@@ -6,13 +6,12 @@
 #include <string>
 #include <string_view>
 
+#include "ring/core/request.h"
+
 namespace dyno {
 
 inline constexpr std::string_view kWithdrawnError = "-TRYAGAIN the request was withdrawn\r\n";
 inline constexpr std::string_view kNoPrimaryError = "-TRYAGAIN no node is ready as the primary\r\n";
-// Part of the protocol: the node that gets it waits a moment, and routes the request again. A
-// client's request is answered with it if its keys no longer belong together.
-inline constexpr std::string_view kMovedError = "-TRYAGAIN the keys are moving to another node\r\n";
 inline constexpr std::string_view kUnknownOutcomeError =
     "-UNKNOWN write applied on 0 or more replicas; outcome unknown\r\n";
 

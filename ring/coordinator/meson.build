@@ -8,6 +8,7 @@ ring_sources += files(
   'key_fetcher.cc',
   'lacking_keys.cc',
   'leases.cc',
+  'moving_locks.cc',
   'operation.cc',
   'operation_table.cc',
   'primary_router.cc',

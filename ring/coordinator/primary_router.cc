@@ -37,6 +37,10 @@ std::variant<NodeIndex, NextStep> PrimaryRouter::route(Now now, Operation& op) {
 }
 
 NextStep PrimaryRouter::park(Now now, Operation& op) {
+  // The handoff may wait for other locks of the transaction.
+  if (replicas_.topology().phase() >= ChangePhase::kJoint && has_lock_order(op.request.context)) {
+    return op.conclude(Outcome::kNotApplied, std::string(kMovedError));
+  }
   op.enter(Operation::Phase::kParked);
   op.forward.tried.clear();
   op.hedge_us = now.mono_us + kParkedUs;

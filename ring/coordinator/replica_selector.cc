@@ -29,8 +29,9 @@ ReplicaSelector::ReplicaSelector(const Topology& topology, NodeIndex self,
 }
 
 std::unique_ptr<const QuorumRules> ReplicaSelector::follow() {
-  const bool has_owners = !topology_.dcs()[own().dc_index].racks.empty();
-  dc_ = has_owners ? own().dc_index : topology_.racks().front().dc_index;
+  dc_ = topology_.serving_dc(self_);
+  const std::vector<RackNumber>& racks = topology_.dcs()[dc_].racks;
+  near_rack_ = contains(racks, own().rack_number) ? own().rack_number : racks[self_ % racks.size()];
   has_no_choice_ = !may_leave_dc_ && topology_.dcs()[dc_].racks.size() == 1;
   links_.resize(topology_.nodes().size());
   return std::exchange(rules_, std::make_unique<QuorumRules>(topology_, dc_));
@@ -166,7 +167,7 @@ NodeIndex ReplicaSelector::choose(std::span<const Token> tokens, bool write, Lev
                                   std::span<const NodeIndex> but) const {
   const bool has_origin = write && is_quorum(level);
   Token by = tokens.front();
-  if (const NodeIndex near = has_origin ? kNoNode : owner_of_all(own().rack_number, tokens);
+  if (const NodeIndex near = has_origin ? kNoNode : owner_of_all(near_rack_, tokens);
       near != kNoNode) {
     if (can_run(near, write) && !contains(but, near)) return near;
     // One rack stands in for all its keys, so that a command on several sees what those on each of
@@ -257,8 +258,7 @@ NodeIndex ReplicaSelector::part_of(Token token, bool write, Level level) const {
   if (level != Level::kDcPrimary) return choose({&token, 1}, write, level, {});
   const Primary primary = primary_of(token);
   if (primary.kind != Primary::kSoon) return primary.node;
-  const NodeIndex near = topology_.owner(own().rack_number, token);
-  return near != kNoNode ? near : origin(token);
+  return topology_.owner(near_rack_, token);
 }
 
 Plan ReplicaSelector::split(std::span<const Token> tokens, bool write, Level level) const {

@@ -9,7 +9,8 @@
 // the owner in the slot's preferred rack, so that one node normally originates all quorum writes of
 // a key. A request at DC_PRIMARY runs at the primary of its keys (ring/membership/primacy.h).
 //
-// A spare whose data center has no owners acts as one of the first data center that has.
+// A spare whose rack has no owners acts as one of a rack that has; if need be, of another data
+// center.
 #pragma once
 
 #include <cstdint>
@@ -79,6 +80,8 @@ class ReplicaSelector {
   [[nodiscard]] RackNumber rack_of(NodeIndex node) const {
     return topology_.node(node).rack_number;
   }
+  // Its own rack, unless that has no owners.
+  [[nodiscard]] RackNumber near_rack() const { return near_rack_; }
   [[nodiscard]] const View& view() const { return *view_; }
   [[nodiscard]] const Link& link(NodeIndex node) const { return links_[node]; }
 
@@ -96,6 +99,8 @@ class ReplicaSelector {
     return owner_of_all(own().rack_number, tokens) == self_ &&
            !(view_->awaits_handoff && awaits_handoff(tokens, /*of_all_racks=*/false));
   }
+  // A former owner in this rack, or in any of the data center, has yet to hand some of them over.
+  [[nodiscard]] bool awaits_handoff(std::span<const Token> tokens, bool of_all_racks) const;
   // The tokens have the same owner in each rack of this data center.
   [[nodiscard]] bool belong_together(std::span<const Token> tokens) const;
 
@@ -146,7 +151,6 @@ class ReplicaSelector {
   [[nodiscard]] std::string refusal_for(std::span<const Token> tokens) const;
 
  private:
-  [[nodiscard]] bool awaits_handoff(std::span<const Token> tokens, bool of_all_racks) const;
   [[nodiscard]] NodeIndex choose(std::span<const Token> tokens, bool write, Level level,
                                  std::span<const NodeIndex> but) const;
   // choose() for a quorum write on one key.
@@ -165,6 +169,7 @@ class ReplicaSelector {
   const HashRule hash_;
   const bool may_leave_dc_;
   uint16_t dc_ = 0;  // Where its requests run.
+  RackNumber near_rack_ = 0;
   bool has_no_choice_ = false;
   Streams& streams_;
   SharedView view_;

@@ -9,6 +9,7 @@
 #include <algorithm>
 #include <cstdint>
 #include <map>
+#include <memory>
 #include <span>
 #include <string>
 #include <string_view>
@@ -50,6 +51,7 @@ struct Outbox {
     Outcome outcome = Outcome::kDone;
     std::string bytes;
     NodeIndex writer = kNoNode;
+    std::shared_ptr<Request> returned = {};  // With kMovedError: the request, which has not run.
   };
   // What a client of another node has published, for this node's subscribers.
   struct Publication {

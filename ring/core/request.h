@@ -85,4 +85,8 @@ struct Request {
   [[nodiscard]] bool is_flush() const { return write && only_node != kNoNode && !is_under_locks; }
 };
 
+// Part of the protocol: the node that gets it waits a moment, and routes the request again. A
+// client's request is answered with it if its keys no longer belong together, or it asks for locks.
+inline constexpr std::string_view kMovedError = "-TRYAGAIN the keys are moving to another node\r\n";
+
 }  // namespace dyno

@@ -136,6 +136,11 @@ class Topology {
   }
   [[nodiscard]] const Rack& rack(RackNumber number) const { return all_racks_[number - 1]; }
   [[nodiscard]] const std::vector<DataCenter>& dcs() const { return dcs_; }
+  // Where the requests of the node's clients run: in its data center, if that has owners.
+  [[nodiscard]] uint16_t serving_dc(NodeIndex index) const {
+    const uint16_t own = node(index).dc_index;
+    return dcs_[own].racks.empty() ? racks_.front().dc_index : own;
+  }
   [[nodiscard]] bool is_retired(NodeIndex index) const {
     return member(index).role == Role::kDeparted;
   }

@@ -258,12 +258,17 @@ bool LockTable::is_locked(Token token) const {
   return holds_any({&range, 1});
 }
 
-bool LockTable::holds_any(std::span<const TokenRange> ranges) const {
+bool LockTable::holds_any(std::span<const TokenRange> ranges, uint64_t last_holder) const {
   const std::lock_guard guard(mutex_);
-  return std::ranges::any_of(ranges, [this](TokenRange range) {
-    return !whole_.holders.empty() ||
+  const auto is_held = [&](const Lock& lock) {
+    return std::ranges::any_of(lock.holders, [&](const auto& each) {
+      return holders_.at(each.first).number <= last_holder;
+    });
+  };
+  return std::ranges::any_of(ranges, [&](TokenRange range) {
+    return is_held(whole_) ||
            std::any_of(locks_.lower_bound(range.first), locks_.upper_bound(range.last),
-                       [](const auto& each) { return !each.second.holders.empty(); });
+                       [&](const auto& each) { return is_held(each.second); });
   });
 }
 

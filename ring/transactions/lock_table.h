@@ -61,8 +61,9 @@ class LockTable {
   // Whether a command of no transaction has to wait.
   [[nodiscard]] bool holds_up(std::span<const Token> tokens, bool writes);
   [[nodiscard]] bool is_locked(Token token) const;
-  // Whether a transaction has locked a token of these ranges.
-  [[nodiscard]] bool holds_any(std::span<const TokenRange> ranges) const;
+  // Whether a holder, up to that number, has locked a token of these ranges.
+  [[nodiscard]] bool holds_any(std::span<const TokenRange> ranges,
+                               uint64_t last_holder = UINT64_MAX) const;
   // False: nothing is locked, and nobody waits.
   [[nodiscard]] bool is_active() const { return is_active_.load(); }
   [[nodiscard]] uint64_t epoch() const { return epoch_.load(); }

@@ -32,6 +32,12 @@ bool have_same_owners(const Topology& topology, Token a, Token b) {
   return owners != 0 && owners == topology.owner_set(slot_of(b));
 }
 
+Topology before_switch(const Topology& topology) {
+  auto document = std::make_shared<RingDocument>(topology.document());
+  document->phase = ChangePhase::kJoint;
+  return Topology(std::move(document));
+}
+
 std::vector<Transaction::Part*> pointers_to(std::vector<Transaction::Part>& parts) {
   std::vector<Transaction::Part*> all;
   all.reserve(parts.size());
@@ -101,6 +107,7 @@ void Transaction::attempt() {
   turn.is_exclusive = true;
   begin_round(pointers_to(further_), turn, /*has_work=*/false, [this](LockReply reply) {
     has_turn_ = reply.verdict == Verdict::kDone;
+    turn_node_ = node_of(wish_.turn->token);
     has_turn_ ? lock_parts() : end_attempt(std::move(reply));
   });
 }
@@ -134,11 +141,13 @@ void Transaction::end_attempt(LockReply reply) {
   release();
   const int64_t now_us = host_.now().mono_us;
   const bool is_busy = reply.verdict == Verdict::kBusy;
+  const bool has_moved = reply.bytes == kMovedError;
+  if (has_moved) detours_.clear();
   busy_node_ = is_busy ? reply.node : kNoNode;
-  if (!is_busy) troubled_us_ = std::min(troubled_us_, now_us);
+  if (!is_busy && !has_moved) troubled_us_ = std::min(troubled_us_, now_us);
   const bool is_final = reply.verdict == Verdict::kRefused && !reply.bytes.starts_with("-TRYAGAIN");
-  const int64_t until_us =
-      is_busy ? began_us_ + kBusyTimeouts * timeout_us_ : troubled_us_ + timeout_us_ / 2;
+  const int64_t until_us = is_busy || has_moved ? began_us_ + kBusyTimeouts * timeout_us_
+                                                : troubled_us_ + timeout_us_ / 2;
   if (is_final || now_us >= until_us) return std::exchange(locked_, {})(error_of(std::move(reply)));
   ++counts_.retries;
   if (is_busy) {
@@ -157,8 +166,35 @@ NodeIndex Transaction::runner_of(Token token) const {
       return node;
   }
   const NodeIndex node = host_.runner_of(token, level_);
+  if (const NodeIndex former = awaited_owner(node, token); former != kNoNode) return former;
   const auto detour = detours_.find(node);
   return detour == detours_.end() ? node : detour->second;
+}
+
+NodeIndex Transaction::awaited_owner(NodeIndex owner, Token token) const {
+  const Topology& topology = host_.topology();
+  if (topology.phase() != ChangePhase::kSwitch || owner == kNoNode || !has_written_) return kNoNode;
+  const Topology before = before_switch(topology);
+  const bool has_origins = !needs_one_replica(level_);
+  const auto former_place = [&](NodeIndex node, Token of) {
+    const Topology::Node& place = topology.node(node);
+    const bool had_racks = !before.dcs()[place.dc_index].racks.empty();
+    return before.owner(has_origins && had_racks
+                            ? before.preferred_rack(place.dc_index, slot_of(of))
+                            : place.rack_number,
+                        of);
+  };
+  const NodeIndex former = former_place(owner, token);
+  const auto holds_up_handoff = [&](const std::pair<Token, NodeIndex>& lock) {
+    const auto [locked, node] = lock;
+    const auto asked = asked_.find(node);
+    if (asked == asked_.end() || asked->second.sure_until_us == kNever) return false;
+    if (!has_origins) return node == former && !topology.owns(node, locked);
+    return before.owns(node, token) && former_place(node, locked) == node &&
+           host_.runner_of(locked, level_) != node;
+  };
+  const bool by_turn = has_turn_ && holds_up_handoff({wish_.turn->token, turn_node_});
+  return by_turn || std::ranges::any_of(placed_, holds_up_handoff) ? former : kNoNode;
 }
 
 std::vector<Transaction::Part> Transaction::place(const std::vector<RequestKey>& keys) {
@@ -201,14 +237,19 @@ void Transaction::ask(const std::shared_ptr<Round>& round, Part* part) {
   }
   const Asked& asked = asked_.try_emplace(part->node, Asked{part->keys.front()}).first->second;
   // See runner_of(). Any other request goes wherever the keys' writes run by now.
-  lock.extends = level_ == Level::kDcPrimary && asked.sure_until_us != kNever &&
+  const Token first = part->keys.front().token;
+  const bool is_of_former_layout =
+      !lock.is_whole && part->node != kNoNode &&
+      awaited_owner(host_.runner_of(first, level_), first) == part->node;
+  lock.extends = !is_of_former_layout && level_ == Level::kDcPrimary &&
+                 asked.sure_until_us != kNever &&
                  std::ranges::all_of(part->keys, [&](const RequestKey& key) {
                    return have_same_owners(host_.topology(), asked.key.token, key.token);
                  });
   Request request;
   request.write = true;
   request.level = lock.is_whole ? Level::kDcOne : level_;
-  request.is_under_locks = lock.extends || lock.is_whole;
+  request.is_under_locks = lock.extends || lock.is_whole || is_of_former_layout;
   if (request.is_under_locks) request.only_node = part->node;
   request.keys = part->keys;
   Work work = round->has_work ? wish_.work(*part) : Work{};
@@ -271,9 +312,11 @@ void Transaction::lock_further(std::vector<Part> parts, LockOrder order, Then th
     const int64_t now_us = host_.now().mono_us;
     troubled_us_ = reply.verdict == Verdict::kDone ? kNever : std::min(troubled_us_, now_us);
     if (reply.verdict == Verdict::kDone) return then({});
-    if (!has_written_ && !has_turn_) return then(std::string(kNeedsTurn));
+    const bool has_moved = reply.bytes == kMovedError;
+    if (!has_written_ && (!has_turn_ || has_moved)) return then(std::string(kNeedsTurn));
     const bool may_have_moved = reply.bytes.starts_with("-TRYAGAIN") && !order.is_whole;
-    if (!may_have_moved || now_us >= troubled_us_ + timeout_us_ / 2) {
+    const int64_t patience_us = has_moved ? kBusyTimeouts * timeout_us_ : timeout_us_ / 2;
+    if (!may_have_moved || now_us >= troubled_us_ + patience_us) {
       return then(failure(error_of(std::move(reply))));
     }
     std::vector<RequestKey> keys;
@@ -346,7 +389,8 @@ void Transaction::step(Step step, std::function<void(LockReply)> then) {
               then = std::move(then)](std::string answer) {
                LockReply reply = read_verdict(std::move(answer));
                const bool is_done = reply.verdict == Verdict::kDone;
-               self->has_written_ |= writes && (is_done || reply.verdict == Verdict::kUnknown);
+               const bool has_run = is_done && reply.bytes != kMovedError;
+               self->has_written_ |= writes && (has_run || reply.verdict == Verdict::kUnknown);
                if (!is_done) reply.bytes = self->failure(error_of(reply));
                then(std::move(reply));
              });

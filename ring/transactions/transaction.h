@@ -115,6 +115,8 @@ class Transaction : public std::enable_shared_from_this<Transaction> {
   // Groups the keys that are not locked yet.
   [[nodiscard]] std::vector<Part> place(const std::vector<RequestKey>& keys);
   [[nodiscard]] NodeIndex runner_of(Token token) const;
+  // The former owner of the token, if its handoff to `owner` waits for this very transaction.
+  [[nodiscard]] NodeIndex awaited_owner(NodeIndex owner, Token token) const;
   [[nodiscard]] LockOrder order(LockOrder::Verb verb) const;
   [[nodiscard]] LockOrder lock_order(bool is_patient) const;
   void begin_round(const Parts& parts, LockOrder order, bool has_work, RoundThen then);
@@ -144,6 +146,7 @@ class Transaction : public std::enable_shared_from_this<Transaction> {
   // Of the present attempt.
   TransactionId id_;
   bool has_turn_ = false;
+  NodeIndex turn_node_ = kNoNode;
   std::vector<Part> parts_;
   std::vector<Part> further_;
   std::map<Token, NodeIndex> placed_;

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "engine/base/system_clock.h"
+#include "engine/keyspace/shown_keys.h"
 #include "protocol/number.h"
 #include "src/commands/info.h"
 #include "src/os/control_group.h"
@@ -98,7 +99,7 @@ NodeSampler::Reading NodeSampler::read() const {
     reading.gauges[name] += static_cast<double>(value);
   };
   for (const auto& thread : server_.threads().all()) add("clients", thread->stats().clients.load());
-  for (int db = 0; db < kDatabaseCount; ++db) add("keys", server_.keyspace().key_count(db));
+  add("keys", count_own_keys(server_.keyspace()));
   add("maxclients", server_.config().client.maxclients.load());
   add("port", server_.port());
   add("machine_memory", int64_t{server_.limits().machine_bytes});

@@ -247,6 +247,8 @@ class Client : public LoopMember, public Session {
   // Keys under WATCH that other nodes own, by database and name; they count in `watched_bytes`.
   std::map<std::pair<int, std::string>, RemoteWatch> remote_watches;
   std::set<std::pair<int, std::string>> failed_watches;  // Their owners have told no version.
+  uint32_t watch_layout = 0;  // RingDocument::switched at the first of its watches.
+  [[nodiscard]] bool watches() const { return !watched.empty() || !remote_watches.empty(); }
   void forget_remote_watches() {
     remote_watches.clear();
     failed_watches.clear();

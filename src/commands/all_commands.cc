@@ -15,7 +15,8 @@ CommandTable all_commands() {
         kServerCommands,      kConfigCommands,      kInfoCommands,        kCommandCommands,
         kSlowLogCommands,     kLatencyCommands,     kMemoryCommands,      kDebugCommands,
         kMigrateCommands,     kRingCommands,        kClusterCommands,     kStorageCommands,
-        kAclCommands,         kFunctionCommands,    kStreamCommands,      kTransferCommands}) {
+        kAclCommands,         kFunctionCommands,    kStreamCommands,      kTransferCommands,
+        kMemberCommands}) {
     table.add(rows);
   }
   return table;

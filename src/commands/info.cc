@@ -18,6 +18,7 @@
 #include "engine/base/stats.h"
 #include "engine/base/system_clock.h"
 #include "engine/keyspace/reclaimer.h"
+#include "engine/keyspace/shown_keys.h"
 #include "engine/memory/memory.h"
 #include "engine/script/lua_interpreter.h"
 #include "engine/script/script_library.h"
@@ -339,14 +340,13 @@ void add_latencystats(Server& server, std::string* text) {
   }
 }
 
-void add_keyspace(Server& server, std::string* text) {
+void add_keyspace(Server& server, bool may_lock, std::string* text) {
   Section s(text, "Keyspace");
-  for (int db = 0; db < kDatabaseCount; ++db) {
-    int64_t keys = server.keyspace().key_count(db);
-    if (keys == 0) continue;
-    s.add("db" + std::to_string(db),
-          "keys=" + std::to_string(keys) +
-              ",expires=" + std::to_string(server.keyspace().deadline_count(db)) + ",avg_ttl=0");
+  const auto counts = count_own_keys_by_db(server.keyspace(), may_lock);
+  for (size_t db = 0; db < counts.size(); ++db) {
+    if (counts[db].keys == 0) continue;
+    s.add("db" + std::to_string(db), "keys=" + std::to_string(counts[db].keys) + ",expires=" +
+                                         std::to_string(counts[db].expires) + ",avg_ttl=0");
   }
 }
 
@@ -371,9 +371,7 @@ class Wanted {
   std::set<std::string> names_;
 };
 
-}  // namespace
-
-std::string info_text(Server& server, Args names) {
+std::string sections_text(Server& server, Args names, bool may_lock) {
   Wanted wanted(names);
   std::string text;
   if (wanted("server")) add_server(server, &text);
@@ -391,8 +389,14 @@ std::string info_text(Server& server, Args names) {
   if (wanted("cluster")) {
     Section(&text, "Cluster").add("cluster_enabled", int64_t{server.config().ring.redis_cluster});
   }
-  if (wanted("keyspace")) add_keyspace(server, &text);
+  if (wanted("keyspace")) add_keyspace(server, may_lock, &text);
   return text;
+}
+
+}  // namespace
+
+std::string info_text(Server& server, Args names) {
+  return sections_text(server, names, /*may_lock=*/true);
 }
 
 void for_each_info_field(Server& server, const VisitField& visit, Args names) {
@@ -411,7 +415,7 @@ void for_each_info_field(Server& server, const VisitField& visit, Args names) {
 namespace {
 
 void info(Context& c) {
-  c.reply.verbatim(info_text(server_of(c), c.args.subspan(1)));
+  c.reply.verbatim(sections_text(server_of(c), c.args.subspan(1), /*may_lock=*/!c.in_exec));
 }
 
 // clang-format off

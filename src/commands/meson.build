@@ -16,6 +16,7 @@ dyno_server_sources += files(
   'info_ring.cc',
   'info_storage.cc',
   'latency_commands.cc',
+  'member_commands.cc',
   'migrate_commands.cc',
   'migration_target.cc',
   'pubsub_commands.cc',

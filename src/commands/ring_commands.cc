@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // RING: what a node knows of its ring, and what operators can request.
+#include "src/commands/ring_commands.h"
+
 #include <algorithm>
 #include <array>
 #include <string>
@@ -17,14 +19,14 @@
 #include "src/storage/storage.h"
 
 namespace dyno {
-namespace {
 
-// The node of a ring, or null after an error reply.
 RingNode* ring_of(Context& c) {
   RingNode* node = server_of(c).ring();
   if (node == nullptr) c.error("ERR this node is alone: ring.seeds is empty");
   return node;
 }
+
+namespace {
 
 void describe_ring(Context& c) {
   RingNode* node = ring_of(c);
@@ -50,7 +52,15 @@ void status(Context& c) {
   RingNode* node = ring_of(c);
   if (node == nullptr) return;
   const SharedView view = node->view();
-  c.reply.verbatim(view->epoch->describe_status(node->statuses(*view), addresses_in(*view)));
+  const std::vector<PeerAddress> addresses = addresses_in(*view);
+  std::string text = view->epoch->describe_status(node->statuses(*view), addresses);
+  if (!view->epoch->is_listed(node->self())) {
+    const Topology::Node& own = view->epoch->node(node->self());
+    text += "LEFT " + own.dc + " " + own.rack + " " + addresses[node->self()].text() +
+            " token none owns 0.0% this node, may be stopped, epoch " +
+            std::to_string(view->epoch->epoch()) + "\n";
+  }
+  c.reply.verbatim(text);
 }
 
 // No stream has what an earlier process has left on disk. A peer claims nothing beyond this one's

@@ -15,9 +15,12 @@ namespace {
 
 constexpr size_t kNobody = SIZE_MAX;
 
-std::string id_of(std::string_view cluster, const Topology::Node& node) {
+std::string id_of(std::string_view cluster, const Topology& topology, NodeIndex index) {
+  const Topology::Node& node = topology.node(index);
+  const std::vector<Token>& tokens = topology.member(index).founded_with;
   std::string place = std::string(cluster) + '\n' + node.dc + '\n' + node.rack;
-  for (Token token : node.tokens) place += '\n' + std::to_string(token);
+  for (Token token : tokens) place += '\n' + std::to_string(token);
+  if (tokens.empty()) place += "\nmember " + std::to_string(index);
   const XXH128_hash_t hash = XXH3_128bits(place.data(), place.size());
   char digits[41];
   (void)std::snprintf(
@@ -31,13 +34,13 @@ std::string id_of(std::string_view cluster, const Topology::Node& node) {
 ClusterMap ClusterMap::of_ring(const Topology& topology, const Identity& identity, const View& view,
                                bool shows_primaries) {
   ClusterMap map;
-  const uint16_t dc = topology.node(identity.self).dc_index;
+  const uint16_t dc = topology.serving_dc(identity.self);
   std::vector<size_t> places(topology.nodes().size(), kNobody);
   for (NodeIndex index = 0; index < topology.nodes().size(); ++index) {
     const Topology::Node& node = topology.node(index);
-    if (node.dc_index != dc) continue;
+    if (index != identity.self && (node.dc_index != dc || !topology.is_listed(index))) continue;
     const NodeAddresses& known = (*view.addresses)[index];
-    Node shown{id_of(identity.cluster, node), known.clients, known.dialed.front().port,
+    Node shown{id_of(identity.cluster, topology, index), known.clients, known.dialed.front().port,
                index == identity.self, false};
     if (shown.clients.host.empty()) shown.clients.host = known.dialed.front().host;
     shown.is_up = view.nodes[index].may_write() && shown.clients.port != 0;

@@ -97,6 +97,8 @@ void LaneDriver::tell(const Note& note) {
     if (const auto* changed = std::get_if<ViewChanged>(&note)) {
       view_ = changed->view;
       horizon_.store(view_->horizon);
+      // They were formed by the present layout.
+      if (view_->epoch->epoch() != lane_->topology().epoch()) gate_->begin_groups();
     }
     const uint32_t epoch = lane_->topology().epoch();
     lane_->handle_note(ring_now(), note);

@@ -1,6 +1,7 @@
 # Sources of src/peers/.
 dyno_server_sources += files(
   'catalog_keeper.cc',
+  'change_tasks.cc',
   'clock_guard.cc',
   'cluster_map.cc',
   'collector.cc',
@@ -18,6 +19,7 @@ dyno_server_sources += files(
   'lane_driver_greetings.cc',
   'link_encryption.cc',
   'node_locks.cc',
+  'own_keys.cc',
   'peer_link.cc',
   'pull_tasks.cc',
   'remote_runs.cc',

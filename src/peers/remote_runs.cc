@@ -268,6 +268,8 @@ void RemoteRuns::try_current(bool is_late) {
     session.reply.error("ERR the forwarded request cannot be read");
   } else if (facts->only_node != kNoNode && facts->only_node != node_.self()) {
     session.reply.error("TRYAGAIN the request is meant for another node");
+  } else if (facts->switched && !serves_layout(*facts->switched)) {
+    session.out.append(kMovedError);
   } else {
     // Later requests could overtake it, and nobody knows which keys its scripts will use.
     attempt.keeps_loop = facts->scripts_reach_keys;
@@ -278,6 +280,10 @@ void RemoteRuns::try_current(bool is_late) {
   session.out.clear();
   session.shrink_buffers();
   made.frames = WrittenFrames::take();
+  if (facts && facts->switched && facts->switched != node_.own_keys().switched() &&
+      made.frames.empty()) {
+    made.replies = kMovedError;
+  }
   made.is_logged = position != WriteLog::position_of_thread();
   made.attempts = session.attempts;
   if (attempt.ran == Ran::kAwaitsDisk) {
@@ -293,6 +299,12 @@ void RemoteRuns::try_current(bool is_late) {
   if (!conclude(job, std::move(attempt), session_)) return park(std::move(current_));
   // Moving a run out frees its bytes, which may be many.
   (void)std::exchange(job.run, {});
+}
+
+bool RemoteRuns::serves_layout(uint32_t switched) const {
+  const SharedView view = node_.view();
+  return lane_.topology().document().switched == switched &&
+         (!view->awaits_handoff || view->is_handoff_late);
 }
 
 bool RemoteRuns::conclude(Job& job, Attempt attempt, std::unique_ptr<Client>& session) {
@@ -376,7 +388,11 @@ void RemoteRuns::prepare(Client& session, const SessionFacts& facts, const Outbo
   session.is_forwarded = true;
   session.is_reported_elsewhere = facts.is_reported;
   session.takes_only_local = run.write && run.is_quorum;
-  session.script_reach = facts.scripts_reach_keys ? ScriptReach::kKeys : ScriptReach::kNone;
+  // The rack may have been divided since the request began.
+  const RangeSet& held = lane_.topology().node(node_.self()).held;
+  const bool holds_all = held.size() == 1 && held.front() == kAllTokens;
+  session.script_reach =
+      facts.scripts_reach_keys && holds_all ? ScriptReach::kKeys : ScriptReach::kNone;
   session.permissions = facts.user.empty() ? nullptr : node_.context().acl.of_scripts(facts.user);
   session.reply.set_version(facts.protocol);
   session.wake = [this, id = run.run](const std::shared_ptr<Waiter>& waiter) {

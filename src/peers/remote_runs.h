@@ -150,6 +150,8 @@ class RemoteRuns {
   static void apply_order(const LockOrder& order, Session& session, SessionFacts* facts);
   // The answer to an order whose commands have run.
   [[nodiscard]] std::string conclude_order(const LockOrder& order, std::string_view replies);
+  // The node owns what that layout says, and has the writes of the former owners.
+  [[nodiscard]] bool serves_layout(uint32_t switched) const;
   // Tells the lane the result. False: the job keeps the commands that have not run, and must wait.
   [[nodiscard]] bool conclude(Job& job, Attempt attempt, std::unique_ptr<Client>& session);
   void take_back(Job& job, Attempt attempt);

@@ -16,6 +16,7 @@
 #include "engine/script/script_run.h"
 #include "engine/types/element_cursor.h"
 #include "protocol/check.h"
+#include "ring/change/change_text.h"
 #include "src/peers/catalog_keeper.h"
 #include "src/peers/epoch_log.h"
 #include "src/peers/steward_store.h"
@@ -162,6 +163,7 @@ RingNode::RingNode(RingContext context, RingMembership membership, int lanes)
   view_ = steward_->view();
   draw_cluster_map(*view_);
   find_probes(topology);
+  own_keys_.follow(topology, steward_->is_cleaning());
   desk_.publish(steward_->member_facts(), {});
   context_.follow(topology, self());
   if (!identity_.keeps_catalog) return;
@@ -297,7 +299,7 @@ void RingNode::note_changes(const SharedView& changed) {
     context_.fail(
         "the nodes that have the data list other racks or tokens. Correct ring.seeds, ring.dc, "
         "ring.rack or ring.tokens, and restart no other node with this list: data would be lost. "
-        "A ring grows only by whole data centers",
+        "New nodes start with ring.join",
         kExitBadConfig);
   }
   if (now.would_flush_others && !before->would_flush_others) {
@@ -315,6 +317,7 @@ void RingNode::note_epoch(const Topology& before, const Topology& now) {
   sink_.follow(now);
   stream_support_.follow(now);
   find_probes(now);
+  own_keys_.follow(now, steward_->is_cleaning());
   desk_.publish(steward_->member_facts(), steward_->change_summary());
   context_.follow(now, self());
   if (now.is_gone(self())) context_.fail(kWasRemoved, kExitBadConfig);
@@ -577,6 +580,11 @@ void RingNode::publish_steward() {
   marks_ahead_.store(steward_->frontier().marks_ahead());
   std::string text = steward_->describe();
   std::vector<RingTask> tasks;
+  own_keys_.follow(*topology(), steward_->is_cleaning());
+  change_tasks_.look(
+      monotonic_us(), steward_->topology(),
+      {steward_->change_summary(), steward_->member_facts().is_up, steward_->is_cleaning()},
+      &tasks);
   if (auto task = pull_tasks_.look(monotonic_us(), *steward_, place)) {
     tasks.push_back(std::move(*task));
   }
@@ -724,6 +732,7 @@ std::vector<NodeStatus> RingNode::statuses(const View& view) const {
     }
     statuses.push_back(std::move(status));
   }
+  add_member_remarks(*view.epoch, self(), addresses_in(view), statuses);
   return statuses;
 }
 

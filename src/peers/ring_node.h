@@ -26,6 +26,7 @@
 #include "src/os/resolver.h"
 #include "src/peers/backlog.h"
 #include "src/peers/change_desk.h"
+#include "src/peers/change_tasks.h"
 #include "src/peers/clock_guard.h"
 #include "src/peers/cluster_map.h"
 #include "src/peers/conflict_log.h"
@@ -35,6 +36,7 @@
 #include "src/peers/link_encryption.h"
 #include "src/peers/loading.h"
 #include "src/peers/node_locks.h"
+#include "src/peers/own_keys.h"
 #include "src/peers/pull_tasks.h"
 #include "src/peers/ring_context.h"
 #include "src/peers/ring_state.h"
@@ -76,6 +78,7 @@ class RingNode final : public RingListener, public RingState {
   [[nodiscard]] Backlog& backlog() { return backlog_; }
   [[nodiscard]] FigureExchange& figure_exchange() { return figure_exchange_; }
   [[nodiscard]] const FigureExchange& figure_exchange() const { return figure_exchange_; }
+  [[nodiscard]] const OwnKeys& own_keys() const { return own_keys_; }
   // Used only if the ring has no replicas.
   [[nodiscard]] HeldWatches& held_watches() { return held_watches_; }
   // Null unless ring.scope is "ring".
@@ -186,6 +189,8 @@ class RingNode final : public RingListener, public RingState {
   std::atomic<bool> may_write_{false};
   Loading loading_;
   PullTasks pull_tasks_;
+  ChangeTasks change_tasks_;
+  OwnKeys own_keys_{context_.keyspace, self()};
   FigureExchange figure_exchange_{*this, self()};
   // By node, as of when it was last heard from.
   std::vector<std::atomic<bool>> was_being_filled_;

@@ -13,6 +13,7 @@ constexpr uint8_t kTransaction = 2;
 constexpr uint8_t kOnlyNode = 4;
 constexpr uint8_t kLimited = 8;
 constexpr uint8_t kReachesKeys = 32;
+constexpr uint8_t kOfLayout = 64;
 constexpr uint8_t kReported = 128;
 
 template <class Number>
@@ -47,12 +48,14 @@ bool get_text(std::string_view* bytes, std::string* text) {
 std::string encode(const SessionFacts& facts) {
   int flags = (facts.no_touch ? kNoTouch : 0) | (facts.is_transaction ? kTransaction : 0) |
               (facts.only_node != kNoNode ? kOnlyNode : 0) | (facts.user.empty() ? 0 : kLimited) |
-              (facts.scripts_reach_keys ? kReachesKeys : 0) | (facts.is_reported ? kReported : 0);
+              (facts.scripts_reach_keys ? kReachesKeys : 0) | (facts.is_reported ? kReported : 0) |
+              (facts.switched ? kOfLayout : 0);
   const char head[] = {static_cast<char>(kVersion), static_cast<char>(facts.db),
                        static_cast<char>(facts.protocol), static_cast<char>(flags)};
   std::string out(head, sizeof head);
   if (facts.only_node != kNoNode) put(&out, facts.only_node);
   if (!facts.user.empty()) put_text(&out, facts.user);
+  if (facts.switched) put(&out, *facts.switched);
   for (const WatchedVersion& watched : facts.watched) {
     put(&out, watched.db);
     put(&out, watched.version.low);
@@ -71,6 +74,7 @@ std::optional<SessionFacts> decode_session_facts(std::string_view bytes) {
               (facts.protocol == 2 || facts.protocol == 3) && get(&bytes, &flags);
   if (good && (flags & kOnlyNode) != 0) good = get(&bytes, &facts.only_node);
   if (good && (flags & kLimited) != 0) good = get_text(&bytes, &facts.user);
+  if (good && (flags & kOfLayout) != 0) good = get(&bytes, &facts.switched.emplace());
   facts.no_touch = (flags & kNoTouch) != 0;
   facts.is_transaction = (flags & kTransaction) != 0;
   facts.scripts_reach_keys = (flags & kReachesKeys) != 0;

@@ -13,6 +13,8 @@
 //                     byte[size] follows, the user as Acl::describe_for() has it
 //                   16 is retired
 //                   32 scripts may use keys that they have not declared
+//                   64 the command is on all keys that the node owns in one layout: then
+//                     switched:u32 follows. Never in epoch 0
 //                   128 the client's node reports the command to MONITOR, SLOWLOG and statistics
 //   watched := db:u8 low:u64 high:u64 size:u32 byte[size]      a key under WATCH, and its version
 #pragma once
@@ -43,6 +45,8 @@ struct SessionFacts {
   NodeIndex only_node = kNoNode;  // kNoNode: any owner may run it.
   std::string user;               // Empty: everything is allowed.
   std::vector<WatchedVersion> watched;
+  // RingDocument::switched. A node with another layout answers kMovedError.
+  std::optional<uint32_t> switched = {};
 };
 
 [[nodiscard]] std::string encode(const SessionFacts& facts);

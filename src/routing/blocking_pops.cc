@@ -273,7 +273,9 @@ void BlockingPops::begin_taking(const Blocked& blocked, std::vector<RoutedReques
       if (!unanswered.empty()) return;
       blocked->move(Blocking::Phase::kAsking, Blocking::Phase::kDeciding);
       taking_.erase(blocked->client);
-      if (race->first_reply == Coordinator::kWithdrawnReply) return wait_again(blocked);
+      if (race->first_reply == Coordinator::kWithdrawnReply || race->first_reply == kMovedError) {
+        return wait_again(blocked);
+      }
       if (!sits_out(blocked, *race->first_reply)) race->then(std::move(*race->first_reply));
     };
     requests[i].kind = RoutedRequest::Kind::kPop;

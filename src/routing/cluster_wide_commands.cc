@@ -24,6 +24,9 @@ namespace {
 
 constexpr std::string_view kBehind =
     "TRYAGAIN this rack is not known to have all writes: ask another one, or read at DC_ONE";
+constexpr std::string_view kNeedsAll =
+    "CLUSTERDOWN a node of this rack is away, and the command needs all";
+constexpr int64_t kMovePauseUs = 10 * kMicrosPerMs;
 
 }  // namespace
 
@@ -36,6 +39,8 @@ struct ClusterWideCommands::Wide {
   Special special = Special::kNone;
   std::vector<std::string> args;
   std::vector<NodeIndex> away = {};  // They have said so.
+  int64_t moved_us = kNever;         // When a node first had another layout.
+  std::string own_info = {};         // Of INFO: this node's reply.
 };
 
 Take ClusterWideCommands::take_wide(Client& client, Special special, Args args) {
@@ -51,26 +56,26 @@ Take ClusterWideCommands::take_wide(Client& client, Special special, Args args) 
     return catches_up ? catch_up(client, ring_.self(), last) : Take::kHere;
   }
   const NodeSpan rack = rack_to_ask(special);
-  const bool is_all_here = rack.size() == 1 && rack.front() == ring_.self();
-  if (rack.empty() && special == Special::kFlush) return take_flush_around(client, args);
-  if (rack.empty()) {
-    return replies_.refuse(client,
-                           "CLUSTERDOWN a node of this rack is away, and the command needs all");
-  }
+  const bool is_flush = special == Special::kFlush;
+  if (rack.empty() && (!is_flush || flushers().empty())) return replies_.refuse(client, kNeedsAll);
   if (catches_up) {
     if (const Take taken = catch_up(client, rack.front(), last); taken != Take::kHere) return taken;
   }
-  if (special == Special::kFlush && planner_.level_of(client, true) != Level::kDcOne) {
-    flush_in_order(client, args, {rack.begin(), rack.end()});
-  } else {
-    if (is_all_here && cursor <= kNodeCursorMask) return Take::kHere;
-    ask_rack(
-        client, rack,
-        {client.id, replies_.add_place(client, false, {}), special, {args.begin(), args.end()}});
+  if (is_all_here(rack) && cursor <= kNodeCursorMask &&
+      (!is_flush || planner_.level_of(client, true) == Level::kDcOne)) {
+    return Take::kHere;
   }
+  Wide wide{client.id, replies_.add_place(client, false, {}), special, {args.begin(), args.end()}};
+  is_flush ? flush(client, std::move(wide)) : ask_rack(client, rack, std::move(wide));
   // The rest of the client's pipeline might run here at once, ahead of this node's part.
   hold_pipeline(client);
   return Take::kTaken;
+}
+
+// During a change, the keyspace may learn of the switch before this lane does.
+bool ClusterWideCommands::is_all_here(NodeSpan rack) const {
+  return rack.size() == 1 && rack.front() == ring_.self() &&
+         planner_.topology().phase() == ChangePhase::kStable;
 }
 
 // A flush stays here: the client's next write must not get an earlier stamp.
@@ -98,18 +103,45 @@ void ClusterWideCommands::ask_rack(const Client& client, NodeSpan rack, Wide wid
   const auto first = static_cast<ptrdiff_t>(racks_asked_++ % rack.size());
   std::rotate(nodes.begin(), nodes.begin() + first, nodes.end());
   std::vector<RoutedRequest> requests;
+  const bool is_info = wide.special == Special::kInfo;
   for (NodeIndex node : nodes) {
     requests.push_back(
-        planner_.request_for(node, client, wide.words(), wide.special == Special::kFlush));
+        planner_.request_for_keys_of(node, client, wide.words(), wide.special == Special::kFlush));
+    if (is_info) requests.back().blocks_us = 0;
   }
-  in_flight_.ask_all(client.id, std::move(requests),
-                     [this, wide, nodes, merging](const std::vector<std::string>& replies) {
-                       for (size_t i = 0; i < replies.size(); ++i) {
-                         if (says_away(replies[i]))
-                           return ask_other_rack(wide, nodes[i], replies[i]);
-                       }
-                       replies_.settle(wide.client, wide.place, merged_reply(merging, replies));
-                     });
+  in_flight_.ask_all(
+      client.id, std::move(requests), [this, wide, nodes, merging, is_info](const auto& replies) {
+        if (repeats(wide, is_info ? NodeSpan() : nodes, replies)) return;
+        replies_.settle(
+            wide.client, wide.place,
+            is_info ? with_keyspace_of(wide.own_info, replies) : merged_reply(merging, replies));
+      });
+}
+
+bool ClusterWideCommands::repeats(const Wide& wide, NodeSpan nodes,
+                                  const std::vector<std::string>& replies) {
+  const int64_t now_us = monotonic_us();
+  const int64_t patience_us = config_.ring.timeout_ms.load() * kMicrosPerMs;
+  if (contains(replies, kMovedError) && wide.moved_us > now_us - 2 * patience_us) {
+    Wide again = wide;
+    again.moved_us = std::min(wide.moved_us, now_us);
+    waits_.alarms().set(now_us + kMovePauseUs, [this, again] { begin_again(again); });
+    return true;
+  }
+  for (size_t i = 0; i < nodes.size(); ++i) {
+    if (!says_away(replies[i])) continue;
+    ask_other_rack(wide, nodes[i], replies[i]);
+    return true;
+  }
+  return false;
+}
+
+void ClusterWideCommands::begin_again(Wide wide) {
+  const Client* client = replies_.find_client(wide.client);
+  if (client != nullptr && wide.special == Special::kFlush) return flush(*client, std::move(wide));
+  std::string refusal =
+      wide.special == Special::kInfo ? with_keyspace_of(wide.own_info, {}) : resp_error(kNeedsAll);
+  ask_other_rack(std::move(wide), kNoNode, std::move(refusal));
 }
 
 void ClusterWideCommands::ask_other_rack(Wide wide, NodeIndex away, std::string refusal) {
@@ -124,6 +156,8 @@ void ClusterWideCommands::ask_other_rack(Wide wide, NodeIndex away, std::string 
 void ClusterWideCommands::scan(const Client& client, NodeSpan rack, Wide wide) {
   auto cursor = parse_cursor(wide.args[1]);
   if (!cursor) return replies_.settle(client.id, wide.place, "-ERR invalid cursor\r\n");
+  if (planner_.topology().epoch() != 0)
+    return scan_by_slots(client, rack, std::move(wide), *cursor);
   // SCAN may repeat keys, but must not leave any out.
   if (is_cursor_of_retired(planner_.topology(), *cursor)) cursor = 0;
   NodeIndex node = node_of_cursor(rack, *cursor);
@@ -145,6 +179,25 @@ void ClusterWideCommands::scan(const Client& client, NodeSpan rack, Wide wide) {
                    replies_.settle(wide.client, wide.place,
                                    with_ring_cursor(reply, planner_.topology(), node));
                  });
+}
+
+void ClusterWideCommands::scan_by_slots(const Client& client, NodeSpan rack, Wide wide,
+                                        uint64_t cursor) {
+  const Topology& topology = planner_.topology();
+  const ScanStretch stretch = stretch_at(topology, topology.node(rack.front()).rack_number, cursor);
+  const std::string from = std::to_string(stretch.begin);
+  std::vector<std::string_view> words = wide.words();
+  words[1] = from;
+  std::vector<RoutedRequest> requests;
+  for (const NodeIndex node : stretch.owners) {
+    requests.push_back(planner_.request_for_keys_of(node, client, words, false));
+  }
+  in_flight_.ask_all(client.id, std::move(requests),
+                     [this, wide, stretch, db = client.db](const auto& pages) {
+                       if (repeats(wide, stretch.owners, pages)) return;
+                       replies_.settle(wide.client, wide.place,
+                                       joined_page(pages, stretch.end, executor_.keyspace(), db));
+                     });
 }
 
 NodeIndex ClusterWideCommands::node_of_cursor(NodeSpan rack, uint64_t cursor) const {
@@ -190,6 +243,7 @@ Take ClusterWideCommands::take_element_scan(Client& client, Args args) {
   append_request(&anywhere.command, {args.begin(), args.end()});
   RoutedRequest there = anywhere;
   there.facts.only_node = node;
+  there.facts.switched = planner_.layout_number();
   const ReplyPlace place = replies_.add_place(client, false, {&token, 1});
   in_flight_.ask(client.id, std::move(there),
                  [this, place, anywhere = std::move(anywhere), id = client.id](std::string reply) {
@@ -203,7 +257,7 @@ Take ClusterWideCommands::take_element_scan(Client& client, Args args) {
 
 std::string ClusterWideCommands::why_no_quorum(Level level) const {
   const Topology& topology = planner_.topology();
-  const Quorum none_yet(topology, level, topology.node(ring_.self()).dc_index);
+  const Quorum none_yet(topology, level, planner_.near_dc());
   // The fewest owners are left where the range of a node that is away begins.
   for (NodeIndex node = 0; node < topology.nodes().size(); ++node) {
     if (planner_.may_ask(node, /*write=*/false)) continue;
@@ -262,20 +316,21 @@ std::vector<NodeIndex> ClusterWideCommands::flushers() const {
   return {nodes.begin(), nodes.end()};
 }
 
-Take ClusterWideCommands::take_flush_around(Client& client, Args args) {
-  const std::vector<NodeIndex> nodes = flushers();
-  if (nodes.empty()) {
-    return replies_.refuse(client,
-                           "CLUSTERDOWN a node of this rack is away, and the command needs all");
+void ClusterWideCommands::flush(const Client& client, Wide wide) {
+  const NodeSpan rack = rack_to_ask(Special::kFlush);
+  if (!rack.empty() && planner_.level_of(client, true) == Level::kDcOne &&
+      planner_.topology().phase() == ChangePhase::kStable) {
+    return ask_rack(client, rack, std::move(wide));
   }
-  flush_in_order(client, args, nodes);
-  hold_pipeline(client);
-  return Take::kTaken;
+  const std::vector<NodeIndex> nodes =
+      rack.empty() ? flushers() : std::vector<NodeIndex>(rack.begin(), rack.end());
+  if (nodes.empty()) return replies_.settle(client.id, wide.place, resp_error(kNeedsAll));
+  flush_in_order(client, wide, nodes);
 }
 
-void ClusterWideCommands::flush_in_order(Client& client, Args args,
+void ClusterWideCommands::flush_in_order(const Client& client, const Wide& wide,
                                          const std::vector<NodeIndex>& nodes) {
-  const ReplyPlace place = replies_.add_place(client, false, {});
+  const ReplyPlace place = wide.place;
   const int64_t patience_ms = config_.ring.timeout_ms / 2;
   // A rack with a FENCED node may not acknowledge.
   std::vector<RackNumber> racks = planner_.near_racks();
@@ -290,6 +345,7 @@ void ClusterWideCommands::flush_in_order(Client& client, Args args,
                                [&](NodeIndex sharer) { return contains(nodes, sharer); });
   });
   const auto flushed = [=, this, id = client.id](const std::vector<std::string>& replies) {
+    if (repeats(wide, {}, replies)) return;
     const std::string reply = merged_reply(Merging::kAllOk, replies);
     const Client* found = replies_.find_client(id);
     if (found == nullptr || is_error_reply(reply)) return replies_.settle(id, place, reply);
@@ -300,7 +356,9 @@ void ClusterWideCommands::flush_in_order(Client& client, Args args,
     });
   };
   std::vector<RoutedRequest> flushes;
-  for (NodeIndex node : nodes) flushes.push_back(planner_.request_for(node, client, args, true));
+  for (NodeIndex node : nodes) {
+    flushes.push_back(planner_.request_for_keys_of(node, client, wide.words(), true));
+  }
   waits_.await_writes(
       client, planner_.near_nodes(), racks, patience_ms,
       [=, this, id = client.id](bool) { in_flight_.ask_all(id, flushes, flushed); });
@@ -321,24 +379,19 @@ Take ClusterWideCommands::take_info(Client& client, Args args) {
   // Clients of Redis Cluster add up the nodes themselves.
   if (config_.ring.scope != RingScope::kRing || config_.ring.redis_cluster) return Take::kHere;
   const NodeSpan rack = rack_to_ask(Special::kCount);
-  const bool is_all_here = rack.size() == 1 && rack.front() == ring_.self();
-  if (is_all_here || !asks_for_keyspace(args)) return Take::kHere;
+  if (is_all_here(rack) || !asks_for_keyspace(args)) return Take::kHere;
   std::string own;
   const ReplyPlace place = run_here(client, args, &own);
   if (rack.empty() || is_error_reply(own)) {
     replies_.settle(client.id, place, with_keyspace_of(own, {}), /*is_counted=*/true);
     return Take::kTaken;
   }
-  constexpr std::string_view kQuestion[] = {"INFO", "keyspace"};
-  std::vector<RoutedRequest> requests;
-  for (NodeIndex node : rack) {
-    requests.push_back(planner_.request_for(node, client, kQuestion, false));
-    requests.back().blocks_us = 0;
-  }
-  in_flight_.ask_all(client.id, std::move(requests),
-                     [this, place, own, id = client.id](const std::vector<std::string>& replies) {
-                       replies_.settle(id, place, with_keyspace_of(own, replies));
-                     });
+  ask_rack(client, rack,
+           {.client = client.id,
+            .place = place,
+            .special = Special::kInfo,
+            .args = {"INFO", "keyspace"},
+            .own_info = std::move(own)});
   hold_pipeline(client);
   return Take::kTaken;
 }
@@ -349,12 +402,17 @@ void ClusterWideCommands::ask_ring(Client& client, Args args, const Join& join,
   const ReplyPlace place = run_here(client, args, &own);
   if (is_error_reply(own)) return replies_.settle(client.id, place, own, /*is_counted=*/true);
   const SharedView view = ring_.view();
+  const Topology& topology = planner_.topology();
   std::vector<NodeIndex> others;
   std::vector<NodeIndex> away;
   std::vector<RoutedRequest> requests;
-  for (NodeIndex node = 0; node < view->nodes.size(); ++node) {
-    if (node == ring_.self() || planner_.topology().is_retired(node)) continue;
-    (view->nodes[node].may_read() ? others : away).push_back(node);
+  for (NodeIndex node = 0; node < topology.nodes().size(); ++node) {
+    if (node == ring_.self() || topology.is_gone(node)) continue;
+    if (view->nodes[node].may_read()) {
+      others.push_back(node);
+    } else if (topology.is_listed(node)) {
+      away.push_back(node);
+    }
   }
   if (others.empty()) return replies_.settle(client.id, place, join({own}, away));
   std::vector<std::string_view> words(args.begin(), args.end());

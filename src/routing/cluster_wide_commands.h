@@ -20,6 +20,10 @@
 // waits like that at any level. The node gets the flush as it gets any write.
 //
 // A scan asks one node at a time: the one that its cursor names (ring_cursor.h).
+//
+// Each node answers for the keys that it owns. If it has another layout than this one, or waits for
+// a handoff, it says so, and the command begins again. While ranges move, a node flushes all that
+// it holds, so a flush then waits as above at any level.
 #pragma once
 
 #include <cstddef>
@@ -68,9 +72,16 @@ class ClusterWideCommands {
 
   // This rack, or for a read another one of the data center, whose nodes all serve; empty: none.
   [[nodiscard]] NodeSpan rack_to_ask(Special special, NodeSpan away = {}) const;
+  // The command may run here, as on a node without a ring.
+  [[nodiscard]] bool is_all_here(NodeSpan rack) const;
   void ask_rack(const Client& client, NodeSpan rack, Wide wide);
   // `refusal` is the reply if there is none.
   void ask_other_rack(Wide wide, NodeIndex away, std::string refusal);
+  // True if one of the replies has made it ask another rack, or begin again.
+  [[nodiscard]] bool repeats(const Wide& wide, NodeSpan nodes,
+                             const std::vector<std::string>& replies);
+  void begin_again(Wide wide);
+  void scan_by_slots(const Client& client, NodeSpan rack, Wide wide, uint64_t cursor);
   void scan(const Client& client, NodeSpan rack, Wide wide);
   // The node that goes on with a cursor of the ring; kNoNode: none can.
   [[nodiscard]] NodeIndex node_of_cursor(NodeSpan rack, uint64_t cursor) const;
@@ -80,10 +91,10 @@ class ClusterWideCommands {
   // kHere: the rack of `node` has caught up for the client's request. Otherwise the request is
   // refused, or taken again later.
   [[nodiscard]] Take catch_up(Client& client, NodeIndex node, std::optional<CatchUp> last);
-  [[nodiscard]] Take take_flush_around(Client& client, Args args);
+  void flush(const Client& client, Wide wide);
   // The nodes of this rack that run writes, and replicas of the others; empty if there are too few.
   [[nodiscard]] std::vector<NodeIndex> flushers() const;
-  void flush_in_order(Client& client, Args args, const std::vector<NodeIndex>& nodes);
+  void flush_in_order(const Client& client, const Wide& wide, const std::vector<NodeIndex>& nodes);
   // Runs the command in the client's own session, and adds a place for its reply.
   [[nodiscard]] ReplyPlace run_here(Client& client, Args args, std::string* reply);
 

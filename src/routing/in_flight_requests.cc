@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "src/routing/in_flight_requests.h"
 
+#include <algorithm>
 #include <memory>
 #include <string_view>
 #include <utility>
@@ -113,6 +114,13 @@ void InFlightRequests::withdraw(uint64_t id) {
 void InFlightRequests::answer(Outbox::Answer& answer, int64_t now_us) {
   const Unanswered* unanswered = unanswered_.find(answer.request);
   if (unanswered == nullptr) return;
+  if (answer.returned != nullptr && rerouter_ != nullptr) [[unlikely]] {
+    const auto* step = std::get_if<Step>(&unanswered->receiver);
+    if (unanswered->kind != RoutedRequest::Kind::kPop && (step == nullptr || !step->is_plain)) {
+      reroute(*unanswered, std::move(*answer.returned));
+      return unanswered_.erase(answer.request);
+    }
+  }
   const auto* group = std::get_if<std::vector<OwedReply>>(&unanswered->receiver);
   if (unanswered->since_us != kNever) {
     const auto waited_us = static_cast<uint64_t>(now_us - unanswered->since_us);
@@ -163,6 +171,35 @@ void InFlightRequests::deliver(const std::vector<OwedReply>& group, NodeIndex wr
 void InFlightRequests::deliver(const Step& step, NodeIndex writer, Outbox::Answer& answer) {
   if (!step.only_reads) note_writer(step.client, writer);
   step.then(reply_for(step.only_reads && !step.is_plain, std::move(answer.bytes)));
+}
+
+void InFlightRequests::reroute(Unanswered unanswered, Request request) {
+  RoutedRequest again{.keys = std::move(request.keys),
+                      .command = std::move(request.command),
+                      .facts = *decode_session_facts(request.context),
+                      .level = unanswered.level,
+                      .write = unanswered.write,
+                      .kind = unanswered.kind};
+  if (const auto* step = std::get_if<Step>(&unanswered.receiver)) {
+    again.only_reads = step->only_reads;
+    return rerouter_->reroute(std::move(again), {&step->client, 1},
+                              [then = step->then](const std::vector<std::string>& replies) {
+                                std::string all;
+                                for (const std::string& reply : replies) all += reply;
+                                then(std::move(all));
+                              });
+  }
+  const auto* one = std::get_if<OwedReply>(&unanswered.receiver);
+  const std::vector<OwedReply> group =
+      one != nullptr ? std::vector{*one} : std::get<std::vector<OwedReply>>(unanswered.receiver);
+  again.only_reads = std::ranges::all_of(group, &OwedReply::only_reads);
+  std::vector<uint64_t> clients;
+  for (const OwedReply& owed : group) clients.push_back(owed.client);
+  rerouter_->reroute(std::move(again), clients, [this, group](const auto& replies) {
+    for (size_t i = 0; i < group.size(); ++i) {
+      replies_.settle(group[i].client, group[i].place, reply_for(group[i].only_reads, replies[i]));
+    }
+  });
 }
 
 void InFlightRequests::note_writer(uint64_t client, NodeIndex writer) {

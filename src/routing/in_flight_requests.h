@@ -6,6 +6,7 @@
 
 #include <cstdint>
 #include <functional>
+#include <span>
 #include <string>
 #include <variant>
 #include <vector>
@@ -32,9 +33,23 @@ class InFlightRequests {
   using Then = std::function<void(std::string)>;
   using AllThen = std::function<void(const std::vector<std::string>&)>;
 
+  // Takes the requests whose keys have moved apart, but for pops and those of send().
+  class Rerouter {
+   public:
+    // `clients` are those of its commands, or one for all. `then` gets a reply for each command;
+    // for a transaction, only the last.
+    virtual void reroute(RoutedRequest request, std::span<const uint64_t> clients,
+                         AllThen then) = 0;
+
+   protected:
+    ~Rerouter() = default;
+  };
+
   InFlightRequests(Lane& lane, const Config& config, ClientReplies& replies,
                    const ClientWriters& writers)
       : lane_(lane), config_(config), replies_(replies), writers_(writers) {}
+
+  void set_rerouter(Rerouter& rerouter) { rerouter_ = &rerouter; }
 
   // None of these is answered before it returns.
   // The reply goes to its place as it is.
@@ -88,12 +103,14 @@ class InFlightRequests {
   void deliver(const OwedReply& owed, NodeIndex writer, Outbox::Answer& answer);
   void deliver(const std::vector<OwedReply>& group, NodeIndex writer, const Outbox::Answer& answer);
   void deliver(const Step& step, NodeIndex writer, Outbox::Answer& answer);
+  void reroute(Unanswered unanswered, Request request);
   void note_writer(uint64_t client, NodeIndex writer);
 
   Lane& lane_;
   const Config& config_;
   ClientReplies& replies_;
   const ClientWriters& writers_;
+  Rerouter* rerouter_ = nullptr;
   Pool<Unanswered> unanswered_;  // By the id of the request.
   RequestTimes times_;
 };

@@ -16,8 +16,7 @@ class LaneTransactions final : public TransactionHost {
  public:
   LaneTransactions(const RingState& ring, const Lane& lane, Executor& executor,
                    const Config& config, NodeLocks& locks, InFlightRequests& in_flight)
-      : ring_(ring),
-        lane_(lane),
+      : lane_(lane),
         executor_(executor),
         config_(config),
         locks_(locks),
@@ -46,7 +45,6 @@ class LaneTransactions final : public TransactionHost {
   }
 
  private:
-  const RingState& ring_;
   const Lane& lane_;
   Executor& executor_;
   const Config& config_;

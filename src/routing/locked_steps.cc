@@ -151,13 +151,15 @@ LockedSteps::Nodes LockedSteps::find_nodes() const {
       runners.insert(context_.host.runner_of(range.first, level_));
     }
   }
-  Nodes nodes;
+  Nodes nodes{.switched = context_.planner.layout_number()};
   if (runners.contains(kNoNode)) return nodes;
   for (const NodeIndex node : runners) {
     const std::string& probe = context_.ring.probe_of(node);
     nodes.owners.push_back({node, {0, probe, context_.planner.token_of(probe)}});
-    nodes.overlap |= std::ranges::any_of(topology.node(node).sharers,
-                                         [&](NodeIndex other) { return runners.contains(other); });
+    nodes.overlap |= std::ranges::any_of(topology.node(node).sharers, [&](NodeIndex other) {
+      return runners.contains(other) &&
+             intersect(topology.node(node).ranges, topology.node(other).ranges);
+    });
   }
   return nodes;
 }
@@ -181,9 +183,14 @@ LockedSteps::Nodes LockedSteps::lock_nodes(bool writes) {
 }
 
 std::string LockedSteps::run_at(const Owner& owner, const StepWords& words, bool writes) {
-  Transaction::Step step{owner.node, {owner.key}, {encode(facts()), {}}, writes, /*is_whole=*/true};
+  SessionFacts sent = facts();
+  sent.switched = nodes_.switched;
+  Transaction::Step step{owner.node, {owner.key}, {encode(sent), {}}, writes, /*is_whole=*/true};
   append_request(&step.work.commands, words);
-  return take_step(std::move(step));
+  std::string reply = take_step(std::move(step));
+  if (reply != kMovedError) return reply;
+  return failure_ = transaction_.has_written() ? transaction_.failure(std::move(reply))
+                                               : std::string(Transaction::kNeedsTurn);
 }
 
 void LockedSteps::keep_keys_of(NodeIndex node, std::vector<std::string_view>* names) {

@@ -58,8 +58,9 @@ class LockedSteps {
   // Locks all keys of the nodes that run the ring's writes, and returns those. They `overlap` if
   // several have a key.
   struct Nodes {
-    std::vector<Owner> owners;
+    std::vector<Owner> owners = {};
     bool overlap = false;
+    std::optional<uint32_t> switched = {};  // See SessionFacts.
   };
   [[nodiscard]] Nodes lock_nodes(bool writes);
   [[nodiscard]] std::string run_at(const Owner& owner, const StepWords& words, bool writes);

@@ -11,6 +11,7 @@ dyno_routing_sources = files(
   'lane_transactions.cc',
   'locked_steps.cc',
   'merged_replies.cc',
+  'moved_requests.cc',
   'prepared_commands.cc',
   'replica_waits.cc',
   'request_batcher.cc',

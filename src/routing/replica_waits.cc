@@ -208,7 +208,7 @@ bool ReplicaWaits::answer_count(const Wait& wait, const ForReplicas& goal, int64
     return std::all_of(wait.writers.begin(), wait.writers.end(), [&](const AskedWriter& writer) {
       return writer.racks.contains(rack) ||
              (writes_survive(*view, writer.known) && !can_tell(writer.known) &&
-              is_rack_complete(*view, ring_.topology()->rack(rack), writer.known.until));
+              is_rack_complete(*view, planner_.topology().rack(rack), writer.known.until));
     });
   };
   const auto complete = std::count_if(racks.begin(), racks.end(), has_all);
@@ -226,7 +226,7 @@ bool ReplicaWaits::have_arrived(const Wait& wait, const ForRacks& goal) const {
   const auto is_up = [&](NodeIndex node) { return view->nodes[node].may_write(); };
   const auto serves = [&](NodeIndex node) { return is_up(node) || view->nodes[node].may_read(); };
   return std::ranges::all_of(planner_.near_racks(), [&](RackNumber number) {
-    const Topology::Rack rack = ring_.topology()->rack(number);
+    const Topology::Rack& rack = planner_.topology().rack(number);
     if (!goal.racks.contains(number) || !std::ranges::all_of(rack.nodes, serves)) return true;
     return std::ranges::all_of(wait.writers, [&](const AskedWriter& writer) {
       // The writes may also have come by way of other nodes.

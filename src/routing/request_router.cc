@@ -51,7 +51,7 @@ Take RequestRouter::take_sort(Client& client, const KeyedCommand& command) {
   const Token token = planner_.token_of(args[1]);
   const auto [write, level] = planner_.route_of(client, spec, {&token, 1});
   const bool is_here = planner_.runs_here({&token, 1}, write, level);
-  if (planner_.own_rack().size() > 1 || (!is_here && planner_.has_divided_rack())) {
+  if (!planner_.has_all_keys() || (!is_here && planner_.has_divided_rack())) {
     return replies_.refuse(client,
                            "ERR BY and GET patterns of SORT need keys that other nodes own");
   }

@@ -26,6 +26,7 @@ RingGate::RingGate(const RingState& ring, Replica& replica, Executor& executor,
                  ? nullptr
                  : std::make_unique<CrossOwner>(ring, lane, home, executor, config, *locks,
                                                 specials_, planner_, in_flight_)),
+      moved_(home, executor.commands(), planner_, in_flight_, cross_.get()),
       batcher_(lane, planner_, replies_, in_flight_),
       pops_(home, lane, config, planner_, replies_, in_flight_, cross_.get()),
       scatter_gather_(home, executor, config, planner_, replies_, in_flight_),
@@ -33,7 +34,9 @@ RingGate::RingGate(const RingState& ring, Replica& replica, Executor& executor,
       transactions_(ring, executor, replica, specials_, planner_, replies_, in_flight_,
                     cross_.get()),
       waits_(ring, lane, replica.clock(), planner_, writers_, replies_, in_flight_),
-      wide_(ring, executor, config, planner_, replies_, in_flight_, waits_) {}
+      wide_(ring, executor, config, planner_, replies_, in_flight_, waits_) {
+  in_flight_.set_rerouter(moved_);
+}
 
 RingGate::~RingGate() = default;
 
@@ -180,7 +183,7 @@ bool RingGate::serves_reads() const {
 
 bool RingGate::follows_primary(const Client& client, std::string_view key) const {
   return planner_.level_of(client, /*write=*/false) == Level::kDcPrimary &&
-         ring_.topology()->owns(ring_.self(), planner_.token_of(key)) && serves_reads();
+         planner_.topology().owns(ring_.self(), planner_.token_of(key)) && serves_reads();
 }
 
 }  // namespace dyno

@@ -13,7 +13,7 @@
 //   ClusterWideCommands  commands over all keys or all nodes, and cursors
 //
 // They ask the RoutePlanner where a request runs, begin it through InFlightRequests, and put its
-// reply in its place through ClientReplies.
+// reply in its place through ClientReplies. MovedRequests takes those whose keys move apart.
 //
 // Commands without keys and transactions wait until nothing of their client is pending. A pipeline
 // also waits while its thread has more than ring.pending_limit bytes of waiting requests and
@@ -30,6 +30,7 @@
 
 #include "src/peers/lane_host.h"
 #include "src/routing/cluster_wide_commands.h"
+#include "src/routing/moved_requests.h"
 #include "src/routing/request_router.h"
 #include "src/routing/transaction_router.h"
 
@@ -64,6 +65,7 @@ class RingGate final : public LaneGate {
     return planner_.is_for_lane(client, write, token);
   }
   [[nodiscard]] bool serves_reads() const;
+  [[nodiscard]] bool owns_all() const { return planner_.topology().owns_all(ring_.self()); }
   // Whether the client reads the key at its primary, and every change that follows comes here too.
   [[nodiscard]] bool follows_primary(const Client& client, std::string_view key) const;
 
@@ -99,6 +101,7 @@ class RingGate final : public LaneGate {
   ClientReplies replies_;
   InFlightRequests in_flight_;
   std::unique_ptr<CrossOwner> cross_;  // May be null.
+  MovedRequests moved_;
   RequestBatcher batcher_;
   BlockingPops pops_;
   ScatterGather scatter_gather_;

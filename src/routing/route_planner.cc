@@ -29,7 +29,7 @@ RoutePlanner::RoutePlanner(const RingState& ring, const Lane& lane, const Keyspa
       levels_(levels),
       topology_(lane.topology()),
       self_(ring.self()),
-      rack_(topology_.rack(topology_.node(self_).rack_number).nodes) {}
+      own_rack_(topology_.node(self_).rack_number) {}
 
 // Some reads would lose their quorum: a write does not ask other data centers, and one at DC_ONE
 // asks nobody.
@@ -70,7 +70,7 @@ Route RoutePlanner::route_after_watch(const Client& client, std::span<const Toke
 
 // Whether the client watches a key of the token at an owner that runs writes, but no reads.
 bool RoutePlanner::is_watched_without_reads(const Client& client, Token token) const {
-  const NodeIndex owner = topology_.owner(topology_.node(self_).rack_number, token);
+  const NodeIndex owner = topology_.owner(near_rack().number, token);
   if (may_ask(owner, /*write=*/false) || !may_ask(owner, /*write=*/true)) return false;
   const auto has_token = [&](std::string_view name) { return token_of(name) == token; };
   return std::ranges::any_of(client.watched, has_token, &WatchedKey::key) ||
@@ -91,7 +91,7 @@ Plan RoutePlanner::plan_of(std::span<const Token> tokens, bool write, bool may_s
 }
 
 bool RoutePlanner::has_near_owner(std::span<const Token> tokens) const {
-  const RackNumber rack = topology_.node(self_).rack_number;
+  const RackNumber rack = near_rack().number;
   const NodeIndex owner = topology_.owner(rack, tokens.front());
   return std::all_of(tokens.begin(), tokens.end(),
                      [&](Token token) { return topology_.owner(rack, token) == owner; });
@@ -121,16 +121,18 @@ ScriptReach RoutePlanner::script_reach(const Client& client, bool write) const {
   constexpr Token kAny = 0;
   const Level level = level_of(client, write);
   const bool is_free =
-      rack_.size() == 1 && !needs_quorum(client, true) && !needs_quorum(client, false) &&
+      has_all_keys() && !needs_quorum(client, true) && !needs_quorum(client, false) &&
       (level == Level::kDcPrimary ? is_sole_primary() : runs_here({&kAny, 1}, write, level));
   return is_free ? ScriptReach::kKeys : ScriptReach::kNone;
 }
 
 bool RoutePlanner::scripts_reach_keys(const Client& client) const {
   if (needs_quorum(client, true) || needs_quorum(client, false)) return false;
-  return !has_divided_rack() || (level_of(client, true) == Level::kDcPrimary &&
-                                 level_of(client, false) == Level::kDcPrimary &&
-                                 lane_.coordinator().sole_primary() != kNoNode);
+  if (!has_divided_rack()) return true;
+  const NodeIndex primary = lane_.coordinator().sole_primary();
+  return level_of(client, true) == Level::kDcPrimary &&
+         level_of(client, false) == Level::kDcPrimary && primary != kNoNode &&
+         !divided().racks.contains(topology_.node(primary).rack_number);
 }
 
 std::optional<RequestKey> RoutePlanner::key_for_scripts(const Client& client, bool write) const {
@@ -166,8 +168,19 @@ RoutedRequest RoutePlanner::request_for(NodeIndex node, const Client& client, Ar
   return request;
 }
 
+std::optional<uint32_t> RoutePlanner::layout_number() const {
+  return topology_.epoch() == 0 ? std::nullopt : std::optional(topology_.document().switched);
+}
+
+RoutedRequest RoutePlanner::request_for_keys_of(NodeIndex node, const Client& client, Args args,
+                                                bool write) const {
+  RoutedRequest request = request_for(node, client, args, write);
+  request.facts.switched = layout_number();
+  return request;
+}
+
 const std::vector<RackNumber>& RoutePlanner::near_racks() const {
-  return topology_.dcs()[topology_.node(self_).dc_index].racks;
+  return topology_.dcs()[near_dc()].racks;
 }
 
 std::vector<NodeIndex> RoutePlanner::near_nodes() const {
@@ -179,9 +192,24 @@ std::vector<NodeIndex> RoutePlanner::near_nodes() const {
   return all;
 }
 
-bool RoutePlanner::has_divided_rack() const {
-  return std::ranges::any_of(topology_.racks(),
-                             [](const Topology::Rack& rack) { return rack.nodes.size() > 1; });
+const RoutePlanner::Divided& RoutePlanner::divided() const {
+  if (divided_.epoch == topology_.epoch()) [[likely]]
+    return divided_;
+  divided_ = {.epoch = topology_.epoch()};
+  const auto divide = [this](RackNumber rack) {
+    divided_.racks.insert(rack);
+    divided_.is_any = true;
+  };
+  for (const auto tokens : {&RingDocument::Member::tokens, &RingDocument::Member::next}) {
+    RackSet seen;
+    for (const RingDocument::Member& member : topology_.document().members) {
+      if ((member.*tokens).empty()) continue;
+      if (seen.contains(member.rack)) divide(member.rack);
+      seen.insert(member.rack);
+    }
+  }
+  if (topology_.node(self_).ranges.empty()) divide(own_rack_);
+  return divided_;
 }
 
 }  // namespace dyno

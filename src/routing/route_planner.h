@@ -31,8 +31,6 @@ using NodeSpan = std::span<const NodeIndex>;
 
 class RoutePlanner {
  public:
-  // That of the lane.
-  [[nodiscard]] const Topology& topology() const { return topology_; }
   // The error for a read that is_too_much_to_compare().
   static constexpr std::string_view kTooManyKeys =
       "ERR a read at a quorum level takes at most 65536 keys of one owner";
@@ -104,7 +102,7 @@ class RoutePlanner {
   [[nodiscard]] bool is_for_lane(const Client& client, bool write, Token token) const {
     if (level_of(client, write) == Level::kDcPrimary)
       return !runs_here({&token, 1}, write, Level::kDcPrimary);
-    return needs_quorum(client, write) || (rack_.size() > 1 && !topology_.owns(self_, token));
+    return needs_quorum(client, write) || !topology_.owns(self_, token);
   }
   // Whether this node runs the requests of all keys at DC_PRIMARY.
   [[nodiscard]] bool is_sole_primary() const;
@@ -132,16 +130,37 @@ class RoutePlanner {
   // A read of this kind has no deadline.
   [[nodiscard]] RoutedRequest request_for(NodeIndex node, const Client& client, Args args,
                                           bool write) const;
+  // The same for a command over all keys that the node owns. See SessionFacts::switched.
+  [[nodiscard]] RoutedRequest request_for_keys_of(NodeIndex node, const Client& client, Args args,
+                                                  bool write) const;
+  [[nodiscard]] std::optional<uint32_t> layout_number() const;
 
-  // The shape of the ring around this node.
-  [[nodiscard]] NodeSpan own_rack() const { return rack_; }
-  // The racks of this data center, and their nodes.
+  // The shape of the ring around this node, in the lane's epoch. Valid until the turn ends.
+  [[nodiscard]] const Topology& topology() const { return topology_; }
+  // Of a spare whose rack has no owners: the rack in which its requests run.
+  [[nodiscard]] NodeSpan own_rack() const { return near_rack().nodes; }
+  // The racks of that data center, and their nodes.
+  [[nodiscard]] uint16_t near_dc() const { return near_rack().dc_index; }
   [[nodiscard]] const std::vector<RackNumber>& near_racks() const;
   [[nodiscard]] std::vector<NodeIndex> near_nodes() const;
-  // Some rack of the ring has several nodes.
-  [[nodiscard]] bool has_divided_rack() const;
+  // In both of these, a rack counts as divided from the beginning of the change that divides it,
+  // so that no request for all keys of a node meets the switch.
+  // This node is all of its rack.
+  [[nodiscard]] bool has_all_keys() const { return !divided().racks.contains(own_rack_); }
+  // Some rack of the ring has several nodes, or this node owns nothing.
+  [[nodiscard]] bool has_divided_rack() const { return divided().is_any; }
 
  private:
+  struct Divided {
+    std::optional<uint32_t> epoch;
+    RackSet racks;
+    bool is_any = false;
+  };
+
+  [[nodiscard]] const Topology::Rack& near_rack() const {
+    return topology_.rack(lane_.coordinator().near_rack());
+  }
+  [[nodiscard]] const Divided& divided() const;
   [[nodiscard]] Route route_of_stream(const Client& client, const CommandSpec& spec,
                                       std::span<const Token> tokens) const;
   [[nodiscard]] Route route_after_watch(const Client& client, std::span<const Token> tokens) const;
@@ -155,7 +174,8 @@ class RoutePlanner {
   const SharedLevels& levels_;
   const Topology& topology_;
   const NodeIndex self_;
-  const std::vector<NodeIndex> rack_;  // The nodes of this rack.
+  const RackNumber own_rack_;
+  mutable Divided divided_;
 };
 
 }  // namespace dyno

@@ -95,27 +95,33 @@ bool ScatterGather::may_scatter(const CommandSpec& spec) {
          spec.name == "UNLINK" || spec.name == "EXISTS" || spec.name == "TOUCH";
 }
 
+std::vector<RoutedRequest> ScatterGather::parts_of(const CommandSpec& spec, Args args,
+                                                   std::span<const int> indexes,
+                                                   std::span<const Token> tokens, const Plan& plan,
+                                                   const RoutedRequest& blank) {
+  DYNO_CHECK(plan.kind == Plan::Kind::kScatter);
+  std::vector<RoutedRequest> parts(plan.groups.size(), blank);
+  for (size_t i = 0; i < parts.size(); ++i) {
+    for (uint32_t key : plan.groups[i]) {
+      auto at = static_cast<size_t>(indexes[key]);
+      parts[i].keys.push_back({blank.facts.db, std::string(args[at]), tokens[key]});
+    }
+    append_request(&parts[i].command, part_of_command(spec, args, indexes, plan.groups[i]));
+  }
+  return parts;
+}
+
 void ScatterGather::scatter(Client& client, const CommandSpec& spec, Args args,
                             std::span<const int> indexes, std::span<const Token> tokens,
                             const Plan& plan, Route route) {
-  DYNO_CHECK(plan.kind == Plan::Kind::kScatter);
   ++split_count;
   ReplyPlace place = replies_.add_place(client, route.write, tokens);
-  std::vector<RoutedRequest> parts(plan.groups.size());
-  for (size_t i = 0; i < parts.size(); ++i) {
-    RoutedRequest& request = parts[i];
-    for (uint32_t key : plan.groups[i]) {
-      auto at = static_cast<size_t>(indexes[key]);
-      request.keys.push_back({static_cast<uint8_t>(client.db), std::string(args[at]), tokens[key]});
-    }
-    append_request(&request.command, part_of_command(spec, args, indexes, plan.groups[i]));
-    request.facts = planner_.facts_of(client);
-    request.level = route.level;
-    request.write = route.write;
-    request.only_reads = is_read_only(spec);
-  }
+  const RoutedRequest blank{.facts = planner_.facts_of(client),
+                            .level = route.level,
+                            .write = route.write,
+                            .only_reads = is_read_only(spec)};
   in_flight_.ask_all(
-      client.id, std::move(parts),
+      client.id, parts_of(spec, args, indexes, tokens, plan, blank),
       [this, name = spec.name, groups = plan.groups, place, id = client.id](const auto& replies) {
         replies_.settle(id, place, reply_of_parts(name, groups, replies));
       });

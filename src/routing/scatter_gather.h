@@ -51,6 +51,13 @@ class ScatterGather {
   void scatter(Client& client, const CommandSpec& spec, Args args, std::span<const int> indexes,
                std::span<const Token> tokens, const Plan& plan, Route route);
 
+  // The requests of scatter(), each of which is like `blank`.
+  [[nodiscard]] static std::vector<RoutedRequest> parts_of(const CommandSpec& spec, Args args,
+                                                           std::span<const int> indexes,
+                                                           std::span<const Token> tokens,
+                                                           const Plan& plan,
+                                                           const RoutedRequest& blank);
+
   [[nodiscard]] static bool may_gather(const CommandSpec& spec, Args args,
                                        const std::vector<int>& indexes);
   // The argument that names the key which such a command replaces; 0: there is none.

@@ -39,6 +39,10 @@ std::string why_not_elsewhere(const QueuedCommand& of_node) {
          " is for this node and connection, and the ring runs the rest";
 }
 
+std::string null_array_for(const Client& client) {
+  return client.protocol == 3 ? "_\r\n" : "*-1\r\n";
+}
+
 bool runs_script(const QueuedCommand& queued) {
   return (queued.spec->flags & kRunsScript) != 0;
 }
@@ -120,7 +124,7 @@ std::string TransactionRouter::exec_keys(Client& client, RoutedRequest* request,
     }
     Special special = specials_.of(*queued.spec);
     const bool is_for_node = is_wide(queued) && !may_leave_owner(client, queued);
-    if (is_for_node && (planner_.own_rack().size() > 1 || special == Special::kSwap)) {
+    if (is_for_node && (!planner_.has_all_keys() || special == Special::kSwap)) {
       return std::string(queued.spec->name) + " needs other nodes";
     }
     // SORT has a key, by which it finds another rack.
@@ -145,8 +149,8 @@ std::string TransactionRouter::exec_keys(Client& client, RoutedRequest* request,
   if (lacks_watch(client, request->keys)) return "the WATCH of one of its keys has failed";
   request->only_reads = !request->write;
   // It runs where writes of the watched keys run, unless its reads would lose their quorum.
-  const bool watches = !client.watched.empty() || !client.remote_watches.empty();
-  request->write |= watches && (request->keys.empty() || planner_.may_read_as_write(client));
+  request->write |=
+      client.watches() && (request->keys.empty() || planner_.may_read_as_write(client));
   for (const WatchedKey& watched : client.watched) {
     request->keys.push_back(
         {static_cast<uint8_t>(watched.db), watched.key, planner_.token_of(watched.key)});
@@ -242,6 +246,12 @@ Take TransactionRouter::take_exec(Client& client) {
     if (client.in_multi) client.forget_remote_watches();
     return Take::kHere;
   }
+  // A watch does not follow its key to another node.
+  if (client.watches() && client.watch_layout != planner_.topology().document().switched) {
+    leave_multi(client);
+    replies_.settle(client.id, replies_.add_place(client, false, {}), null_array_for(client));
+    return Take::kTaken;
+  }
   RoutedRequest request;
   request.facts = planner_.facts_of(client);
   request.facts.is_transaction = true;
@@ -311,7 +321,7 @@ Take TransactionRouter::take_exec(Client& client) {
   // changed is unknown.
   if (is_here || (!client.watched.empty() && (request.write || !pass_watches(client, &request)))) {
     leave_multi(client);
-    replies_.settle(client.id, place, client.protocol == 3 ? "_\r\n" : "*-1\r\n");
+    replies_.settle(client.id, place, null_array_for(client));
     return Take::kTaken;
   }
   // The rest of the client's pipeline comes after a FLUSHDB or a script in the transaction,
@@ -328,6 +338,7 @@ Take TransactionRouter::take_exec(Client& client) {
 }
 
 Take TransactionRouter::take_watch(Client& client, Args args) {
+  if (!client.watches()) client.watch_layout = planner_.topology().document().switched;
   std::vector<Token> tokens;
   for (std::string_view name : args.subspan(1)) {
     tokens.push_back(planner_.token_of(name));

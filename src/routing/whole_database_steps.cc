@@ -1,16 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "src/routing/whole_database_steps.h"
 
-#include "engine/types/scan_cursor.h"
 #include "src/peers/request_text.h"
 #include "src/routing/merged_replies.h"
+#include "src/routing/ring_cursor.h"
 #include "src/routing/split_command.h"
 
 namespace dyno {
 namespace {
-
-// The cursor has the position of a node above that node's own cursor.
-constexpr int kPositionShift = 48;
 
 // `reply` is an array of names, or an error.
 std::string own_names(LockedSteps& steps, NodeIndex node, const std::string& reply) {
@@ -22,24 +19,18 @@ std::string own_names(LockedSteps& steps, NodeIndex node, const std::string& rep
   return array;
 }
 
-std::string scan_nodes(LockedSteps& steps, const LockedSteps::Nodes& nodes, StepWords words) {
-  constexpr uint64_t kOwnMask = (uint64_t{1} << kPositionShift) - 1;
-  const std::optional<uint64_t> cursor = parse_cursor(words[1]);
-  if (!cursor) return "-ERR invalid cursor\r\n";
-  // If the nodes have become fewer, keys may be repeated, but none is left out.
-  const bool is_known = *cursor >> kPositionShift < nodes.owners.size();
-  const uint64_t position = is_known ? *cursor >> kPositionShift : 0;
-  const std::string own = std::to_string(is_known ? *cursor & kOwnMask : 0);
-  words[1] = own;
-  const Owner& owner = nodes.owners[position];
-  std::string reply = steps.run_at(owner, words, /*writes=*/false);
-  const std::vector<std::string> pair = replies_of_exec(reply);
-  if (pair.size() != 2) return reply;
-  uint64_t next = parse_cursor(bulk_of_reply(pair[0]).value_or("0")).value_or(0);
-  next |= (next != 0 ? position : (position + 1) % nodes.owners.size()) << kPositionShift;
-  const std::string text = std::to_string(next);
-  return "*2\r\n$" + std::to_string(text.size()) + "\r\n" + text + "\r\n" +
-         (nodes.overlap ? own_names(steps, owner.node, pair[1]) : pair[1]);
+// All nodes go on from the same cursor, so that it stays good when they change.
+std::string scan_nodes(LockedSteps& steps, const LockedSteps::Nodes& nodes,
+                       const StepWords& words) {
+  std::vector<std::string> pages;
+  for (const Owner& owner : nodes.owners) {
+    std::string page = steps.run_at(owner, words, /*writes=*/false);
+    const std::vector<std::string> pair = replies_of_exec(page);
+    if (pair.size() != 2) return page;
+    if (nodes.overlap) page = "*2\r\n" + pair[0] + own_names(steps, owner.node, pair[1]);
+    pages.push_back(std::move(page));
+  }
+  return joined_page(pages, kSlotCursorEnd, steps.executor().keyspace(), steps.session().db);
 }
 
 }  // namespace

@@ -332,9 +332,8 @@ void Server::fail(std::string_view why, int exit_code) {
 
 void Server::follow_ring(const Topology& topology, NodeIndex self) {
   open_files_.follow(members_of(topology));
-  const bool keeps_all = topology.phase() == ChangePhase::kStable ||
-                         topology.document().next_layout()[self] == RangeSet{kAllTokens};
-  script_library().set_all_keys_here(topology.owns_all(self) && keeps_all);
+  // The router keeps scripts to their keys well before that ends (RoutePlanner::has_all_keys()).
+  script_library().set_all_keys_here(topology.node(self).held == RangeSet{kAllTokens});
 }
 
 std::optional<std::string> Server::join_ring() {

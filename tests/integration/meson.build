@@ -19,6 +19,7 @@ process_tests = [
   ['ring_namespaces', with_bench],
   ['tls', with_bench],
   ['ring_verify', with_bench],
+  ['moves', with_bench],
   ['differential', ['--ring', 'dc_one', '--commands', '10000'], 'differential_dc_one'],
   ['differential', ['--ring', 'dc_quorum', '--commands', '5000'], 'differential_dc_quorum'],
   ['differential', ['--ring', 'dc_primary', '--spread', '--commands', '8000'], 'differential_spread'],

@@ -17,7 +17,7 @@ namespace {
 // those of its key.
 constexpr size_t kPartsBytesMax = 160;
 
-constexpr size_t kKeptBytes = size_t{1} << 20;
+constexpr size_t kKeptFrameBytes = size_t{1} << 20;
 
 template <class T>
 uint8_t* write_fixed(uint8_t* at, T value) {
@@ -163,7 +163,7 @@ std::string_view FrameWriter::finish() {
 
 void FrameWriter::clear() {
   body_.clear();
-  body_.shrink(kKeptBytes);
+  body_.shrink(kKeptFrameBytes);
   fact_count_ = 0;
   fact_total_ = 0;
 }

@@ -53,4 +53,30 @@ TEST_CASE("an error of SCAN passes, and a page without a cursor becomes one") {
   CHECK(with_ring_cursor("*2\r\n$1\r\nx\r\n*0\r\n", topology, 0) == kNotUnderstood);
 }
 
+TEST_CASE("a scan by slots asks all owners of a split slot, and ends a page with the stretch") {
+  const Topology topology = make_topology();
+  constexpr uint64_t kSecondSlot = uint64_t{1} << 32;
+  const ScanStretch split = stretch_at(topology, 1, 5);
+  CHECK(split.owners == std::vector<NodeIndex>{0, 1});
+  CHECK(split.end == kSecondSlot);
+  const ScanStretch rest = stretch_at(topology, 1, kSecondSlot);
+  CHECK(rest.owners == std::vector<NodeIndex>{1});
+  CHECK(rest.end == kSlotCursorEnd);
+  CHECK(stretch_at(topology, 1, kSecondNode + 7).begin == 0);
+  CHECK(stretch_at(topology, 1, UINT64_MAX).begin == kSlotCursorEnd);
+}
+
+TEST_CASE("a joined page leaves the keys beyond its cursor to the next") {
+  const Keyspace keyspace(0);
+  const uint64_t slot = uint64_t{keyspace.hash("k").slot()} << 32;
+  const uint64_t next_slot = slot + (uint64_t{1} << 32);
+  const auto empty_page = [](uint64_t cursor) {
+    return "*2\r\n" + bulk_reply(std::to_string(cursor)) + "*0\r\n";
+  };
+  CHECK(joined_page({page(0)}, kSlotCursorEnd, keyspace, 0) == page(0));
+  CHECK(joined_page({page(0)}, next_slot, keyspace, 0) == page(next_slot));
+  CHECK(joined_page({page(0), empty_page(slot)}, next_slot, keyspace, 0) == empty_page(slot));
+  CHECK(joined_page({page(0), "-ERR no\r\n"}, next_slot, keyspace, 0) == "-ERR no\r\n");
+}
+
 }  // namespace dyno::ring_cursor_test
