@@ -91,6 +91,9 @@ class Steward {
   // peers with other data from before, so the process gives up when it meets one.
   void note_early_flush(Stamp stamp) { admission_.note_early_flush(stamp); }
 
+  // See AddressBook.
+  void suggest(NodeIndex node, const PeerAddress& address) { addresses_.suggest(node, address); }
+
   // Called by lane 0, for its own links.
   void link_up(Now now, NodeIndex node, uint64_t features);
   void link_down(Now now, NodeIndex node);

@@ -96,6 +96,12 @@ FlushMap RecordFold::raise_flushes(const FlushMap& more) {
   return flushes_;
 }
 
+FlushMap RecordFold::keep_flushes(std::span<const TokenRange> ranges) {
+  const std::unique_lock lock(mutex_);
+  flushes_.keep_only(ranges);
+  return flushes_;
+}
+
 Stamp RecordFold::flushed(std::string_view key) const {
   const RecordKey read = RecordKey::read(key);
   if (read.slot == RecordKey::kOther) return 0;

@@ -55,7 +55,9 @@ void OwnProgress::look(const Facts& facts) {
   } else {
     has_foreign_ = false;
   }
-  const bool is_ready = !has_foreign_ && (!is_involved || store_.stamp_all()) && facts.has_data;
+  // Also if it is not involved: it may have missed the change that gave it replicas.
+  const bool has_stamps = store_.stamp_all();
+  const bool is_ready = !has_foreign_ && has_stamps && facts.has_data;
   // What is published beyond this stamp is on the disk together with that work.
   if (is_ready && !report_.is_ready) report_.barrier = std::max(report_.barrier, store_.clock());
   report_.is_ready = is_ready;

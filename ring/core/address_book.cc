@@ -41,6 +41,11 @@ void AddressBook::follow() {
   for (NodeIndex node = first; node < entries_.size(); ++node) renew(node);
 }
 
+void AddressBook::suggest(NodeIndex node, const PeerAddress& address) {
+  hear(&entries_[node], address);
+  renew(node);
+}
+
 void AddressBook::said(NodeIndex node, const ProcessId& process, const PlaceClaim& claim) {
   Entry& entry = entries_[node];
   if (node == self_ || process < entry.process) return;

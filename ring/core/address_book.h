@@ -90,6 +90,8 @@ class AddressBook {
 
   // The topology may have further nodes.
   void follow();
+  // The node may be found there: an earlier process of this one has reached it there.
+  void suggest(NodeIndex node, const PeerAddress& address);
   // The node was heard from, as this process.
   void said(NodeIndex node, const ProcessId& process, const PlaceClaim& claim);
   // This node has reached the process at this address.

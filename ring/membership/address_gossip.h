@@ -32,6 +32,7 @@ class AddressGossip {
   // The same object until something changes.
   [[nodiscard]] const SharedAddresses& shared() { return book_.shared(); }
 
+  void suggest(NodeIndex node, const PeerAddress& address) { book_.suggest(node, address); }
   void follow() { book_.follow(); }
 
  private:

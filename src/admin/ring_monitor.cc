@@ -42,8 +42,13 @@ void RingMonitor::start() {
   // By then the links are up.
   next_ask_us_ = monotonic_us() + 2 * kMonitorSecondUs;
   look();
+  listen_to_ring();
   thread_ = start_thread("figures", [this] { run(); });
-  if (server_.ring() == nullptr) return;
+}
+
+// A single node may found one at any time.
+void RingMonitor::listen_to_ring() {
+  if (server_.ring() == nullptr || std::exchange(is_listening_, true)) return;
   server_.ring()->figure_exchange().listen([this](Outbox::Figures message) {
     constexpr size_t kInboxMax = 4 * kNodesMax;
     const std::lock_guard lock(inbox_mutex_);
@@ -54,13 +59,13 @@ void RingMonitor::start() {
 
 void RingMonitor::stop() {
   if (!thread_.joinable()) return;
-  if (server_.ring() != nullptr) server_.ring()->figure_exchange().listen(nullptr);
   {
     const std::lock_guard lock(inbox_mutex_);
     is_stopping_ = true;
   }
   has_work_.notify_one();
   thread_.join();
+  if (is_listening_) server_.ring()->figure_exchange().listen(nullptr);
 }
 
 void RingMonitor::wake() {
@@ -97,6 +102,7 @@ void RingMonitor::run() {
     is_woken_ = false;
     const std::vector<Outbox::Figures> messages = std::exchange(inbox_, {});
     inbox_lock.unlock();
+    listen_to_ring();
 
     const std::lock_guard lock(mutex_);
     if (const int64_t now_s = unix_time_ms() / 1000; std::exchange(looked_s, now_s) != now_s)

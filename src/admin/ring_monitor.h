@@ -39,6 +39,7 @@ class RingMonitor {
   void read(Interest interest, const std::function<void(const RingRecord&)>& show);
 
  private:
+  void listen_to_ring();
   void run();
   void wake();
   // The rest needs mutex_.
@@ -74,6 +75,7 @@ class RingMonitor {
   bool has_past_ = false;
   int64_t next_past_us_ = 0;
 
+  bool is_listening_ = false;  // For the thread, while it runs.
   std::thread thread_;
 };
 

@@ -14,6 +14,8 @@
 #include "protocol/words.h"
 #include "src/commands/all_commands.h"
 #include "src/commands/config_commands.h"
+#include "src/commands/later_reply.h"
+#include "src/config/listen_address.h"
 #include "src/peers/ring_node.h"
 #include "src/server/server.h"
 #include "src/storage/storage.h"
@@ -89,6 +91,18 @@ void hints(Context& c) {
             std::to_string(hint.dirty_slots) + (hint.linked ? linked : " away\n");
   }
   c.reply.verbatim(text);
+}
+
+void create_ring(Context& c) {
+  const auto address = parse_listen_address(c.args[2]);
+  if (!address || address->port == 0) {
+    return c.error(
+        "ERR expected host:port, the address at which other nodes are to reach this one");
+  }
+  const auto reached = parse_listen_address(client_of(c).facts.local_address);
+  const bool is_tcp = reached && !reached->host.empty();
+  server_of(c).create_ring({std::string(c.args[2]), is_tcp ? reached->host : "127.0.0.1"},
+                           reply_later(c));
 }
 
 void repair(Context& c) {
@@ -167,7 +181,7 @@ void watch(Context& c) {
   const std::string_view name = c.args[2];
   // Removes an expired key now, so that its later removal does not count as a change.
   static_cast<void>(Key(c, name, Key::Use::kPeek));
-  if (node->topology()->is_single_replica()) {
+  if (!node->has_versions()) {
     return answer_version(c, node->held_watches().watch(c, name));
   }
   Replica& replica = node->replica();
@@ -238,6 +252,9 @@ constexpr uint32_t kAny = kNoScript | kLoading | kStale;
 const CommandSpec kRows[] = {
     {"RING", -2, 0, {}, kGroup, "7.2.0", "Depends on the subcommand",
      "A container for commands about the ring that this node belongs to.", "", nullptr},
+    {"RING|CREATE", 3, kAdmin | kDangerous | kNoScript | kNoMulti, {}, kGroup, "7.2.0", "O(1)",
+     "Makes this single node a ring that others can join, with this peer address.", "host:port",
+     create_ring},
     {"RING|DESCRIBE", 2, kAny, {}, kGroup, "7.2.0", "O(N) with N the number of nodes",
      "Shows every range of tokens with its owner in each rack.", "", describe_ring},
     {"RING|OWNERS", 3, kAny, {}, kGroup, "7.2.0", "O(N) with N the number of racks",

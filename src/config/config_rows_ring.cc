@@ -89,14 +89,6 @@ void add_place_rows(std::vector<ConfigRow>& rows, Config& config) {
                  "Tokens of this node, from 0 to 4294967295, in ascending order. The node owns the "
                  "range from each token up to the next token in its rack. With ring.join: auto, "
                  "the default there, for an even share of the rack, or none for a spare."),
-       ring_text("ring.join", "ring-join", ConfigKind::kList, "", ring.join,
-                 "Peer addresses of nodes of a running ring, as host:port; a name may have several "
-                 "addresses. The node asks them until one admits it, and takes its members and "
-                 "settings from the ring. ring.seeds is then not needed."),
-       ring_text("ring.node", "ring-node", ConfigKind::kText, "", ring.node,
-                 "Name of a node with ring.join. A node with the name of a dead member replaces "
-                 "it. A name of the form host:port is also the address at which the others dial "
-                 "the node. Empty: its peer address."),
        ring_text("ring.seeds", "ring-seeds", ConfigKind::kList, "", ring.seeds,
                  "All nodes, as host:port:rack:dc:token, with one entry per token. This node's own "
                  "entry is optional, so all nodes can share one list. Empty: a single node without "
@@ -162,7 +154,29 @@ void add_place_rows(std::vector<ConfigRow>& rows, Config& config) {
             "that clients reload their slot map. Standalone clients treat that as an error."}});
 }
 
-// What requests ask of other nodes, and what may wait for them.
+// How it joins a ring that runs.
+void add_join_rows(std::vector<ConfigRow>& rows, Config::Ring& ring) {
+  rows.insert(
+      rows.end(),
+      {ring_text("ring.join", "ring-join", ConfigKind::kList, "", ring.join,
+                 "Peer addresses of nodes of a running ring, as host:port; a name may have several "
+                 "addresses. The node asks them until one admits it, and takes its members and "
+                 "settings from the ring. ring.seeds is then not needed."),
+       ring_text("ring.node", "ring-node", ConfigKind::kText, "", ring.node,
+                 "Name of a node with ring.join. A node with the name of a dead member replaces "
+                 "it. A name of the form host:port is also the address at which the others dial "
+                 "the node. Empty: its peer address."),
+       {.name = "ring.move_rate",
+        .alias = "ring-move-rate",
+        .shape = bytes(0, int64_t{1} << 40),
+        .fallback = "32mb",
+        .change = ConfigChange::kLive,
+        .number = bind(ring.move_rate),
+        .doc = "Bytes per second that this node copies from another one when ranges move to it. 0: "
+               "no limit."}});
+}
+
+// What requests ask of other nodes.
 void add_request_rows(std::vector<ConfigRow>& rows, Config& config) {
   Config::Ring& ring = config.ring;
   rows.insert(
@@ -223,16 +237,14 @@ void add_request_rows(std::vector<ConfigRow>& rows, Config& config) {
         .change = ConfigChange::kLive,
         .number = bind(ring.shutdown_wait_s),
         .doc = "How long a node that is told to stop keeps serving while a bootstrapping replica "
-               "copies data from it. A second signal ends the wait."},
-       {.name = "ring.move_rate",
-        .alias = "ring-move-rate",
-        .shape = bytes(0, int64_t{1} << 40),
-        .fallback = "32mb",
-        .change = ConfigChange::kLive,
-        .number = bind(ring.move_rate),
-        .doc = "Bytes per second that this node copies from another one when ranges move to it. 0: "
-               "no limit."},
-       {.name = "ring.hint_limit",
+               "copies data from it. A second signal ends the wait."}});
+}
+
+// What may wait for other nodes.
+void add_hint_rows(std::vector<ConfigRow>& rows, Config::Ring& ring) {
+  rows.insert(
+      rows.end(),
+      {{.name = "ring.hint_limit",
         .alias = "ring-hint-limit",
         .shape = bytes(1 << 20, int64_t{1} << 40),
         .fallback = "64mb",
@@ -386,7 +398,9 @@ void add_storage_rows(std::vector<ConfigRow>& rows, Config& config) {
 void add_ring_config_rows(std::vector<ConfigRow>& rows, Config& config) {
   add_http_rows(rows, config);
   add_place_rows(rows, config);
+  add_join_rows(rows, config.ring);
   add_request_rows(rows, config);
+  add_hint_rows(rows, config.ring);
   add_mesh_rows(rows, config);
   add_wan_rows(rows, config);
   add_storage_rows(rows, config);

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// What a node remembers of its ring, in a file in storage.path, in every storage mode. It is written
-// when the node joins, and before it acts on an epoch. At the next start it outranks ring.seeds,
-// ring.tokens and ring.join.
+// What a node remembers of its ring, in a file in storage.path, in every storage mode. It is
+// written when the node joins, and before it acts on an epoch. At the next start it outranks
+// ring.seeds, ring.tokens and ring.join.
 //
 //   file := "dyno membership 1\n" record checksum:8     XXH3 of all before, low byte first
 #pragma once
@@ -18,6 +18,12 @@
 
 namespace dyno {
 
+// In the directory of a durable node, and in a snapshot of it. A node takes the second only if it
+// is configured for a ring: a backup that is opened for a look must not dial the ring that it is
+// from.
+inline constexpr std::string_view kMemberFile = "membership";
+inline constexpr std::string_view kMemberFileOfSnapshot = "membership.snapshot";
+
 inline constexpr std::string_view kWasRemoved =
     "this node is no member of its ring any more. To let it join anew, start it with ring.join and "
     "an empty storage.path";
@@ -27,7 +33,7 @@ struct MemberRecord {
   RingDocument document;
   std::vector<RingSetting> settings;  // See ring_settings.h.
   std::string listen;                 // Its peer.listen.
-  // By node, where they were last reached; the document has where they joined.
+  // By node, where it was last reached, if that is not where the document has it; or port 0.
   std::vector<PeerAddress> addresses = {};
   // It has handed its ranges over, unlike a member that was removed.
   bool has_left = false;

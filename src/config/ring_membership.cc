@@ -1,6 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "src/config/ring_membership.h"
 
+#define XXH_INLINE_ALL
+#include <xxhash.h>
+
 #include <algorithm>
 #include <utility>
 
@@ -149,6 +152,12 @@ std::string read_claim(const Config& config, PlaceClaim* claim) {
            "ring.redis_cluster is set, and other nodes tell it to clients; or client.announce";
   }
   return "";
+}
+
+uint64_t digest_secret(const Config& config) {
+  const std::string cluster = config.ring.cluster.get();
+  return XXH3_64bits_withSeed(cluster.data(), cluster.size(),
+                              hash_rule_of(config).seed ^ 0x6479'6e6f'7365'6372);
 }
 
 ClientAddress client_address_of(const Config& config) {

@@ -23,8 +23,13 @@ struct RingMembership {
   PlaceClaim claim;                   // But for the draw.
   std::vector<PeerAddress> contacts;  // Those of ring.join.
   std::vector<RingSetting> settings;  // See ring_settings.h.
-  std::string record_path;            // See member_record.h.
+  // By node: where it may be, if that is not where the topology has it. May be empty.
+  std::vector<PeerAddress> addresses;
+  std::string record_path;  // See member_record.h.
 };
+
+// The digests of all nodes of a cluster agree; those of different clusters do not.
+[[nodiscard]] uint64_t digest_secret(const Config& config);
 
 // Where clients reach this process: without a host when it listens everywhere.
 [[nodiscard]] ClientAddress client_address_of(const Config& config);

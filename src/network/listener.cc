@@ -316,6 +316,10 @@ void Listener::stop() {
   asio::post(loop_->io, [] {});
 }
 
+void Listener::post(std::function<void()> task) {
+  asio::post(loop_->io, std::move(task));
+}
+
 void Listener::yield_interrupt() {
   boost::system::error_code error;
   loop_->signals.remove(SIGINT, error);

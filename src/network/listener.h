@@ -36,6 +36,8 @@ class Listener {
   [[nodiscard]] bool run(const std::function<bool()>& is_over = {});
   // Any thread.
   void stop();
+  // Any thread. The task is called by run().
+  void post(std::function<void()> task);
   // The shutdown may take as long as running commands. As in Redis, another SIGINT then ends the
   // process at once.
   void yield_interrupt();

@@ -106,6 +106,17 @@ void NetworkThread::wake() {
   });
 }
 
+void NetworkThread::release_clients() {
+  loop_.post([this] {
+    holds_clients_ = false;
+    resume_all();
+  });
+}
+
+bool NetworkThread::has_long_command() const {
+  return std::ranges::any_of(clients_, [](const auto& each) { return each.second->detached; });
+}
+
 void NetworkThread::join_disks(const DiskTier& disks) {
   replica_ = disks.replica();
   storage_ = disks.storage();
@@ -302,6 +313,7 @@ void NetworkThread::run_request(Request request) {
       [[unlikely]]
     return;
   if (has_disk_or_ring_ && !args.empty()) [[unlikely]] {
+    if (holds_clients_) return pause(client);
     if (is_dormant_) {
       if (dormancy_takes(request, args)) return;
     } else {

@@ -86,13 +86,19 @@ class NetworkThread final : public LaneHost {
   void adopt(AcceptedSocket socket, std::string_view farewell = {});
   // Any thread: clients that CLIENT PAUSE held back may go on.
   void resume_paused();
-  // Before the thread starts: makes it serve a lane of the ring, too.
+  // Before the thread starts, or while it stands still: makes it serve a lane of the ring, too.
   void join_ring(RingNode& node);
   // Any thread, on a ring: the node has read its disk. Until then the thread is dormant: it leaves
   // the data and its lane alone, and runs only commands that need neither.
   void wake();
   // Before the thread starts, with the disks open: requests and replies may have to wait for them.
   void join_disks(const DiskTier& disks);
+
+  // While it stands still: the requests of clients wait until release_clients(), of any thread.
+  void hold_clients() { holds_clients_ = true; }
+  void release_clients();
+  // On this thread: a command of one of its clients runs beside the loop.
+  [[nodiscard]] bool has_long_command() const;
 
   // ClientHome.
   void post(std::function<void()> task) override { loop_.post(std::move(task)); }
@@ -299,6 +305,7 @@ class NetworkThread final : public LaneHost {
   Spill* spill_ = nullptr;            // Null if all values are in memory.
   bool has_disk_or_ring_ = false;     // One check for the requests of a node that has neither.
   bool is_dormant_ = false;
+  bool holds_clients_ = false;
   uint64_t written_position_ = 0;  // Of the last command that wrote (storage/write_log.h).
   std::vector<Client*> held_;      // Clients whose replies wait for the disk.
   std::atomic<bool> awaits_disk_{false};

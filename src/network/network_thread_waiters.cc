@@ -55,6 +55,7 @@ void NetworkThread::end_ring_pop(Client& client) {
 }
 
 void NetworkThread::hand_waiter_to_ring(Client& client) {
+  if (holds_clients_) return;  // A ring that is being founded would refuse it.
   const std::shared_ptr<Waiter> waiter = client.waiter;
   if (gate_->may_wait_here(client) || !waiter->claim()) return;
   context_.executor.leave_queues(waiter);

@@ -4,6 +4,10 @@
 #include <unistd.h>
 
 #include <algorithm>
+#include <chrono>
+#include <condition_variable>
+#include <mutex>
+#include <thread>
 
 #include "src/acl/acl.h"
 #include "src/os/control_group.h"
@@ -74,6 +78,40 @@ void NetworkThreads::disk_moved() {
 
 void NetworkThreads::resume_paused() {
   for (const auto& thread : threads_) thread->resume_paused();
+}
+
+bool NetworkThreads::while_still(const std::function<void()>& task) {
+  constexpr int kAttempts = 20;
+  constexpr auto kPatience = std::chrono::milliseconds(100);
+  struct Halt {
+    std::mutex mutex;
+    std::condition_variable changed;
+    size_t still = 0;
+    bool is_over = false;
+  };
+  for (int attempt = 0; attempt < kAttempts; ++attempt) {
+    const auto halt = std::make_shared<Halt>();
+    for (const auto& thread : threads_) {
+      thread->post([halt, &thread = *thread] {
+        std::unique_lock lock(halt->mutex);
+        halt->is_over |= thread.has_long_command();
+        ++halt->still;
+        halt->changed.notify_all();
+        halt->changed.wait(lock, [&] { return halt->is_over; });
+      });
+    }
+    std::unique_lock lock(halt->mutex);
+    halt->changed.wait_for(lock, 5 * kPatience,
+                           [&] { return halt->is_over || halt->still == threads_.size(); });
+    const bool is_still = !halt->is_over && halt->still == threads_.size();
+    if (is_still) task();
+    halt->is_over = true;
+    halt->changed.notify_all();
+    lock.unlock();
+    if (is_still) return true;
+    std::this_thread::sleep_for(kPatience);
+  }
+  return false;
 }
 
 int64_t NetworkThreads::client_memory_bytes() const {

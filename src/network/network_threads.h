@@ -6,6 +6,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <vector>
 
@@ -29,6 +30,10 @@ class NetworkThreads {
   // See NetworkThread.
   void disk_moved();
   void resume_paused();
+
+  // Calls `task` while all loops stand still between two turns, and no command runs. False if that
+  // has not come about for some seconds, because of long commands. Not for network threads.
+  [[nodiscard]] bool while_still(const std::function<void()>& task);
 
   [[nodiscard]] int64_t client_memory_bytes() const;
   // Closes the largest clients until the rest are within maxmemory-clients.

@@ -32,7 +32,8 @@ class LinkEncryption {
   [[nodiscard]] bool is_demanded(std::string_view dc, std::string_view rack) const;
   // Whether a link that begins with these bytes uses TLS.
   [[nodiscard]] static bool is_tls(std::string_view bytes);
-  // Why an unencrypted link that begins with this hello or request to join is refused; empty if it is accepted.
+  // Why an unencrypted link that begins with this hello or request to join is refused; empty if it
+  // is accepted.
   [[nodiscard]] std::string refusal_of(std::string_view hello) const;
   // The same for an encrypted link, whose dialer has shown a certificate with these URIs.
   [[nodiscard]] std::string refusal_of(std::string_view hello, std::span<const std::string> uris,

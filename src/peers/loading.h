@@ -20,11 +20,12 @@ class Loading {
   // One heartbeat tells the others of the state, and the next ones bring their leases.
   static constexpr int64_t kReadyAfterUs = 5 * FailureDetector::kHeartbeatUs;
 
-  explicit Loading(int64_t now_us) : began_us_(now_us) {}
+  explicit Loading(int64_t now_us, bool has_peers = true)
+      : ready_after_us_(has_peers ? kReadyAfterUs : 0), began_us_(now_us) {}
 
   // `slots_left`: AntiEntropy::slots_left().
   void look(int64_t now_us, const View::NodeView& own, uint64_t slots_left) {
-    ready_us_ = own.may_read() ? std::min(ready_us_.load(), now_us + kReadyAfterUs) : kNever;
+    ready_us_ = own.may_read() ? std::min(ready_us_.load(), now_us + ready_after_us_) : kNever;
     if (own.state == NodeState::kLeaving) return;
     if (!own.is_being_filled()) {
       // A node on standby is not ready either, but that is no matter of its data.
@@ -50,6 +51,7 @@ class Loading {
   [[nodiscard]] double share() const { return share_.load(); }
 
  private:
+  const int64_t ready_after_us_;
   std::atomic<int64_t> began_us_;
   std::atomic<int64_t> loaded_us_{kNever};  // kNever while it is being filled.
   std::atomic<int64_t> ready_us_{kNever};   // kNever while it serves no reads.

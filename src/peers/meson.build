@@ -1,5 +1,6 @@
 # Sources of src/peers/.
 dyno_server_sources += files(
+  'adoption.cc',
   'catalog_keeper.cc',
   'change_tasks.cc',
   'clock_guard.cc',

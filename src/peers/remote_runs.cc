@@ -496,7 +496,7 @@ bool RemoteRuns::watches_hold(Client& session, const SessionFacts& facts, Attemp
 // See RING WATCH in commands/ring_commands.cc.
 bool RemoteRuns::is_unchanged(const WatchedVersion& watched) {
   if (watched.version == Version{}) return true;
-  if (lane_.topology().is_single_replica()) {
+  if (!node_.has_versions()) {
     return node_.held_watches().holds(watched.db, watched.key, watched.version);
   }
   const RequestKey key{watched.db, watched.key, node_.context().keyspace.hash(watched.key).token};

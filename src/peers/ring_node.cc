@@ -9,9 +9,6 @@
 #include <utility>
 #include <variant>
 
-#define XXH_INLINE_ALL
-#include <xxhash.h>
-
 #include "engine/base/system_clock.h"
 #include "engine/script/script_run.h"
 #include "engine/types/element_cursor.h"
@@ -45,12 +42,6 @@ uint64_t draw_anew() {
   uint64_t drawn = 0;
   while (drawn == 0) DYNO_CHECK(::getrandom(&drawn, sizeof drawn, 0) == sizeof drawn);
   return drawn;
-}
-
-// The digests of all nodes of a cluster agree; those of different clusters do not.
-uint64_t digest_secret(const Identity& identity) {
-  return XXH3_64bits_withSeed(identity.cluster.data(), identity.cluster.size(),
-                              identity.hash.seed ^ 0x6479'6e6f'7365'6372);
 }
 
 Identity make_identity(const Config& config, const RingMembership& membership, int lanes) {
@@ -110,16 +101,23 @@ RingNode::RingNode(RingContext context, RingMembership membership, int lanes)
       clock_guard_(membership_.self, context_.log),
       leases_(membership_.topology, self(), monotonic_us()),
       write_board_(identity_.lanes),
-      replica_(context_.executor, membership_.topology.node(self()).rack_number,
-               identity_.incarnation, digest_secret(identity_)),
+      own_replica_(context_.disks.replica() != nullptr
+                       ? nullptr
+                       : std::make_unique<Replica>(
+                             context_.executor, membership_.topology.node(self()).rack_number,
+                             identity_.incarnation, digest_secret(context_.config))),
+      replica_(own_replica_ != nullptr ? *own_replica_ : *context_.disks.replica()),
       origin_(replica_),
       sink_(membership_.topology),
       held_watches_(context_.executor, identity_.claim.draw),
-      loading_(monotonic_us()),
+      loading_(monotonic_us(), /*has_peers=*/membership_.topology.nodes().size() > 1),
       was_being_filled_(kNodesMax) {
   const Topology& topology = membership_.topology;
   const Topology::Node& own = topology.node(self());
   replica_.clock().advance_to(first_stamp_of(unix_time_ms()));
+  // A node that founds a ring has threads that use its data.
+  context_.keyspace.lock_all();
+  if (own_replica_ == nullptr) replica_.take_over(unix_time_ms());
   replica_.set_ranges(topology.flushed_ranges(self()));
   std::vector<RackNumber> near = topology.holding_racks();
   std::erase_if(near, [&](RackNumber rack) { return topology.is_far_rack(rack, self()); });
@@ -134,6 +132,7 @@ RingNode::RingNode(RingContext context, RingMembership membership, int lanes)
   replica_.set_conflict_log([this](std::string_view key, Type type, Stamp lost) {
     conflict_log_.write(key, type, lost, unix_time_ms());
   });
+  context_.keyspace.unlock_all();
   store_ = std::make_unique<StewardStore>(context_, membership_, replica_, origin_);
   StewardOptions steward;
   steward.lanes = identity_.lanes;
@@ -160,6 +159,9 @@ RingNode::RingNode(RingContext context, RingMembership membership, int lanes)
   if (window_s != 0) steward.absence.window_us = window_s * 1000 * kMicrosPerMs;
   steward_ =
       std::make_unique<Steward>(topology, self(), identity_.incarnation, steward, *store_, leases_);
+  for (NodeIndex node = 0; node < membership_.addresses.size(); ++node) {
+    if (node != self()) steward_->suggest(node, membership_.addresses[node]);
+  }
   view_ = steward_->view();
   draw_cluster_map(*view_);
   find_probes(topology);
@@ -245,7 +247,6 @@ void RingNode::note_changes(const SharedView& changed) {
   SharedView before = view();
   const Topology& topology = *now.epoch;
   if (now.epoch != before->epoch) note_epoch(*before->epoch, topology);
-  if (now.addresses != before->addresses) store_->keep_addresses(addresses_in(now));
   bool redraws = now.epoch != before->epoch || now.addresses != before->addresses ||
                  now.has_primaries != before->has_primaries;
   for (NodeIndex node = 0; node < before->nodes.size(); ++node) {
@@ -305,7 +306,11 @@ void RingNode::note_changes(const SharedView& changed) {
   if (now.would_flush_others && !before->would_flush_others) {
     context_.fail(Storage::kWouldFlush, 1);
   }
-  if (redraws) draw_cluster_map(now);
+  if (redraws) {
+    draw_cluster_map(now);
+    store_->keep_addresses(now);
+    desk_.publish(steward_->member_facts(), steward_->change_summary());
+  }
   // The steward's own view may be newer: several notes may arrive at once, and each must be
   // compared with the one before it.
   std::lock_guard lock(mutex_);
@@ -318,7 +323,6 @@ void RingNode::note_epoch(const Topology& before, const Topology& now) {
   stream_support_.follow(now);
   find_probes(now);
   own_keys_.follow(now, steward_->is_cleaning());
-  desk_.publish(steward_->member_facts(), steward_->change_summary());
   context_.follow(now, self());
   if (now.is_gone(self())) context_.fail(kWasRemoved, kExitBadConfig);
 }
@@ -380,6 +384,15 @@ void RingNode::note_superseded(const Superseded& note) {
 SharedView RingNode::view() const {
   std::lock_guard lock(mutex_);
   return view_;
+}
+
+bool RingNode::has_versions() const {
+  return !topology()->is_single_replica() && !store_->adoption().is_pending();
+}
+
+void RingNode::stop() {
+  resolver_.stop();
+  store_->adoption().stop();
 }
 
 void RingNode::repair() {

@@ -79,7 +79,8 @@ class RingNode final : public RingListener, public RingState {
   [[nodiscard]] FigureExchange& figure_exchange() { return figure_exchange_; }
   [[nodiscard]] const FigureExchange& figure_exchange() const { return figure_exchange_; }
   [[nodiscard]] const OwnKeys& own_keys() const { return own_keys_; }
-  // Used only if the ring has no replicas.
+  // Any thread. Whether WATCH goes by the versions of keys, and not by held watches.
+  [[nodiscard]] bool has_versions() const;
   [[nodiscard]] HeldWatches& held_watches() { return held_watches_; }
   // Null unless ring.scope is "ring".
   [[nodiscard]] CatalogKeeper* catalog() const { return catalog_.get(); }
@@ -114,13 +115,16 @@ class RingNode final : public RingListener, public RingState {
   // Asks the ring to agree to the edit. `done` is called once, on lane 0's thread, with an empty
   // refusal if the ring has agreed; not at all if the process ends first.
   void submit(MemberEdit edit, std::function<void(std::string refusal)> done);
-  // Up to a tenth of a second old. The facts cover all nodes of a topology that was asked for before.
+  // Up to a tenth of a second old. The facts cover all nodes of a topology that was asked for
+  // before.
   [[nodiscard]] MemberFacts member_facts() const { return desk_.facts(); }
   [[nodiscard]] ChangeSummary change_summary() const { return desk_.summary(); }
   // Before the process ends: starts nothing more here, tells the other nodes, and gives them a
   // moment to receive the writes that they have not acknowledged, and to answer what was forwarded.
   // If it `hurries`, it does not wait for nodes that are being filled. Not for network threads.
   void drain(bool hurries);
+  // Then: ends the threads that use the loops or the disk.
+  void stop();
   // How often the node has dropped its data because it was too old.
   [[nodiscard]] uint64_t drops() const { return drops_.load(); }
   // See Frontier.
@@ -169,7 +173,8 @@ class RingNode final : public RingListener, public RingState {
   ClockGuard clock_guard_;
   Leases leases_;
   WriteBoard write_board_;
-  Replica replica_;
+  const std::unique_ptr<Replica> own_replica_;  // Null if a durable single node had one already.
+  Replica& replica_;
   Origin origin_;
   WrittenFrames sink_;
   Backlog backlog_;

@@ -9,6 +9,7 @@
 #include "engine/maintenance/evictor.h"
 #include "engine/maintenance/expirer.h"
 #include "src/network/network_context.h"
+#include "src/os/late_pointer.h"
 #include "src/stats/recent_rates.h"
 
 namespace dyno {
@@ -33,7 +34,7 @@ class Housekeeping final : public Chores {
   explicit Housekeeping(const Parts& parts) : parts_(parts), expirer_(parts.executor) {}
 
   // Before the threads start.
-  void join_ring(RingNode& ring) { ring_ = &ring; }
+  void join_ring(RingNode& ring) { ring_.set(&ring); }
 
   // As Evictor::make_room(), but a node of a ring evicts only while it may write, and puts that off
   // during a backlog (src/peers/backlog.h). A durable node puts it off while it mends its files, or
@@ -48,7 +49,7 @@ class Housekeeping final : public Chores {
 
  private:
   const Parts parts_;
-  RingNode* ring_ = nullptr;
+  LatePointer<RingNode> ring_;
   Expirer expirer_;
   RecentRates rates_;
 };

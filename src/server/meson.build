@@ -3,7 +3,9 @@ dyno_server_sources += files(
   'housekeeping.cc',
   'notifications.cc',
   'page_keeper.cc',
+  'ring_founding.cc',
   'ring_start.cc',
   'server.cc',
+  'server_ring.cc',
   'shared_state.cc',
 )

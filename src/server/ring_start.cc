@@ -39,6 +39,7 @@ class RingFinder {
   [[nodiscard]] RingStart find() {
     std::optional<MemberRecord> record;
     std::string why = read_membership(config_, &membership_);
+    if (why.empty() && is_durable() && !membership_.alone) why = take_file_of_snapshot();
     if (why.empty()) why = read_member_record(path_, &record);
     if (why.empty() && record) why = drop_if_outdated(&record);
     if (why.empty() && record) {
@@ -60,6 +61,30 @@ class RingFinder {
   [[nodiscard]] bool joins() const { return !membership_.contacts.empty(); }
   [[nodiscard]] std::string data_path() const { return config_.storage.path.get() + "/db"; }
   [[nodiscard]] bool is_durable() const { return config_.storage.mode == StorageMode::kDurable; }
+
+  [[nodiscard]] std::string take_file_of_snapshot() const {
+    const auto copy = std::filesystem::path(path_).replace_filename(kMemberFileOfSnapshot);
+    std::error_code error;
+    if (!std::filesystem::exists(copy, error) || std::filesystem::exists(path_, error)) return "";
+    std::filesystem::rename(copy, path_, error);
+    return error ? copy.string() + ": " + error.message() : "";
+  }
+
+  // ring.seeds still says where founders are.
+  [[nodiscard]] std::vector<PeerAddress> addresses_of(const MemberRecord& record) const {
+    const RingDocument& document = record.document;
+    std::vector<PeerAddress> addresses = record.addresses;
+    addresses.resize(document.members.size());
+    for (const Topology::Node& seed : membership_.topology.nodes()) {
+      const RackNumber rack = document.find_rack(seed.dc, seed.rack);
+      for (NodeIndex node = 0; node < addresses.size(); ++node) {
+        const RingDocument::Member& member = document.members[node];
+        const bool is_it = member.rack == rack && member.founded_with == seed.tokens;
+        if (is_it && seed.address != member.address) addresses[node] = seed.address;
+      }
+    }
+    return addresses;
+  }
 
   [[nodiscard]] std::string drop_if_outdated(std::optional<MemberRecord>* stored) {
     const MemberRecord& record = **stored;
@@ -191,10 +216,12 @@ class RingFinder {
   [[nodiscard]] std::string resume(MemberRecord record) {
     // Whoever keeps a founder's configuration can return a setting to its default there.
     const bool has_seeds = !membership_.alone && !joins();
+    // The configuration of a node that RING CREATE has made a member may be that of a single one.
     if (membership_.alone && !table_.is_given("peer.listen"))
       config_.peer.listen.set(record.listen);
     membership_.alone = false;
     membership_.self = record.self;
+    membership_.addresses = addresses_of(record);
     membership_.topology =
         Topology(std::make_shared<const RingDocument>(std::move(record.document)));
     std::string why = take_place(membership_.topology.node(record.self));

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Finds out, before the server is made, of which ring the process is a node: from what it has stored,
-// or else by asking the contacts in ring.join, or else from ring.seeds. The ring's settings are
-// written into the configuration, since the keyspace is built from them.
+// Finds out, before the server is made, of which ring the process is a node: from what it has
+// stored, or else by asking the contacts in ring.join, or else from ring.seeds. The ring's settings
+// are written into the configuration, since the keyspace is built from them.
 #pragma once
 
 #include <string>

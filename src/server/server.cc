@@ -3,13 +3,11 @@
 
 #include <unistd.h>
 
-#include <algorithm>
 #include <future>
 #include <utility>
 
 #include "engine/base/replication.h"
 #include "engine/base/system_clock.h"
-#include "engine/script/script_library.h"
 #include "engine/script/script_run.h"
 #include "protocol/number.h"
 #include "src/acl/secrets.h"
@@ -34,31 +32,25 @@ std::string obstacle_of(const RingNode* ring) {
   return "waiting for the ring, in state " + ring->standing();
 }
 
-size_t members_of(const Topology& topology) {
-  return static_cast<size_t>(
-      std::ranges::count(topology.document().members, false, &RingDocument::Member::is_gone));
-}
-
 // The seed determines where keys lie, so an attacker who knows it can choose thousands of keys that
 // collide and are slow to find. A node that neither shares its data nor stores it for a later
 // process uses a secret seed.
 HashRule own_hash_rule(const Config& config, bool is_alone) {
   HashRule rule = hash_rule_of(config);
   const bool is_private = is_alone && config.storage.mode == StorageMode::kOff;
-  if (rule.seed == 0 && is_private) rule.seed = element_seed();
+  if (rule.seed == 0 && is_private) rule.seed = element_seed() >> 1;  // As ring.hash_seed takes it.
   return rule;
 }
 
+}  // namespace
+
 // A machine without a battery for its clock begins in 1970.
-std::optional<std::string> judge_clock(const Config& config, bool is_alone) {
-  const bool makes_stamps = !is_alone || config.storage.mode == StorageMode::kDurable;
+std::optional<std::string> Server::judge_clock(bool makes_stamps) {
   const int64_t now_ms = unix_time_ms();
   if (!makes_stamps || (now_ms > kStampEpochMs && now_ms < stamp_ms(~Stamp{0}))) return {};
   return "expected the machine's clock between the years 2024 and 2163, but its Unix time is " +
          std::to_string(now_ms / 1000);
 }
-
-}  // namespace
 
 Server::Server(Config& config, ConfigTable& config_table, Limits& limits, CommandTable commands,
                RingMembership membership)
@@ -67,7 +59,7 @@ Server::Server(Config& config, ConfigTable& config_table, Limits& limits, Comman
       limits_(limits),
       membership_(std::move(membership)),
       open_files_(config, config_table, thread_count(config),
-                  membership_.alone ? 1 : members_of(membership_.topology)),
+                  membership_.alone ? 1 : membership_.topology.nodes().size()),
       run_id_(random_hex(40)),
       started_ms_(unix_time_ms()),
       log_(config.log),
@@ -134,12 +126,11 @@ int Server::run(ServerCompanion& companion) {
                "or has nopass or other passwords");
   }
   systemd_.await([] { return "opening the data"; });
-  auto error = judge_clock(config_, membership_.alone);
+  auto error = judge_clock(!membership_.alone || config_.storage.mode == StorageMode::kDurable);
   if (!error) error = join_ring();
-  transfers_ =
-      std::make_unique<Transfers>(TransferContext{config_, log_, executor_, threads_, clients_,
-                                                  pause_, replica_mode_, ring_.get()},
-                                  config_table_);
+  transfers_ = std::make_unique<Transfers>(
+      TransferContext{config_, log_, executor_, threads_, clients_, pause_, replica_mode_, ring()},
+      config_table_);
   if (!error) error = transfers_->startup_load().prepare();
   // Opening a large directory takes long, and meanwhile the process should be seen to live.
   const bool reads_first = ring_ != nullptr && config_.storage.mode == StorageMode::kDurable;
@@ -286,7 +277,7 @@ int Server::serve(ServerCompanion& companion) {
                   {"threads", std::to_string(threads_.all().size())},
                   {"version", DYNO_VERSION},
                   {"pid", std::to_string(::getpid())}});
-      systemd_.await([this] { return obstacle_of(ring_.get()); });
+      systemd_.await([this] { return obstacle_of(ring()); });
     }
     Stay stay = Stay::kAborted;
     while (stay == Stay::kAborted) {
@@ -299,7 +290,7 @@ int Server::serve(ServerCompanion& companion) {
     listener_.yield_interrupt();
     if (ring_ != nullptr) ring_->drain(/*hurries=*/stay == Stay::kHurried);
   }
-  if (ring_ != nullptr) ring_->resolver().stop();
+  if (ring_ != nullptr) ring_->stop();
   if (shared_ != nullptr) ring_->catalog()->stop();
   companion.close();
   stopping_.store(true);
@@ -316,7 +307,7 @@ int Server::serve(ServerCompanion& companion) {
 
 std::optional<std::string> Server::open_disks() {
   if (config_.storage.mode == StorageMode::kDurable) limits_.has_names_on_disk = 1;
-  if (auto error = disks_.open(ring_.get(), started_ms_)) return error;
+  if (auto error = disks_.open(ring(), started_ms_)) return error;
   if (Replica* replica = disks_.replica()) memory_.follow(replica->counts());
   if (ring_ != nullptr && disks_.storage() != nullptr) ring_->begin_with(disks_.storage()->kept());
   for (const auto& thread : threads_.all()) thread->join_disks(disks_);
@@ -328,42 +319,6 @@ void Server::fail(std::string_view why, int exit_code) {
   exit_code_.store(exit_code);
   log_.write(LogLevel::kWarning, "the node cannot go on", {{"reason", std::string(why)}});
   shut_down(/*now=*/true);
-}
-
-void Server::follow_ring(const Topology& topology, NodeIndex self) {
-  open_files_.follow(members_of(topology));
-  // The router keeps scripts to their keys well before that ends (RoutePlanner::has_all_keys()).
-  script_library().set_all_keys_here(topology.node(self).held == RangeSet{kAllTokens});
-}
-
-std::optional<std::string> Server::join_ring() {
-  if (!kHasReplication || membership_.alone) {
-    script_library().set_all_keys_here();
-    return std::nullopt;
-  }
-  const auto end = [this](std::string_view why, int exit_code) { fail(why, exit_code); };
-  const auto follow = [this](const Topology& topology, NodeIndex self) {
-    follow_ring(topology, self);
-  };
-  certificates_.name_own(membership_.topology.member(membership_.self).founded_with);
-  ring_ =
-      std::make_unique<RingNode>(RingContext{config_, log_, executor_, keyspace_, evictor_, memory_,
-                                             disks_, certificates_, acl_, channels_, end, follow},
-                                 std::move(membership_), static_cast<int>(threads_.all().size()));
-  housekeeping_.join_ring(*ring_);
-  for (const auto& thread : threads_.all()) thread->join_ring(*ring_);
-  // While a thread runs a script for another node, it does nothing else for the ring.
-  const auto limit_scripts = [this] { limits_.script_ms_max = config_.ring.timeout_ms.load(); };
-  limit_scripts();
-  config_table_.after_change("ring.timeout", limit_scripts);
-  const SharedTopology topology = ring_->topology();
-  const Topology::Node& own = topology->node(ring_->self());
-  log_.write(LogLevel::kNotice, "this is a node of a ring",
-             {{"dc", own.dc},
-              {"rack", own.rack},
-              {"nodes", std::to_string(members_of(*topology))},
-              {"incarnation", std::to_string(ring_->identity().incarnation)}});
-  return listener_.listen_to_peers(config_.peer.listen.get());
 }
 
 void Server::on_command(Session& session, const CommandSpec&, Args args, bool in_script) {

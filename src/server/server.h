@@ -9,6 +9,7 @@
 
 #include <atomic>
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <optional>
 #include <span>
@@ -31,10 +32,12 @@
 #include "src/network/listener.h"
 #include "src/network/network_threads.h"
 #include "src/network/open_files.h"
+#include "src/os/late_pointer.h"
 #include "src/os/systemd.h"
 #include "src/server/command_reporter.h"
 #include "src/server/housekeeping.h"
 #include "src/server/notifications.h"
+#include "src/server/ring_founding.h"
 #include "src/stats/log.h"
 #include "src/storage/disk_tier.h"
 
@@ -91,10 +94,12 @@ class Server final : public CommandObserver {
   [[nodiscard]] ClientPause& pause() { return pause_; }
   [[nodiscard]] Channels& channels() { return channels_; }
   [[nodiscard]] Tracking& tracking() { return tracking_; }
-  // Null on a node without a ring.
   // ConfigTable::set(), unless the ring is not ready for a value.
   [[nodiscard]] std::optional<std::string> set_config(std::span<const ConfigTable::Pair> pairs);
-  [[nodiscard]] RingNode* ring() { return ring_.get(); }
+  // Null on a node without a ring.
+  [[nodiscard]] RingNode* ring() { return ring_; }
+  // RING CREATE. The main thread calls `done` with the error, which is empty after a success.
+  void create_ring(FoundingOrder order, std::function<void(const std::string&)> done);
   [[nodiscard]] const DiskTier& disks() const { return disks_; }
   [[nodiscard]] Transfers& transfers() { return *transfers_; }
   [[nodiscard]] const ReplicaMode& replica_mode() const { return replica_mode_; }
@@ -114,8 +119,12 @@ class Server final : public CommandObserver {
   void on_event(const KeyEvent& event, int db, std::string_view key, Session* by) override;
 
  private:
+  [[nodiscard]] static std::optional<std::string> judge_clock(bool makes_stamps);
   // Makes this process a node of the configured ring, if any.
   [[nodiscard]] std::optional<std::string> join_ring();
+  void make_ring();
+  [[nodiscard]] std::string refusal_to_found();
+  [[nodiscard]] std::string found_ring_of_one(const FoundingOrder& order);
   void follow_ring(const Topology& topology, NodeIndex self);
   // Reads certificates and listens for TLS clients, if configured.
   [[nodiscard]] std::optional<std::string> open_tls();
@@ -166,7 +175,8 @@ class Server final : public CommandObserver {
   Notifications notifications_;
   Tracking tracking_;
   Housekeeping housekeeping_;
-  std::unique_ptr<RingNode> ring_;
+  std::unique_ptr<RingNode> ring_node_;
+  LatePointer<RingNode> ring_;
   DiskTier disks_;
   NetworkThreads threads_;
   Listener listener_;

@@ -130,6 +130,16 @@ bool SharedState::record_settings(Args pairs) {
   return is_shared;
 }
 
+// A default user without a password would outrank one that is configured later.
+void SharedState::share_users() {
+  parts_.keeper.change([this](Catalog& catalog) {
+    for (const Acl::UserPtr& user : parts_.acl.users()) {
+      const bool is_open = user->name() == "default" && !parts_.acl.requires_password();
+      if (!is_open) record_user(catalog, user->name());
+    }
+  });
+}
+
 void SharedState::record_user(Catalog& catalog, const std::string& name) const {
   if (name.empty()) return;
   const Acl::UserPtr user = parts_.acl.find(name);

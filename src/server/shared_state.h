@@ -38,6 +38,9 @@ class SharedState final : public CatalogContents {
   };
   explicit SharedState(Parts parts);
 
+  // The users of a single node become those of the ring that it founds.
+  void share_users();
+
   // Any thread, after a command has succeeded. True if the ring is to have what it has changed.
   [[nodiscard]] bool note_done(const CommandSpec& spec, Args args) {
     const Change change = changes_[parts_.commands.index_of(spec)];

@@ -19,7 +19,7 @@ DiskTier::~DiskTier() {
 }
 
 std::optional<std::string> DiskTier::open(RingListener* ring, int64_t started_ms) {
-  context_.ring = ring;
+  context_.ring.set(ring);
   const StorageMode mode = context_.config.storage.mode.load();
   const std::string path = context_.config.storage.path.get();
   std::error_code ignored;
@@ -37,8 +37,7 @@ std::optional<std::string> DiskTier::open(RingListener* ring, int64_t started_ms
 }
 
 std::string DiskTier::open_scratch() {
-  Replica* recording = context_.executor.recorder() == nullptr ? nullptr : replica();
-  scratch_values_ = std::make_unique<ScratchValues>(context_, recording);
+  scratch_values_ = std::make_unique<ScratchValues>(context_);
   std::string why = scratch_values_->open();
   if (why.empty()) start_spill(*scratch_values_);
   return why;
@@ -62,6 +61,11 @@ void DiskTier::start_spill(ValueStore& values) {
 
 void DiskTier::start() {
   if (storage_ != nullptr) storage_->start(*spill_);
+}
+
+void DiskTier::found_ring(RingListener& ring) {
+  context_.ring.set(&ring);
+  if (storage_ != nullptr) storage_->found_ring();
 }
 
 // Storage hands the values that it reads to spill_, which therefore stops after the last read.

@@ -31,6 +31,8 @@ class DiskTier {
   [[nodiscard]] std::optional<std::string> open(RingListener* ring, int64_t started_ms);
   // Begins to write durable data, and to read it back.
   void start();
+  // The single node has founded this ring. REQUIRES: its data is read.
+  void found_ring(RingListener& ring);
   // Afterwards everything is on disk.
   void stop();
   // One thread, ten times a second. `forwards`: requests that other racks have sent here so far.

@@ -22,6 +22,9 @@ class FrameQueue {
   // it fits the processor's cache.
   static constexpr size_t kBatchBytes = size_t{128} << 10;
 
+  // In place of a slot: the batch begins with an order of FrameLog::keep_flushes().
+  static constexpr SlotIndex kForeignSlots = 0xffff;
+
   struct Batch {
     std::string_view frames;            // Valid until the queue changes.
     std::optional<SlotIndex> replaced;  // All that the disk has of this slot is erased first.

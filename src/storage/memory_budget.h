@@ -12,6 +12,7 @@
 #include "engine/base/limits.h"
 #include "engine/replica/replica.h"
 #include "src/config/config.h"
+#include "src/os/late_pointer.h"
 #include "src/storage/lasting_memory.h"
 
 namespace dyno {
@@ -28,8 +29,8 @@ class MemoryBudget {
  public:
   MemoryBudget(const Config& config, const Limits& limits) : config_(config), limits_(limits) {}
 
-  // Before other threads start, if the node keeps replicated state.
-  void follow(const Replica::Counts& counts) { replica_ = &counts; }
+  // If the node keeps replicated state.
+  void follow(const Replica::Counts& counts) { replica_.set(&counts); }
 
   struct Facts {
     int64_t allocated_bytes = 0;   // By the whole process.
@@ -70,7 +71,7 @@ class MemoryBudget {
 
   const Config& config_;
   const Limits& limits_;
-  const Replica::Counts* replica_ = nullptr;
+  LatePointer<const Replica::Counts> replica_;
   std::atomic<int64_t> other_bytes_{0};
   int64_t fold_bytes_ = 0;                 // What other_bytes_ leaves out at most.
   LastingMemory lasting_;                  // Without hints.

@@ -1,6 +1,7 @@
 # Sources of src/storage/.
 dyno_server_sources += files(
   'disk_tier.cc',
+  'foreign_flushes.cc',
   'hint_file.cc',
   'kept_values.cc',
   'memory_budget.cc',

@@ -39,7 +39,10 @@ inline constexpr std::string_view kGaps = "gaps";
 inline constexpr std::string_view kFounder = "founder";
 // See ring/repair/former_replicas.h.
 inline constexpr std::string_view kReplicas = "replicas";
-// Not empty from a salvage of data files until a ring has repaired what that has lost.
+// From epoch 1 on: "ring_id node epoch", and the ranges of which it has all keys then.
+inline constexpr std::string_view kMember = "member";
+// Not empty from a salvage of data files, or a restore that lacks ranges, until a ring has repaired
+// what that has lost.
 inline constexpr std::string_view kHoles = "holes";
 
 // When the database was flushed.
@@ -48,9 +51,9 @@ inline constexpr std::string_view kHoles = "holes";
 }
 
 [[nodiscard]] inline std::vector<std::string> all() {
-  const auto fixed = {kIdentity, kFunctions, kHeat,    kSaved,    kClock,
-                      kKnown,    kBorn,      kDropped, kWasStale, kGaps,
-                      kFounder,  kReplicas,  kHoles,   kScripts,  kCatalog};
+  const auto fixed = {kIdentity, kFunctions, kHeat,     kSaved, kClock,   kKnown,
+                      kBorn,     kDropped,   kWasStale, kGaps,  kFounder, kReplicas,
+                      kHoles,    kScripts,   kCatalog,  kMember};
   std::vector<std::string> names(fixed.begin(), fixed.end());
   for (int db = 0; db < kDatabaseCount; ++db) names.push_back(flushes_of(db));
   return names;

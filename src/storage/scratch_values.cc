@@ -38,8 +38,8 @@ std::string part_name(uint64_t number, uint32_t index) {
 
 }  // namespace
 
-ScratchValues::ScratchValues(const StorageContext& context, Replica* replica)
-    : ValueStore(store_), context_(context), replica_(replica), space_(store_, context.log) {}
+ScratchValues::ScratchValues(const StorageContext& context)
+    : ValueStore(store_), context_(context), space_(store_, context.log) {}
 
 void ScratchValues::remove_former(const StorageContext& context) {
   ScratchSpace::remove_former(store_options(context, kFolder).path);
@@ -62,7 +62,8 @@ bool ScratchValues::mark(Key& key, Leaving* value) {
   }
   const DiskForm form = disk_form(key.entry(), &value->memory_bytes);
   if (form == DiskForm::kNone || form == DiskForm::kPages) return false;
-  if (replica_ != nullptr && !may_be_cold(*replica_, key.entry())) return false;
+  const bool has_stamps = context_.executor.recorder() != nullptr;
+  if (has_stamps && !may_be_cold(context_.ring->replica(), key.entry())) return false;
   value->mark.clear();
   if (key.entry()->has_copy()) return true;
   if (form == DiskForm::kWhole) return save_cold_value(key, &value->mark);

@@ -35,8 +35,7 @@ namespace dyno {
 
 class ScratchValues final : public ValueStore {
  public:
-  // `replica` is the keys' replicated state; null if there is none.
-  ScratchValues(const StorageContext& context, Replica* replica);
+  explicit ScratchValues(const StorageContext& context);
 
   // For a node that had this mode before: deletes what is left.
   static void remove_former(const StorageContext& context);
@@ -92,7 +91,6 @@ class ScratchValues final : public ValueStore {
   void note_write(const std::string& failure);
 
   const StorageContext& context_;
-  Replica* const replica_;
   RocksStore store_;
   ScratchSpace space_;  // Used by the writing thread only, as are the next four.
   uint64_t next_number_ = 0;

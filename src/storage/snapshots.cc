@@ -17,6 +17,7 @@
 #include "engine/disk/rocks_store.h"
 #include "engine/disk/store_damage.h"
 #include "protocol/number.h"
+#include "src/config/member_record.h"
 #include "src/os/named_thread.h"
 #include "src/stats/log.h"
 #include "src/storage/record_names.h"
@@ -59,6 +60,15 @@ std::error_code put_in_place(const std::filesystem::path& fresh,
     error = replace_in_steps(fresh, wanted);
   }
   return error ? error : sync_name(wanted);
+}
+
+// After the data, so that it is not older. See src/config/member_record.h.
+std::error_code copy_membership(const std::filesystem::path& from,
+                                const std::filesystem::path& to) {
+  std::error_code error;
+  if (!std::filesystem::exists(from / kMemberFile, error)) return error;
+  std::filesystem::copy_file(from / kMemberFile, to / kMemberFileOfSnapshot, error);
+  return error ? error : sync_path(to / kMemberFileOfSnapshot, O_RDONLY);
 }
 
 // Removes what is left of snapshots that a process did not finish: it would keep old files on disk.
@@ -157,6 +167,7 @@ std::string Snapshots::copy_to(std::string_view name) {
   if (std::string why = remove_unfinished(folder_); !why.empty()) return why;
   fs::create_directory(fresh, error);
   std::string why = error ? error.message() : store_.snapshot((fresh / "db").string());
+  if (why.empty() && (error = copy_membership(folder_.parent_path(), fresh))) why = error.message();
   // RocksDB renames its copy, and does not sync the new name.
   if (why.empty() && (error = sync_folder(fresh))) why = error.message();
   if (why.empty()) why = find_list_damage(fresh / "db");

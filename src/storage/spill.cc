@@ -77,7 +77,8 @@ Spill::Spill(const StorageContext& context, ValueStore& values, Storage* storage
       gate_(context.keyspace, *this) {}
 
 Replica* Spill::recording_replica() const {
-  return context_.executor.recorder() == nullptr ? nullptr : replica_;
+  if (context_.executor.recorder() == nullptr) return nullptr;
+  return replica_ != nullptr ? replica_ : &context_.ring->replica();
 }
 
 Spill::~Spill() {
@@ -508,7 +509,7 @@ int64_t Spill::chill(const Batch& batch) {
 }
 
 void Spill::chill(Key& key, size_t memory_bytes) {
-  if (replica_ != nullptr) keep_version(*replica_, key.db(), key.name());
+  if (Replica* replica = recording_replica()) keep_version(*replica, key.db(), key.name());
   context_.keyspace.chill(key.slot(), key.word());
   if (memory_bytes < kLargeBytes) return;
   SlotIndex slot = context_.keyspace.hash(key.name()).slot();

@@ -16,6 +16,7 @@
 #include "engine/memory/memory.h"
 #include "src/clients/client.h"
 #include "src/clients/key_slots.h"
+#include "src/config/ring_membership.h"
 #include "src/os/named_thread.h"
 #include "src/os/process_memory.h"
 #include "src/storage/record_names.h"
@@ -27,6 +28,8 @@ namespace {
 constexpr std::string_view kFormat = "format 1";
 // A directory gets this one with its first stream, so that releases without streams refuse it.
 constexpr std::string_view kFormatWithStreams = "format 2 (with streams)";
+// And this one with epoch 1 of its ring: older releases know only the members in ring.seeds.
+constexpr std::string_view kFormatOfMember = "format 3 (of a ring whose members have changed)";
 // How often tombstones are collected.
 constexpr auto kTendEvery = std::chrono::milliseconds(1000);
 // A node that writes no more in that time counts as idle when space is to be reclaimed: compaction
@@ -117,8 +120,7 @@ RocksStore::Options store_options(const StorageContext& context, std::string_vie
 
 // No other node counts: its counters can continue where they were, so it is always the same actor.
 Storage::Alone::Alone(const StorageContext& context)
-    : replica(context.executor, 1, 1, static_cast<uint64_t>(context.config.ring.hash_seed.load())),
-      origin(replica) {
+    : replica(context.executor, 1, 1, digest_secret(context.config)), origin(replica) {
   replica.clock().advance_to(first_stamp_of(unix_time_ms()));
 }
 
@@ -135,12 +137,12 @@ std::string Storage::open(int64_t started_ms) {
     alone_ = std::make_unique<Alone>(context_);
     context_.executor.set_recorder(&alone_->origin);
   }
-  replica_ = alone_ != nullptr ? &alone_->replica : &context_.ring->replica();
+  replica_ = is_alone() ? &alone_->replica : &context_.ring->replica();
   const RocksStore::Options options = store_options(context_, "db");
   std::string why = open_store(options);
   if (why.empty()) why = check_identity();
   if (why.empty()) why = read_clock_and_flushes();
-  if (why.empty() && alone_ != nullptr) why = read_heat();
+  if (why.empty() && is_alone()) why = read_heat();
   if (!why.empty()) return "storage: " + options.path + ": " + why;
   log_ = std::make_unique<WriteLog>(*replica_, store_, context_.config.storage,
                                     queue_bytes_max(context_), context_.log);
@@ -172,11 +174,15 @@ void Storage::log_unreachable_keys() {
                      {{"keys", std::to_string(keys)}});
 }
 
+std::string Storage::member_identity() const {
+  return identity_of(context_.config, kFormatOfMember);
+}
+
 std::string Storage::check_identity() {
   std::string found;
   if (std::string why = store_.get(record_names::kIdentity, &found); !why.empty()) return why;
   std::string wanted = identity_of(context_.config, kFormat);
-  if (found == wanted) return {};
+  if (found == wanted || found == member_identity()) return {};
   if (found == identity_of(context_.config, kFormatWithStreams)) {
     replica_->note_stream();
     return {};
@@ -208,7 +214,7 @@ std::string Storage::read_clock_and_flushes() {
   const Stamp clock = WriteLog::stamp_of(bytes);
   replica_->clock().advance_to(clock);
   if (const int64_t ahead_ms = stamp_ms(clock) - unix_time_ms();
-      alone_ == nullptr && ahead_ms >= kAheadMs) {
+      !is_alone() && ahead_ms >= kAheadMs) {
     context_.log.write(LogLevel::kWarning,
                        "the clock was ahead when this directory was last used: the node may be "
                        "on standby until that time, unless it starts with an empty one",
@@ -234,7 +240,7 @@ void Storage::start(Spill& spill) {
       },
       [this](SlotIndex slot) { return warm_up_->has(slot); });
   replica_->set_log(log_.get());
-  const Stamp horizon = alone_ != nullptr ? replica_->clock().last() : kept_.known.horizon;
+  const Stamp horizon = is_alone() ? replica_->clock().last() : kept_.known.horizon;
   warm_up_->set_on_read([this, &spill, horizon](SlotIndex slot, int db, std::string_view name) {
     const int64_t now_ms = replica_->clock().now_ms(unix_time_ms());
     const bool has_changed = replica_->collect_loaded(slot, db, name, horizon, now_ms);
@@ -288,7 +294,7 @@ std::string Storage::write_record(std::string_view name, std::string_view bytes)
 }
 
 bool Storage::has_replicas() const {
-  return alone_ == nullptr && !context_.ring->topology()->is_single_replica();
+  return !is_alone() && !context_.ring->topology()->is_single_replica();
 }
 
 bool Storage::may_end() {
@@ -311,7 +317,7 @@ void Storage::note_use(Args args) {
 
 bool Storage::holds_back(Client& client, Args args) {
   // A node of a ring reads all slots before it serves.
-  if (SlotHeat::is_sampled() && alone_ != nullptr) [[unlikely]]
+  if (SlotHeat::is_sampled() && is_alone()) [[unlikely]]
     note_use(args);
   bool is_full = log_->is_full();
   if (warm_up_->is_done() && !is_full) [[likely]]
@@ -326,7 +332,7 @@ bool Storage::holds_back(Client& client, Args args) {
 
 void Storage::let_clock_run() {
   // The nodes of a ring do not follow one whose clock is ahead.
-  if (alone_ == nullptr) return;
+  if (!is_alone()) return;
   const int64_t ahead_ms = replica_->clock().run_on(unix_time_ms());
   if (ahead_ms == 0) is_ahead_ = false;
   if (ahead_ms < kAheadMs || std::exchange(is_ahead_, true)) return;
@@ -348,8 +354,11 @@ void Storage::tend() {
     follow_maxmemory();
     look_at_damaged();
     if (warm_up_->is_done() && !std::exchange(was_warm, true)) log_unreachable_keys();
-    if (alone_ != nullptr && !log_->is_failing()) forget(&tombstones);
-    if (kept_.lacks_writes || kept_.has_holes) look_at_repair();
+    if (is_alone() && !log_->is_failing()) forget(&tombstones);
+    if (kept_.lacks_writes || kept_.has_holes || missed_epoch_.load() != 0) look_at_repair();
+    if (uint64_t at = compacts_at_.load();
+        log_->safe() >= at && compacts_at_.compare_exchange_strong(at, UINT64_MAX))
+      compact_soon();
     if (i % kTendsPerHeat == 0) write_heat();
     const uint64_t before = std::exchange(appended_before_, log_->appended());
     if (before == appended_before_) shorten_log();
@@ -470,8 +479,7 @@ void Storage::forget(Tombstones* tombstones) {
 // is read.
 void Storage::forget_evicted(SlotIndex slot, int64_t now_ms) {
   const bool is_due = now_ms - stamp_ms(evicted_.horizon) >= 2 * kCommitMs;
-  if (!is_due || alone_ == nullptr || log_->is_failing() || log_->kept() < evicted_.position)
-    return;
+  if (!is_due || !is_alone() || log_->is_failing() || log_->kept() < evicted_.position) return;
   if (evicted_.horizon != 0) collect(slot, evicted_.horizon, now_ms);
   evicted_ = tombstones_at(now_ms);
 }

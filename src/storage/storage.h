@@ -69,6 +69,12 @@ class Storage {
   void start(Spill& spill);
   // Why the data does not belong to this node of a ring; empty if it does. REQUIRES: all is read.
   [[nodiscard]] std::string look_for_strangers() const;
+  // The single node has become a ring of one, whose data this is.
+  void found_ring();
+  // Records that the data is that of this member, in this epoch, and waits for the disk.
+  // `has_missed`: the node was not there when it gained some of its ranges. Returns why that has
+  // failed.
+  [[nodiscard]] std::string keep_epoch(const Topology& topology, NodeIndex self, bool has_missed);
   // Call after the network threads have ended: stops the warm-up, background work and snapshots.
   // Only values that spill.h requests are still read, so Spill stops between this and stop().
   void quiesce();
@@ -127,6 +133,11 @@ class Storage {
   [[nodiscard]] const Kept& kept() const { return kept_; }
   // Soon removes deleted data from the files, which compaction would otherwise do in time.
   void compact_soon() { compact_soon_.store(true); }
+  // The same, once the disk has all that was erased so far.
+  void compact_when_written() {
+    log_->append_known();  // Erasing a slot takes no position.
+    compacts_at_.store(log_->appended());
+  }
   [[nodiscard]] bool is_compacting() const { return compact_soon_.load() || is_compacting_.load(); }
   struct Compactions {
     uint64_t count = 0;
@@ -148,9 +159,14 @@ class Storage {
     Origin origin;
   };
 
+  [[nodiscard]] bool is_alone() const { return context_.ring == nullptr; }
+  [[nodiscard]] std::string member_identity() const;
   [[nodiscard]] std::string check_identity();
   [[nodiscard]] std::string read_clock_and_flushes();
   [[nodiscard]] std::string open_ring_records();
+  // Sets `lacks_ranges` if the data is from before the node gained some.
+  [[nodiscard]] std::string check_member(bool was_in_ring, bool* lacks_ranges);
+  void add_epoch(const Topology& topology, NodeIndex self, RocksStore::Batch* batch);
   [[nodiscard]] std::string read_known();
   [[nodiscard]] std::string follow_list(RocksStore::Batch* batch);
   [[nodiscard]] std::string read_heat();
@@ -188,7 +204,7 @@ class Storage {
 
   const StorageContext& context_;
   RocksStore store_;
-  std::unique_ptr<Alone> alone_;
+  std::unique_ptr<Alone> alone_;  // A ring that the node founds goes on with it.
   Replica* replica_ = nullptr;
   std::unique_ptr<WriteLog> log_;
   std::unique_ptr<KeptValues> values_;
@@ -200,6 +216,8 @@ class Storage {
   Kept kept_;
   Tombstones evicted_;  // Of forget_evicted().
   std::atomic<bool> compact_soon_{false};
+  std::atomic<uint64_t> compacts_at_{UINT64_MAX};  // A position of the log.
+  std::atomic<uint32_t> missed_epoch_{0};  // In which the data has got holes; 0: it has not.
   std::atomic<bool> is_compacting_{false};
   std::atomic<bool> keeps_damaged_{false};
   // As of the last compact(), which has them to itself while is_compacting_.

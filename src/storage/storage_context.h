@@ -12,6 +12,7 @@
 #include "engine/execution/executor.h"
 #include "engine/maintenance/evictor.h"
 #include "src/config/config.h"
+#include "src/os/late_pointer.h"
 #include "src/stats/log.h"
 #include "src/storage/memory_budget.h"
 #include "src/storage/ring_listener.h"
@@ -35,8 +36,8 @@ struct StorageContext {
   // Ends the process, for this reason.
   std::function<void(std::string_view why)> fail;
 
-  // Null on a node without a ring. Set before the disk is opened.
-  RingListener* ring = nullptr;
+  // Null on a node without a ring. Set before the disk is opened, or when it founds one.
+  LatePointer<RingListener> ring = {};
 
   // False while a node of a ring forwards or refuses the writes of its clients.
   [[nodiscard]] bool runs_writes() const { return ring == nullptr || ring->may_write(); }

@@ -98,7 +98,7 @@ void Storage::log_repairs(const std::string& path, const std::string& keep_path,
 
 // Data is as old as the oldest that it was filled from: see ring/repair/completeness.h.
 bool Storage::is_only_copy_aside() const {
-  if (alone_ != nullptr) return false;
+  if (is_alone()) return false;
   const RingListener& ring = *context_.ring;
   const SharedView view = ring.view();
   const int64_t ended_ms = StoreFolder(damaged_path() + "/db").ended_ms();
@@ -119,7 +119,10 @@ void Storage::look_at_damaged() {
 // What the node has pulled, and its gaps, must be on disk before a successor may trust it.
 void Storage::look_at_repair() {
   const RingListener& ring = *context_.ring;
-  if (!ring.view()->nodes[ring.self()].may_read() || log_->is_failing()) return;
+  uint32_t missed = missed_epoch_.load();
+  const SharedView view = ring.view();
+  if (!view->nodes[ring.self()].may_read() || view->epoch->epoch() < missed || log_->is_failing())
+    return;
   log_->append_known();
   if (!log_->drain(kDrainMs)) return;
   RocksStore::Batch batch;
@@ -129,6 +132,7 @@ void Storage::look_at_repair() {
   }
   store_.note_repaired();
   kept_.lacks_writes = kept_.has_holes = false;
+  missed_epoch_.compare_exchange_strong(missed, 0);
 }
 
 }  // namespace dyno

@@ -2,12 +2,15 @@
 //
 // What a directory (storage.h) records of its ring, and whether it still fits there.
 #include <algorithm>
+#include <iterator>
 #include <mutex>
+#include <sstream>
 #include <string>
 
 #include "protocol/number.h"
 #include "ring/repair/former_replicas.h"
 #include "ring/repair/prehistory.h"
+#include "src/storage/foreign_flushes.h"
 #include "src/storage/record_names.h"
 #include "src/storage/storage.h"
 
@@ -22,6 +25,12 @@ Stamp last_flush(const FlushMap& flushes) {
   return last;
 }
 
+// Its ranges in epoch 0.
+RangeSet founded_ranges(RingDocument document, NodeIndex self) {
+  for (RingDocument::Member& member : document.members) member.tokens = member.founded_with;
+  return document.layout()[self];
+}
+
 }  // namespace
 
 // A node without a ring reads them, too: it may return to one, and a rewrite keeps what was read.
@@ -29,13 +38,17 @@ std::string Storage::open_ring_records() {
   RocksStore::Batch batch;
   std::string founded;
   if (std::string why = store_.get(record_names::kFounder, &founded); !why.empty()) return why;
-  if (alone_ != nullptr && founded.empty()) return {};
+  if (is_alone() && founded.empty()) return {};
   if (std::string why = read_known(); !why.empty()) return why;
+  bool lacks_ranges = false;
+  if (std::string why = check_member(!founded.empty(), &lacks_ranges); !why.empty()) return why;
   if (std::string why = follow_list(&batch); !why.empty()) return why;
   std::string holes;
   if (std::string why = store_.get(record_names::kHoles, &holes); !why.empty()) return why;
-  if (alone_ == nullptr) {
+  if (!is_alone()) {
     RingListener& ring = *context_.ring;
+    if (lacks_ranges) batch.put(record_names::kHoles, holes = "1");
+    if (ring.topology()->epoch() != 0) add_epoch(*ring.topology(), ring.self(), &batch);
     if (!kept_.has_data) kept_.known.lineage.born = ring.view()->born;
     kept_.has_holes = !holes.empty() && kept_.known.complete != kBeforeAnyRing;
     if (!holes.empty() && !kept_.has_holes) batch.erase(record_names::kHoles);
@@ -50,6 +63,90 @@ std::string Storage::open_ring_records() {
     WriteLog::add_lineage(kept_.known.lineage, &batch);
   }
   return store_.write(batch, true);
+}
+
+std::string Storage::check_member(bool was_in_ring, bool* lacks_ranges) {
+  std::string text;
+  if (std::string why = store_.get(record_names::kMember, &text); !why.empty()) return why;
+  if (is_alone()) {
+    if (text.empty()) return {};
+    log_->leave_identity();
+    context_.log.write(LogLevel::kWarning,
+                       "the data is that of a node of a ring, and is now served without that ring");
+    return {};
+  }
+  const SharedTopology topology = context_.ring->topology();
+  const NodeIndex self = context_.ring->self();
+  uint32_t epoch = 0;
+  RangeSet had;
+  if (!text.empty()) {
+    std::istringstream words(text);
+    uint64_t ring_id = 0;
+    NodeIndex node = kNoNode;
+    if (!(words >> ring_id >> node >> epoch)) return "the record of its ring is damaged";
+    if (topology->epoch() == 0) {
+      return "its ring has changed its members, and the file membership is missing: start the "
+             "node with ring.join";
+    }
+    if (ring_id != topology->document().ring_id) return "it is of a node of another ring";
+    if (node != self) return "it is of another member of the ring";
+    had = ranges_of_text(std::string(std::istreambuf_iterator<char>(words), {}));
+  } else if (!kept_.has_data) {
+    return {};
+  } else if (topology->member(self).founded_with.empty() ||
+             (!was_in_ring && !context_.config.ring.join.empty())) {
+    return "it has the data of a single node or of another ring: expected an empty directory, "
+           "since this node has joined its ring";
+  } else {
+    had = founded_ranges(topology->document(), self);
+  }
+  *lacks_ranges = epoch < topology->epoch() && !without(topology->node(self).complete, had).empty();
+  if (*lacks_ranges) {
+    context_.log.write(LogLevel::kWarning,
+                       "the data on disk is from before this node got some of its ranges: it "
+                       "copies them from its replicas, if it has any");
+  }
+  return {};
+}
+
+// Replicas come and go with the epochs. Only a time without any ring leaves a gap towards them.
+void Storage::add_epoch(const Topology& topology, NodeIndex self, RocksStore::Batch* batch) {
+  log_->leave_identity();
+  batch->put(record_names::kIdentity, member_identity());
+  batch->put(record_names::kMember,
+             std::to_string(topology.document().ring_id) + " " + std::to_string(self) + " " +
+                 std::to_string(topology.epoch()) + text_of_ranges(topology.node(self).complete));
+  FormerReplicas replicas;
+  GapList none;
+  replicas.start(topology, self, {}, &none);
+  batch->put(record_names::kReplicas, replicas.text());
+}
+
+std::string Storage::keep_epoch(const Topology& topology, NodeIndex self, bool has_missed) {
+  RocksStore::Batch batch;
+  add_epoch(topology, self, &batch);
+  if (has_missed) {
+    missed_epoch_.store(topology.epoch());
+    batch.put(record_names::kHoles, "1");
+  }
+  std::string why = store_.write(batch, true);
+  if (!why.empty()) log_->report_failure(why);
+  return why;
+}
+
+// Whatever it has known of an earlier ring means nothing in this one.
+void Storage::found_ring() {
+  RingListener& ring = *context_.ring;
+  ring.replica().set_directory(ring.incarnation());
+  RocksStore::Batch batch;
+  for (const auto name : {record_names::kHoles, record_names::kDropped, record_names::kWasStale}) {
+    batch.erase(name);
+  }
+  batch.put(record_names::kFounder, std::to_string(ring.incarnation()));
+  batch.put(record_names::kKnown, WriteLog::bytes_of_known({}));
+  WriteLog::add_lineage({.born = ring.view()->born}, &batch);
+  add_epoch(*ring.topology(), ring.self(), &batch);
+  if (const std::string why = store_.write(batch, true); !why.empty()) log_->report_failure(why);
 }
 
 std::string Storage::read_known() {
@@ -81,7 +178,7 @@ std::string Storage::follow_list(RocksStore::Batch* batch) {
   if (std::string why = store_.get(record_names::kReplicas, &text); !why.empty()) return why;
   if (!replicas.read(text)) return "the record of its replicas is damaged";
   const FormerReplicas::Moment now{kept_.known.complete, replica_->clock().last()};
-  if (alone_ != nullptr) {
+  if (is_alone()) {
     replicas.start_alone(now, kept_.known.lineage.gaps);
   } else {
     const RingListener& ring = *context_.ring;

@@ -18,6 +18,7 @@
 #include "engine/replica/merge.h"
 #include "protocol/check.h"
 #include "src/os/named_thread.h"
+#include "src/storage/foreign_flushes.h"
 #include "src/storage/record_names.h"
 
 namespace dyno {
@@ -166,6 +167,19 @@ void WriteLog::forget(SlotIndex slot, int db, std::string_view name, Stamp horiz
   append_change({slot, db, name}, horizon_mark(horizon), false);
 }
 
+void WriteLog::keep_flushes(std::span<const TokenRange> ranges) {
+  std::string order;
+  Change::append(RecordKey::other("held"), text_of_ranges({ranges.begin(), ranges.end()}), true,
+                 &order);
+  enqueue(std::array{std::string_view(order)}, FrameQueue::kForeignSlots);
+}
+
+RangeSet WriteLog::take_held_ranges(std::string_view* frames) {
+  const std::optional<Change> order = Change::take(frames);
+  DYNO_CHECK(order.has_value());
+  return ranges_of_text(order->bytes);
+}
+
 void WriteLog::append_change(const RecordKey& key, std::string_view bytes, bool replaces) {
   std::string change;
   Change::append(key, bytes, replaces, &change);
@@ -191,6 +205,13 @@ void WriteLog::append_known() {
   if (known_.complete == 0) return;
   ++appended_;  // It needs a position to be waited for.
   tells_ = looks_ = true;
+  wake_.notify_one();
+}
+
+void WriteLog::hurry_known() {
+  const std::lock_guard lock(mutex_);
+  if (failing_.load()) return;
+  tells_ = looks_ = syncs_now_ = true;
   wake_.notify_one();
 }
 
@@ -317,6 +338,7 @@ void WriteLog::run() {
       await_group(lock);
       looks = std::exchange(looks_, false);
       tells = std::exchange(tells_, false) || stopping_;
+      if (std::exchange(syncs_now_, false)) last_sync_ms_ = 0;
       failure.swap(reported_);
       std::swap(writing_, queue_);
       known = known_;
@@ -390,11 +412,14 @@ bool WriteLog::write_batches(const FrameQueue& queue, const Known& known, bool s
   add_identity(&batch);
   const size_t count = std::max<size_t>(queue.batch_count(), 1);
   for (size_t i = 0; i < count; ++i) {
-    const FrameQueue::Batch next = queue.empty() ? FrameQueue::Batch{} : queue.batch(i);
+    FrameQueue::Batch next = queue.empty() ? FrameQueue::Batch{} : queue.batch(i);
     const bool is_last = i + 1 == count;
     const Slots unsynced = unsynced_;
     std::string why;
-    if (next.replaced) {
+    if (next.replaced == FrameQueue::kForeignSlots) {
+      why = erase_foreign_flushes(store_, replica_.keyspace().hash_rule(),
+                                  take_held_ranges(&next.frames));
+    } else if (next.replaced) {
       unsynced_.add(*next.replaced, true);
       why = store_.read_slot(*next.replaced, [&](int db, std::string_view name, std::string_view) {
         batch.erase({*next.replaced, db, name});
@@ -519,7 +544,7 @@ void WriteLog::add_dropped(RocksStore::Batch* batch) const {
 }
 
 void WriteLog::add_identity(RocksStore::Batch* batch) const {
-  if (has_written_identity_ || !replica_.has_had_stream()) return;
+  if (has_written_identity_ || leaves_identity_.load() || !replica_.has_had_stream()) return;
   batch->put(record_names::kIdentity, identity_with_streams_);
 }
 
@@ -542,12 +567,18 @@ void WriteLog::add_clock(RocksStore::Batch* batch) {
 }
 
 void WriteLog::mark_dirty(const FrameQueue::Batch& batch) {
-  if (batch.replaced) dirty_.add(*batch.replaced, true);
+  std::string_view frames = batch.frames;
+  if (batch.replaced == FrameQueue::kForeignSlots) {
+    const RangeSet held = take_held_ranges(&frames);
+    missed_ranges_ = intersected(missed_ranges_.value_or(held), held);
+  } else if (batch.replaced) {
+    dirty_.add(*batch.replaced, true);
+  }
   auto mark_delta = [this](const Delta& delta, std::string_view, bool) {
     // All flushes are written again in any case.
     if (!is_flush(delta)) dirty_.add(replica_.keyspace().hash(delta.key).slot(), false);
   };
-  for_each_queued(batch.frames, mark_delta,
+  for_each_queued(frames, mark_delta,
                   [this](const RecordKey& key, const Change&) { dirty_.add(key.slot, true); });
 }
 

@@ -32,6 +32,7 @@
 #include "engine/disk/rocks_store.h"
 #include "engine/replica/replica.h"
 #include "protocol/peer_message.h"
+#include "ring/core/range_set.h"
 #include "src/config/config.h"
 #include "src/stats/log.h"
 #include "src/storage/frame_queue.h"
@@ -76,6 +77,9 @@ class WriteLog final : public FrameLog {
     identity_with_streams_ = std::move(identity);
   }
 
+  // The directory has got an identity that older releases refuse anyway. Any thread.
+  void leave_identity() { leaves_identity_.store(true); }
+
   // The writing thread calls `on_progress` whenever safe() has grown or the queue has room again,
   // and `on_state` with the reason when the disk fails, or with nothing when it works again.
   // `is_read` says whether memory has all that the disk has of a slot, after a restart.
@@ -89,12 +93,15 @@ class WriteLog final : public FrameLog {
   void replace_slot(SlotIndex slot, std::string_view frames) override;
   void replace_key(SlotIndex slot, int db, std::string_view name, std::string_view frame) override;
   void forget(SlotIndex slot, int db, std::string_view name, Stamp horizon) override;
+  void keep_flushes(std::span<const TokenRange> ranges) override;
   // `known` is written with the next frames, or by itself after some seconds without any.
   [[nodiscard]] Stamp keep_known(Stamp known, Stamp horizon) override;
   // It is written with the next frames, or at the next look().
   void keep_lineage(const Lineage& lineage) override;
   // The next drain() waits for both, too.
   void append_known();
+  // Writes and syncs both at once.
+  void hurry_known();
   // Sets what the directory has of both. Call before start().
   void begin(const Known& known);
 
@@ -178,6 +185,8 @@ class WriteLog final : public FrameLog {
   void write(uint64_t upto, const Known& known);
   // The last batch has `known`. False after it has called fail().
   [[nodiscard]] bool write_batches(const FrameQueue& queue, const Known& known, bool sync);
+  // For a batch of keep_flushes(): takes its order off the frames, and returns the ranges.
+  [[nodiscard]] static RangeSet take_held_ranges(std::string_view* frames);
   void note_kept();
   void sync_if_due();
   // Turns a part of the queue into changes of records.
@@ -223,6 +232,7 @@ class WriteLog final : public FrameLog {
   bool stopping_ = false;
   bool looks_ = false;
   bool tells_ = false;         // After append_known().
+  bool syncs_now_ = false;     // After hurry_known().
   std::string reported_;       // By report_failure().
   bool hurries_ = false;       // Someone waits for the content of the queue.
   bool is_restoring_ = false;  // What was missed is being written.
@@ -234,6 +244,7 @@ class WriteLog final : public FrameLog {
   size_t missed_bytes_max_ = 0;
   bool has_gap_ = false;  // Of some frames after those, only the slots are known.
   Slots dirty_;
+  std::optional<RangeSet> missed_ranges_;  // What keep_flushes() was told in that gap.
   Known known_;
   std::string reason_;
   const Rewrite* rewrite_ = nullptr;  // Its caller waits.
@@ -246,6 +257,7 @@ class WriteLog final : public FrameLog {
   std::atomic<uint64_t> safe_{0};
   std::atomic<bool> failing_{false};
   std::atomic<bool> flushed_{false};
+  std::atomic<bool> leaves_identity_{false};
   std::atomic<uint64_t> batches_{0};
   std::atomic<uint64_t> syncs_{0};
   std::atomic<uint64_t> failures_{0};

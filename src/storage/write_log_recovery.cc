@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "engine/base/system_clock.h"
+#include "src/storage/foreign_flushes.h"
 #include "src/storage/slot_records.h"
 #include "src/storage/write_log.h"
 
@@ -87,6 +88,7 @@ void WriteLog::recover() {
   if (!failure.empty()) return fail(failure);
   FrameQueue missed;
   Slots slots;
+  std::optional<RangeSet> held;
   Stamp horizon = 0;
   uint64_t upto = 0;
   {
@@ -98,11 +100,17 @@ void WriteLog::recover() {
     is_restoring_ = true;
     std::swap(missed, missed_);
     slots = dirty_;
+    held = missed_ranges_;
     horizon = known_.horizon;
     upto = appended_;
   }
   const Known known{written_known_.complete, horizon, written_known_.lineage};
   if (!write_batches(missed, known, /*sync=*/false)) return;
+  // Keys of ranges that the node has gained since are in dirty slots.
+  if (held) {
+    const std::string why = erase_foreign_flushes(store_, replica_.keyspace().hash_rule(), *held);
+    if (!why.empty()) return fail(why);
+  }
   // If those made the disk forget a tombstone that it had lost, the removed data is still there.
   slots.erased |= unsynced_.erased;
   if (std::string why = write_dirty(store_, slots, horizon); !why.empty()) return fail(why);
@@ -113,6 +121,7 @@ void WriteLog::recover() {
     std::lock_guard lock(mutex_);
     is_restoring_ = has_gap_ = false;
     dirty_ = {};
+    missed_ranges_.reset();
     since_ms = failing_since_ms_.exchange(0);
     reason_.clear();
   }

@@ -10,6 +10,7 @@
 #include "src/clients/client_registry.h"
 #include "src/clients/replica_mode.h"
 #include "src/config/config.h"
+#include "src/os/late_pointer.h"
 #include "src/stats/log.h"
 
 namespace dyno {
@@ -30,7 +31,7 @@ struct TransferContext {
   ClientRegistry& clients;
   ClientPause& pause;
   ReplicaMode& mode;
-  RingNode* ring = nullptr;  // Null on a single node.
+  LatePointer<RingNode> ring = {};  // Null on a single node.
 };
 
 // Gets the error, which is empty after a success. Called on another thread.

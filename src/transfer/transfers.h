@@ -19,6 +19,8 @@ class Transfers {
 
   // When the node serves, after its startup load.
   void start();
+  // The single node has founded a ring. REQUIRES: no import runs.
+  void join_ring(RingNode& ring) { context_.ring.set(&ring); }
   // While the network threads still run.
   void stop();
 
@@ -33,7 +35,7 @@ class Transfers {
   [[nodiscard]] RdbDownloads& downloads() { return downloads_; }
 
  private:
-  const TransferContext context_;
+  TransferContext context_;
   StartupLoad startup_load_{context_};
   Follower follower_{context_};
   RdbSaver saver_{context_, [this] { return refusal_to_save(); }};

@@ -71,6 +71,7 @@ foreach name : [
   'ring_faults',
   'ring_fill',
   'ring_gather',
+  'ring_join',
   'ring_key_groups',
   'ring_levels',
   'ring_locks',

@@ -13,6 +13,7 @@ import contextlib
 import itertools
 import json
 import os
+import re
 import shutil
 import socket
 import subprocess
@@ -100,7 +101,9 @@ class Engine(contextlib.ExitStack):
         for device in "lo", "eth0":
             output(*inside, "ip", "link", "set", device, "up")
         hosts, volume = self.folder / "hosts", self.folder / name
-        hosts.write_text("".join(f"{at} {host}\n" for host, at in self.addresses.items()))
+        # What follows a pod's own name is that of its headless service.
+        lines = [f"{at} {host} {host.partition('.')[2]}\n" for host, at in self.addresses.items()]
+        hosts.write_text("".join(lines))
         (volume / "lost+found").mkdir(mode=0o700, parents=True, exist_ok=True)
         os.chown(volume, *map(int, user.split(":")))
         self.entries[name] = [*inside, "unshare", "--mount", "sh", "-c", ENTER, "enter"]
@@ -115,6 +118,10 @@ class Engine(contextlib.ExitStack):
         self.processes[name].terminate()
         same(self.processes[name].wait(PATIENCE), 0, self.log(name))
         output("ip", "link", "delete", "c" + self.addresses[name].rpartition(".")[2])
+
+    def remove(self, name):
+        self.stop(name)
+        del self.processes[name], self.addresses[name]
 
     def log(self, name):
         return (self.folder / f"{name}.log").read_text()
@@ -219,21 +226,56 @@ def the_chart_makes_a_ring_whose_pods_change_addresses(engine):
     engine.await_everywhere(b"third")
 
 
-def a_pod_refuses_another_layout(engine):
-    def layout(replicas):
-        return pods_of(render("--set", f"racks[0].name=a,replicas={replicas}"))
+def replicas_grow_and_shrink_the_ring(engine):
+    def scale(replicas):
+        pods = pods_of(render("--set", f"replicas={replicas},settings.server\\.threads=1"))
+        for name in set(engine.processes) - set(pods):
+            engine.remove(name)
+        for name in set(pods) - set(engine.processes):
+            engine.start(name, *pods[name])
+        engine.await_healthy()
+        return pods
 
-    ((name, pod),) = layout(1).items()
+    def shares():
+        with engine.client(first) as client:
+            return re.findall(rb"owns ([\d.]+)%", client.must("RING", "STATUS"))
+
+    founders = scale(1)
+    first = next(iter(founders))
+    engine.write(first, "first")
+    grown = scale(2)
+    same({name: grown[name] for name in founders}, founders, "the pods that run already")
+    until(lambda: shares() == [b"50.0"] * 6, "each pod has half of its rack")
+    engine.await_everywhere(b"first")
+
+    going = set(grown) - set(founders)
+    for name in going:
+        with engine.client(name) as client:
+            client.must("RING", "LEAVE")
+    for name in going:
+        until(lambda: not engine.is_healthy(name), f"{name} has left")
+    scale(1)
+    until(lambda: shares() == [b"100.0"] * 3, "the first pods have all keys")
+    engine.await_everywhere(b"first")
+
+    # The volumes of the pods that have left are still there.
+    engine.write(first, "second")
+    scale(2)
+    until(lambda: shares() == [b"50.0"] * 6, "each pod has half of its rack again")
+    engine.await_everywhere(b"second")
+
+
+def a_pod_refuses_another_layout(engine):
+    def layout(datacenter):
+        return pods_of(render("--set", f"racks[0].name=a,datacenter={datacenter}"))
+
+    ((name, pod),) = layout("east").items()
     engine.start(name, *pod)
     engine.await_healthy()
     engine.stop(name)
-    engine.start(name, *layout(2)[name])
+    engine.start(name, *layout("west")[name])
     same(engine.processes[name].wait(PATIENCE), 2)
-    require("replicas=1, but the chart has" in engine.log(name), engine.log(name))
-    # As after kubectl scale.
-    engine.start("scaled", pod[0], {**pod[1], "POD_NAME": "shop-dyno-a-1"}, pod[2])
-    same(engine.processes["scaled"].wait(PATIENCE), 2)
-    require("is no node of the ring" in engine.log("scaled"), engine.log("scaled"))
+    require("datacenter=east racks=a, but the chart has" in engine.log(name), engine.log(name))
 
 
 def the_chart_checks_its_values(_):
@@ -316,7 +358,7 @@ class Cluster:
         return len(names)
 
 
-def the_chart_installs_and_upgrades_but_does_not_resize(engine):
+def the_chart_installs_upgrades_and_grows(engine):
     programs = "etcd", "kube-apiserver", "kube-controller-manager", "kubectl"
     if not all(map(shutil.which, programs)):
         raise tally.Skip("needs " + ", ".join(programs))
@@ -340,9 +382,11 @@ def the_chart_installs_and_upgrades_but_does_not_resize(engine):
             require(cluster.make_ready() <= 1, "one pod restarts at a time")
     same(cluster.images(), ["dyno:next"] * 3)
 
-    for values in "replicas=2", "racks[0].name=a", "datacenter=other":
+    for values in "racks[0].name=a", "datacenter=other":
         done = run(*upgrade, "--set", values, env=environment)
-        require(done.returncode != 0 and "cannot join or leave" in done.stderr, done.stderr)
+        require(done.returncode != 0 and "cannot be changed" in done.stderr, done.stderr)
+    output(*upgrade, "--set", "replicas=2", env=environment)
+    until(lambda: len(cluster.pods()) == 6, "the new pods are admitted")
     output("helm", "install", "other", CHART, *WITH_PASSWORD, "--set=replicas=2", env=environment)
 
 
@@ -366,8 +410,9 @@ def main():
         the_image_runs_a_node_that_keeps_its_data,
         the_compose_file_makes_a_ring,
         the_chart_makes_a_ring_whose_pods_change_addresses,
+        replicas_grow_and_shrink_the_ring,
         a_pod_refuses_another_layout,
-        the_chart_installs_and_upgrades_but_does_not_resize,
+        the_chart_installs_upgrades_and_grows,
     ):
         if options.only in case.__name__:
             with Engine(Image(options.root, options.description)) as engine:

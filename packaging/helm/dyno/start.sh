@@ -1,18 +1,8 @@
 #!/bin/sh
 # SPDX-License-Identifier: Apache-2.0
 #
-# A pod's command: finds the pod's token in the list of seeds, and becomes the server.
+# A pod's command. The first pods of the racks found the ring, and all others join it.
 set -euf
-refuse() {
-  echo "$POD_NAME does not start: $1. Nodes cannot join or leave a running ring; go back to the former values." >&2
-  exit 2
-}
-
-token=
-for seed in $DYNO_RING_SEEDS; do
-  case $seed in "$POD_NAME".*) token=${seed##*:} host=${seed%%:*} ;; esac
-done
-[ -n "$token" ] || refuse "it is no node of the ring ($RING_LAYOUT)"
 
 layout=/var/lib/dyno/chart-layout
 if [ ! -s $layout ]; then
@@ -20,8 +10,15 @@ if [ ! -s $layout ]; then
   sync $layout.new
   mv $layout.new $layout
 fi
-[ "$(cat $layout)" = "$RING_LAYOUT" ] ||
-  refuse "its volume is of a ring with $(cat $layout), but the chart has $RING_LAYOUT"
+if [ "$(cat $layout)" != "$RING_LAYOUT" ]; then
+  echo "$POD_NAME does not start: its volume is of a ring with $(cat $layout), but the chart has $RING_LAYOUT. Go back to the former values." >&2
+  exit 2
+fi
 
-export DYNO_RING_TOKENS="$token" DYNO_CLIENT_ANNOUNCE="${DYNO_CLIENT_ANNOUNCE:-$host:6379}"
+host=$POD_NAME.$RING_DOMAIN
+case $POD_NAME in
+*-0) ;;
+*) export DYNO_RING_JOIN="$RING_DOMAIN:8101" DYNO_RING_NODE="$host:8101" ;;
+esac
+export DYNO_CLIENT_ANNOUNCE="${DYNO_CLIENT_ANNOUNCE:-$host:6379}"
 exec dyno-server --config /etc/dyno/dyno.toml

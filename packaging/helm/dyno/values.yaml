@@ -11,7 +11,7 @@ auth:
   password: ""
   existingSecret: ""
 
-# These four cannot be changed once the ring exists.
+# These three cannot be changed once the ring exists.
 cluster: dyno
 datacenter: dc1
 # Each rack is a StatefulSet, and holds a copy of all data. A rack may have a zone, which is matched
@@ -20,7 +20,8 @@ racks:
   - name: a
   - name: b
   - name: c
-# The nodes in each rack, which divide the keys among them.
+# The nodes in each rack, which divide the keys among them. Raise it to grow the ring. Before you
+# lower it, send RING LEAVE to the pods that are to go: see docs/operating/containers.md.
 replicas: 1
 
 # Any other settings of dyno.toml, by their full names.

@@ -9,6 +9,7 @@ import signal
 import socket
 import subprocess
 import sys
+import tempfile
 
 import resp_client
 import tally
@@ -29,9 +30,9 @@ def started(server, port, *shape):
 
 
 @contextlib.contextmanager
-def first_node(server, *shape):
+def first_node(server, *shape, port=None):
     """A client of a ring that serves, and stops afterwards."""
-    port = base_port()
+    port = port or base_port()
     ring = started(server, port, *shape)
     said = []
     for line in ring.stdout:
@@ -45,7 +46,7 @@ def first_node(server, *shape):
     finally:
         ring.send_signal(signal.SIGTERM)
         rest = ring.communicate(timeout=PATIENCE)[0]
-    same((ring.returncode, rest), (0, "ring: stopped\n"), "".join(said))
+    same((ring.returncode, rest.splitlines()[-1]), (0, "ring: stopped"), "".join(said))
 
 
 def starts_and_stops(server):
@@ -64,6 +65,27 @@ def has_the_shape_asked_for(server):
         same(client.must("SET", "k", "v"), b"OK")
 
 
+def keeps_its_changes_with_the_data(server):
+    def order(*words):
+        ordered = started(server, port, *words)
+        return ordered.communicate(timeout=PATIENCE)[0], ordered.returncode
+
+    port = base_port()
+    with tempfile.TemporaryDirectory() as data:
+        shape = "--racks", "1", "--data", data, "--", "--storage-mode", "durable"
+        require("no scripts/ring runs" in order("add", "rack1")[0], "there is no ring yet")
+        with first_node(server, *shape, port=port) as client:
+            client.must("SET", "k", "v")
+            refusal = "ring: failed: expected one of the racks dc1/rack1\n"
+            same(order("add", "rack2"), (refusal, 1))
+            require("last copy" in order("remove", str(port))[0], "the last node stays")
+            same(order("add", "rack1")[1], 0)
+        with first_node(server, *shape, port=port):
+            same(order("remove", str(port))[1], 0)
+            with resp_client.Client(port + 1) as client:
+                same(client.must("GET", "k"), b"v")
+
+
 def taken_port(server):
     """A node that its user has started outlives the ring."""
     port = base_port()
@@ -78,7 +100,8 @@ def taken_port(server):
 def main():
     options = tally.arguments(__doc__).parse_args()
     count = tally.Tally("ring_script")
-    for case in (starts_and_stops, has_the_shape_asked_for, taken_port):
+    cases = starts_and_stops, has_the_shape_asked_for, keeps_its_changes_with_the_data, taken_port
+    for case in cases:
         count.run(case.__name__, case, options.server)
     count.finish()
 

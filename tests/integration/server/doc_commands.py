@@ -104,7 +104,10 @@ class Reader(contextlib.ExitStack):
 
     def start_ring(self, words, shown):
         options = ["--server", self.server, "--base-port", str(self.ring_port)]
-        ring = self.open_terminal([ROOT / "scripts" / "ring", *options, *words], subprocess.PIPE)
+        if words:
+            script = [ROOT / "scripts" / "ring", *options, *words]
+            return subprocess.check_output(script, text=True, timeout=tally.PATIENCE)
+        ring = self.open_terminal([ROOT / "scripts" / "ring", *options], subprocess.PIPE)
         printed = ""
         for line in ring.stdout:
             printed += line

@@ -2,19 +2,20 @@
 {{- define "dyno.layout" -}}
 {{- $racks := list }}
 {{- range .Values.racks }}{{ $racks = append $racks .name }}{{ end -}}
-cluster={{ .Values.cluster }} datacenter={{ .Values.datacenter }} racks={{ sortAlpha $racks | join "," }} replicas={{ int .Values.replicas }}
+cluster={{ .Values.cluster }} datacenter={{ .Values.datacenter }} racks={{ sortAlpha $racks | join "," }}
 {{- end }}
 
-{{/* Every pod by its name in DNS. The pods of a rack divide the tokens evenly. */}}
-{{- define "dyno.seeds" -}}
-{{- $name := include "dyno.name" . }}
-{{- $seeds := list }}
-{{- range $rack := .Values.racks }}
-{{- range $ordinal := until (int $.Values.replicas) }}
-{{- $host := printf "%s-%s-%d.%s-peers.%s.svc" $name $rack.name $ordinal $name $.Release.Namespace }}
-{{- $token := div (mul $ordinal 4294967296) $.Values.replicas }}
-{{- $seeds = append $seeds (printf "%s:8101:%s:%s:%d" $host $rack.name $.Values.datacenter $token) }}
+{{/* The name in DNS of all pods, and the end of each one's own. */}}
+{{- define "dyno.domain" -}}
+{{ include "dyno.name" . }}-peers.{{ .Release.Namespace }}.svc
 {{- end }}
+
+{{/* The first pod of each rack. */}}
+{{- define "dyno.seeds" -}}
+{{- $seeds := list }}
+{{- range .Values.racks }}
+{{- $host := printf "%s-%s-0.%s" (include "dyno.name" $) .name (include "dyno.domain" $) }}
+{{- $seeds = append $seeds (printf "%s:8101:%s:%s:0" $host .name $.Values.datacenter) }}
 {{- end }}
 {{- join " " $seeds }}
 {{- end }}
@@ -35,7 +36,7 @@ cluster={{ .Values.cluster }} datacenter={{ .Values.datacenter }} racks={{ sortA
 {{- end }}
 {{- end }}
 
-{{- $own := dict "ring.cluster" "cluster" "ring.dc" "datacenter" "ring.rack" "racks" "ring.seeds" "racks" "ring.tokens" "replicas" "ring.shutdown_wait" "shutdownWaitSeconds" "client.requirepass" "auth" }}
+{{- $own := dict "ring.cluster" "cluster" "ring.dc" "datacenter" "ring.rack" "racks" "ring.seeds" "racks" "ring.tokens" "replicas" "ring.join" "replicas" "ring.node" "replicas" "ring.shutdown_wait" "shutdownWaitSeconds" "client.requirepass" "auth" }}
 {{- range $setting, $_ := .Values.settings }}
 {{- if hasKey $own $setting }}
 {{- fail (printf "settings: %s follows from the value %s; set that instead" $setting (get $own $setting)) }}
@@ -48,7 +49,7 @@ cluster={{ .Values.cluster }} datacenter={{ .Values.datacenter }} racks={{ sortA
 {{- range (lookup "apps/v1" "StatefulSet" .Release.Namespace "").items }}
 {{- $running := dig "metadata" "annotations" "dyno/layout" $layout . }}
 {{- if and (eq (dig "metadata" "labels" "app.kubernetes.io/instance" "" .) $.Release.Name) (ne $running $layout) }}
-{{- fail (printf "the ring has %s, and cannot be changed to %s: nodes cannot join or leave a running ring. Give the nodes more resources, or move the data to a new release" $running $layout) }}
+{{- fail (printf "the ring has %s, and cannot be changed to %s: only replicas can be changed. Move the data to a new release" $running $layout) }}
 {{- end }}
 {{- end }}
 {{- end }}

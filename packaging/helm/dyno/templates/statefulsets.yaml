@@ -77,6 +77,8 @@ spec:
             - name: POD_NAME
               valueFrom:
                 fieldRef: {fieldPath: metadata.name}
+            - name: RING_DOMAIN
+              value: {{ include "dyno.domain" . | quote }}
             - name: RING_LAYOUT
               value: {{ include "dyno.layout" . | quote }}
             - name: DYNO_CLIENT_REQUIREPASS

@@ -1,0 +1,83 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "src/server/ring_founding.h"
+
+#include <algorithm>
+#include <filesystem>
+#include <memory>
+#include <random>
+#include <utility>
+#include <vector>
+
+#include "protocol/check.h"
+#include "src/config/member_record.h"
+#include "src/config/ring_settings.h"
+
+namespace dyno {
+namespace {
+
+std::vector<RingSetting> founding_settings(uint64_t hash_seed, const Config& config,
+                                           const ConfigTable& table) {
+  std::vector<RingSetting> settings = {{"ring.hash_seed", std::to_string(hash_seed)}};
+  if (!table.is_given("ring.scope")) settings.push_back({"ring.scope", "ring"});
+  for (const auto& [name, level] :
+       {std::pair("ring.read_consistency", config.ring.levels.read.get()),
+        std::pair("ring.write_consistency", config.ring.levels.write.get())}) {
+    if (!table.is_given(name) && level == Level::kDcOne) settings.push_back({name, "dc_primary"});
+  }
+  return settings;
+}
+
+std::string make_ring_of_one(const FoundingOrder& order, const Config& config,
+                             RingMembership* membership) {
+  if (std::string why = read_claim(config, &membership->claim); !why.empty()) return why;
+  const PeerAddress& listens = membership->claim.listens;
+  NodeSpec own{config.ring.dc.get(),
+               config.ring.rack.get(),
+               {},
+               listens.host.empty() ? order.reached_host : listens.host,
+               listens.port};
+  // Certificates may name them.
+  if (std::string why = read_tokens(config.ring, &own.tokens); !why.empty()) return why;
+  Topology first;
+  if (std::string why = Topology::make({own}, &first); !why.empty()) return why;
+  std::random_device device;
+  const uint64_t draw = std::uniform_int_distribution<uint64_t>()(device);
+  membership->topology =
+      Topology(std::make_shared<const RingDocument>(first.document().successor(draw)));
+  membership->self = 0;
+  membership->alone = false;
+  membership->record_path = member_record_path(config);
+  return "";
+}
+
+}  // namespace
+
+std::string found_ring(const FoundingOrder& order, uint64_t hash_seed, Config& config,
+                       ConfigTable& table,
+                       const std::function<std::optional<std::string>()>& listen,
+                       RingMembership* membership) {
+  const std::vector<RingSetting> changed = founding_settings(hash_seed, config, table);
+  RingMembership made{.settings = ring_settings(table)};
+  for (const RingSetting& each : changed) {
+    *std::ranges::find(made.settings, each.name, &RingSetting::name) = each;
+  }
+  const std::string former_listen = config.peer.listen.get();
+  config.peer.listen.set(order.listen);
+  std::string why = make_ring_of_one(order, config, &made);
+  if (why.empty()) {
+    why = write_member_record(made.record_path,
+                              {made.self, made.topology.document(), made.settings, order.listen});
+  }
+  if (why.empty()) why = listen().value_or("");
+  if (!why.empty()) {
+    std::error_code ignored;
+    std::filesystem::remove(made.record_path, ignored);
+    config.peer.listen.set(former_listen);
+    return why;
+  }
+  for (const auto& [name, value] : changed) DYNO_CHECK(table.adopt(name, value));
+  *membership = std::move(made);
+  return "";
+}
+
+}  // namespace dyno

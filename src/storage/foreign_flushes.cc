@@ -1,0 +1,46 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "src/storage/foreign_flushes.h"
+
+#include <sstream>
+
+#include "src/storage/record_names.h"
+
+namespace dyno {
+
+std::string text_of_ranges(const RangeSet& ranges) {
+  std::string text;
+  for (const TokenRange& range : ranges) {
+    text += " " + std::to_string(range.first) + " " + std::to_string(range.last);
+  }
+  return text;
+}
+
+RangeSet ranges_of_text(std::string_view text) {
+  std::istringstream words{std::string(text)};
+  RangeSet ranges;
+  for (TokenRange range{}; words >> range.first >> range.last;) ranges.push_back(range);
+  return ranges;
+}
+
+std::string erase_foreign_flushes(RocksStore& store, const HashRule& rule, const RangeSet& held) {
+  const FlushMap kept = store.keep_flushes(held);
+  const RangeSet foreign = without({&kAllTokens, 1}, held);
+  RocksStore::Batch batch;
+  for (SlotIndex slot = 0; slot < kSlotCount; ++slot) {
+    const TokenRange tokens = tokens_of(slot);
+    if (!intersect(foreign, {&tokens, 1})) continue;
+    std::string why = store.read_slot(slot, [&](int db, std::string_view name, std::string_view) {
+      const Token token = token_of(name, rule);
+      const TokenRange own{token, token};
+      if (intersect(foreign, {&own, 1})) batch.erase({slot, db, name});
+    });
+    if (why.empty() && batch.is_large()) why = store.write(batch, false);
+    if (!why.empty()) return why;
+  }
+  for (int db = 0; db < kDatabaseCount; ++db) {
+    batch.put(record_names::flushes_of(db), kept.was_flushed(db) ? kept.bytes(db) : "");
+  }
+  return store.write(batch, true);
+}
+
+}  // namespace dyno

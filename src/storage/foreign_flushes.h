@@ -1,0 +1,24 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Takes the flushes of tokens that a node does not hold off its disk. They would remove keys that
+// it copies when it gains those tokens.
+#pragma once
+
+#include <string>
+#include <string_view>
+
+#include "engine/disk/rocks_store.h"
+#include "ring/core/range_set.h"
+
+namespace dyno {
+
+// "first last first last ...", in decimal.
+[[nodiscard]] std::string text_of_ranges(const RangeSet& ranges);
+[[nodiscard]] RangeSet ranges_of_text(std::string_view text);
+
+// First erases all keys outside of `held`, since files still have those that a flush hides. Returns
+// why it has failed; it must then be repeated before anything else is written.
+[[nodiscard]] std::string erase_foreign_flushes(RocksStore& store, const HashRule& rule,
+                                                const RangeSet& held);
+
+}  // namespace dyno
