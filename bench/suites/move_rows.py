@@ -85,9 +85,10 @@ class MoveRows:
         return words + [word for port in ring.ports for word in ("-e", "127.0.0.1:%d" % port)]
 
     def fill(self, ring: Contestant, keys: int, size: int) -> None:
+        for port in ring.ports:
+            await_status(port, r"^(NORMAL .*\n)+$")
         words = self.load_words(ring, keys, size) + ["--load", "-P", "32", "-n", "1"]
         subprocess.run(words, stdout=subprocess.DEVNULL, check=True)
-        ring.await_idle()
 
     def join(self, ring: Contestant, directory: str, *flags: str) -> Contestant:
         _, dc, rack, contact = ask(ring.ports[0], "STATUS").split()[:4]
