@@ -49,6 +49,14 @@ def await_status(port: int, pattern: str) -> float:
     return time.monotonic()
 
 
+def await_loaded(port: int) -> None:
+    with socket.create_connection(("127.0.0.1", port)) as link, link.makefile("rb") as replies:
+        link.sendall(b"PING\r\n")
+        while replies.readline().startswith(b"-LOADING"):
+            time.sleep(0.05)
+            link.sendall(b"PING\r\n")
+
+
 class MoveRows:
     def __init__(self, comparison: Any, root: str) -> None:
         self.comparison, self.root = comparison, root
@@ -86,7 +94,7 @@ class MoveRows:
 
     def fill(self, ring: Contestant, keys: int, size: int) -> None:
         for port in ring.ports:
-            await_status(port, r"^(NORMAL .*\n)+$")
+            await_loaded(port)
         words = self.load_words(ring, keys, size) + ["--load", "-P", "32", "-n", "1"]
         subprocess.run(words, stdout=subprocess.DEVNULL, check=True)
 
