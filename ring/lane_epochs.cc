@@ -9,7 +9,6 @@
 #include "protocol/change_messages.h"
 #include "protocol/check.h"
 #include "protocol/peer_codec.h"
-#include "ring/core/planted_fault.h"
 #include "ring/lane.h"
 #include "ring/steward.h"
 
@@ -118,7 +117,7 @@ std::string Lane::handle_epoch(const AcceptedLink& link, std::string_view body) 
   if (!read_body(body, &announced)) return "a broken epoch";
   if (announced.epoch <= topology_.epoch()) return "";
   if (!again_) outbox_.notes.emplace_back(EpochSeen{link.node});
-  not_yet_ = no_time_ = !is_planted(PlantedFault::kOvertakesEpoch);
+  not_yet_ = no_time_ = true;
   return "";
 }
 

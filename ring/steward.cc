@@ -61,8 +61,7 @@ void Steward::install(Now now, SharedDocument document) {
   members_.follow(now);
   pace_.follow();
   addresses_.follow();
-  const bool gains = !without(topology_.node(self_).ranges, before->node(self_).ranges).empty() &&
-                     !is_planted(PlantedFault::kKeepsActor);
+  const bool gains = !without(topology_.node(self_).ranges, before->node(self_).ranges).empty();
   if (gains) actor_lease_.begin_anew(store_.clock());
   store_.follow(shared_topology_);
   store_.adapt(gains);

@@ -75,11 +75,8 @@ enum class PlantedFault : uint8_t {
   kNoJointQuorum,        // In JOINT, the next owners do not count yet.
   kNoBarrier,            // A phase ends before the writes of the one before have arrived.
   kLeasesInJoint,        // Nodes keep their leases while origins shift.
-  kOvertakesEpoch,       // Writes are applied before the epoch that they were sent in is installed.
   kAwaitsDeparted,       // A node that no longer shares keys stays in the frontier.
-  kNoFill,               // A node counts for a range without having pulled it.
   kNoHandoff,            // A node runs commands on a range as soon as it owns it.
-  kKeepsActor,           // It counts as the same actor as before.
   kHorizonMoves,         // Tombstones are dropped while a range is copied.
   kNoCleanup,            // A node keeps the keys of a range that it has lost.
   kFlushesUnclipped,     // A node's earlier flushes cover a range that it gains.

@@ -3,8 +3,6 @@
 
 #include <algorithm>
 
-#include "ring/core/planted_fault.h"
-
 namespace dyno {
 namespace {
 
@@ -74,8 +72,7 @@ bool RangeFill::defers(NodeIndex node) const {
 }
 
 bool RangeFill::is_done() const {
-  return is_planted(PlantedFault::kNoFill) ||
-         std::ranges::all_of(sources_, [](const auto& each) { return each.second.is_pulled; });
+  return std::ranges::all_of(sources_, [](const auto& each) { return each.second.is_pulled; });
 }
 
 // Once the nearest holders have given their slots, little is left to do.

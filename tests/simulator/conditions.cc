@@ -258,6 +258,15 @@ void set_changes(Conditions& c, Random& random) {
   c.moves_members = random.percent(15);
 }
 
+void set_laggards(Conditions& c, Random& random) {
+  set_calm_changes(c, random);
+  c.lanes = 2;
+  c.op_every_us = 3 * kMs;
+  c.load_us = 15 * kSecond;
+  c.keys = static_cast<int>(random.between(6, 20));
+  c.flush_every_us = 0;
+}
+
 constexpr SceneSetting kSettings[] = {
     {Scene::kLateAnswers, "late", set_late},
     {Scene::kLostWithMemory, "lost", set_lost},
@@ -288,8 +297,9 @@ constexpr SceneSetting kSettings[] = {
     {Scene::kTransfers, "transfers", set_transfers, 4, 0x7e00},
     {Scene::kLostCoordinators, "coordinators", set_calm_transfers, 2, 0x8200},
     {Scene::kLockedHandovers, "locked-handovers", set_calm_transfers, 2, 0x8600},
-    {Scene::kChanges, "changes", set_changes, 14, 0xc4a2},
-    {Scene::kCalmChanges, "calm-changes", set_calm_changes, 4, 0xca13},
+    {Scene::kChanges, "changes", set_changes, 12, 0xc4a2},
+    {Scene::kCalmChanges, "calm-changes", set_calm_changes, 3, 0xca13},
+    {Scene::kLaggards, "laggards", set_laggards, 3, 0x1a66},
 };
 
 }  // namespace

@@ -109,6 +109,7 @@ enum class Scene : uint8_t {
   kLockedHandovers,
   kChanges,
   kCalmChanges,
+  kLaggards,
 };
 
 struct SceneSetting {

@@ -75,7 +75,27 @@ void World::note_epoch(NodeIndex proposer, const Topology& topology) {
     });
   }
   joined_ = static_cast<NodeIndex>(processes_.size());
-  if (scene_ == Scene::kChanges && document.phase != before) disturb_phase(proposer);
+  if (document.phase == before) return;
+  if (scene_ == Scene::kChanges) disturb_phase(proposer);
+  if (scene_ == Scene::kLaggards) hold_back(proposer);
+}
+
+// Some nodes learn of the phase late, and go on in the one before. Meanwhile their writes reach only
+// some of the others.
+void World::hold_back(NodeIndex proposer) {
+  for (NodeIndex node = 0; node < processes_.size() && !calm_; ++node) {
+    if (node == proposer || !operator_random_.percent(40)) continue;
+    probe<"scene: a node learns of an epoch late">();
+    const int64_t late_us = operator_random_.between(100, 450) * kMs;
+    for (const auto& [id, connection] : connections_) {
+      if (connection.from != node || !connection.there.open || !connection.back.open) continue;
+      if (connection.lane == 0) {
+        if (!connection.back.clogged) clog(id, false, late_us);
+      } else if (!connection.there.clogged && operator_random_.percent(50)) {
+        clog(id, true, late_us + operator_random_.below(800 * kMs));
+      }
+    }
+  }
 }
 
 // Faults that fall into the moment when a phase begins, which random ones would seldom meet.
@@ -294,7 +314,7 @@ void World::shrink(int tries) {
   const auto node = static_cast<NodeIndex>(operator_random_.below(std::ssize(processes_)));
   const RackNumber rack = topology_.node(node).rack_number;
   const std::vector<RackNumber> racks = topology_.dcs()[topology_.node(node).dc_index].racks;
-  const bool has_faults = scene_ == Scene::kChanges;
+  const bool has_faults = scene_ != Scene::kCalmChanges;
   const int64_t dice = operator_random_.below(100);
   if (dice < 10 && may_drop_racks() && racks.size() > (has_faults ? 2 : 1)) {
     probe<"operator: drops a rack">();

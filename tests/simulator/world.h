@@ -379,11 +379,12 @@ class World {
 
   // Operators.
   [[nodiscard]] bool has_operators() const {
-    return scene_ == Scene::kChanges || scene_ == Scene::kCalmChanges;
+    return scene_ == Scene::kChanges || scene_ == Scene::kCalmChanges || scene_ == Scene::kLaggards;
   }
   [[nodiscard]] SharedTopology install(NodeIndex node, const SharedDocument& document);
   void note_epoch(NodeIndex proposer, const Topology& topology);
   void disturb_phase(NodeIndex proposer);
+  void hold_back(NodeIndex proposer);
   void lose_document(NodeIndex node);
   [[nodiscard]] NodeIndex draw_contact();
   void ask_for(const MemberEdit& edit);
