@@ -124,8 +124,7 @@ bool ChangeLeader::drop_absent(Now now, RingDocument* wanted) const {
       has_changed = true;
     } else if (joins && is_down_for(now, node, options_.joiner_patience_us) &&
                (member.next.empty() || may_abort(*wanted))) {
-      if (!member.next.empty()) abort_change(wanted);
-      member.role = Role::kSpare;
+      drop_joiner(node, wanted);
       has_changed = true;
     }
   }

@@ -239,6 +239,30 @@ EditRefusal apply_edit(const MemberEdit& edit, MemberFacts facts, RingDocument* 
   return Editor(edit, std::move(facts), document).run();
 }
 
+void drop_joiner(NodeIndex joiner, RingDocument* document) {
+  std::vector<Member>& members = document->members;
+  if (!members[joiner].next.empty()) abort_change(document);
+  members[joiner].role = Role::kSpare;
+  const Layout layout = settled_layout(*document);
+  RackSet with_owners;
+  RackSet with_active;
+  for (NodeIndex node = 0; node < members.size(); ++node) {
+    if (has_ranges(layout[node])) with_owners.insert(members[node].rack);
+    if (members[node].role == Role::kActive) with_active.insert(members[node].rack);
+  }
+  const RackNumber rack = members[joiner].rack;
+  const bool is_new = !with_owners.contains(rack);
+  for (NodeIndex node = 0; node < members.size(); ++node) {
+    Member& member = members[node];
+    if (member.role == Role::kLeaving && has_ranges(layout[node])) {
+      const bool drops_rack = !with_active.contains(member.rack);
+      if (member.rack == rack || (is_new && drops_rack)) member.role = Role::kActive;
+    } else if (member.role == Role::kActive && member.tokens.empty()) {
+      if (is_new && !with_owners.contains(member.rack)) member.role = Role::kSpare;
+    }
+  }
+}
+
 NodeIndex member_for(const Applicant& applicant, const MemberFacts& facts,
                      const RingDocument& document) {
   const PeerAddress address{applicant.host, applicant.port};

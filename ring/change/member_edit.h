@@ -33,6 +33,10 @@ struct EditRefusal {
 // lose the last copy of keys, exceed a node's memory, or remove half of the nodes or more.
 [[nodiscard]] EditRefusal apply_edit(const MemberEdit& edit, MemberFacts facts,
                                      RingDocument* document);
+// Makes a spare of a node that was to get ranges, and cancels what may have counted on it: that
+// nodes leave its rack and, if that rack is new, that any rack is added or dropped.
+// REQUIRES: may_abort(), if the running change gives it ranges.
+void drop_joiner(NodeIndex joiner, RingDocument* document);
 // The member that the applicant is, or replaces: the one of its name or, if its name is its
 // address, the one at that address. kNoNode: none.
 [[nodiscard]] NodeIndex member_for(const Applicant& applicant, const MemberFacts& facts,

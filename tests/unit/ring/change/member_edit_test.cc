@@ -105,6 +105,37 @@ TEST_CASE("removing a node that gains ranges aborts the change, and the others t
   CHECK(ring.share(other) == 0.5);
 }
 
+TEST_CASE("a node does not leave when the one that was to replace it is given up") {
+  for (const ChangePhase phase : {ChangePhase::kStable, ChangePhase::kCopy, ChangePhase::kJoint}) {
+    ChangingRing ring({{0}, {0}});
+    const NodeIndex joiner = ring.join("r1");
+    const NodeIndex other = ring.join("r2");
+    REQUIRE(ring.edit({.leave = {0}}) == "");
+    if (phase != ChangePhase::kStable) ring.go_to(phase);
+    drop_joiner(joiner, &ring.document);
+    if (ring.document.is_aborting) ring.settle();
+    ring.settle();
+    CHECK(ring.document.members[joiner].role == Role::kSpare);
+    CHECK(ring.share(0) == 1);
+    CHECK(ring.share(other) == 0.5);
+  }
+}
+
+TEST_CASE("a data center is not replaced by a part of the new one") {
+  ChangingRing ring({{0}, {0}});
+  const NodeIndex joiner = ring.join("r1", "far");
+  const NodeIndex other = ring.join("r2", "far");
+  MemberEdit plan{.may_drop_racks = true};
+  plan.add = {joiner, other};
+  plan.leave = {0, 1};
+  REQUIRE(ring.edit(plan) == "");
+  ring.go_to(ChangePhase::kCopy);
+  const Layout before = ring.document.layout();
+  drop_joiner(joiner, &ring.document);
+  CHECK(ring.document.phase == ChangePhase::kStable);
+  CHECK(target_layout(ring.document) == before);
+}
+
 TEST_CASE("a document follows only its own ancestors") {
   ChangingRing ring({{0}, {0}});
   ring.join("r1");
