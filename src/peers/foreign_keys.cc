@@ -41,6 +41,8 @@ size_t ForeignKeys::erase_part(SlotIndex slot, const RangeSet& foreign) {
 
 bool ForeignKeys::erase_some(int64_t unix_ms) {
   constexpr size_t kKeysAtOnce = 16384;
+  // A long command may have the slot, and this thread must go on answering heartbeats.
+  constexpr int64_t kSlotPatienceUs = 5000;
   Keyspace& keyspace = replica_.keyspace();
   size_t erased = 0;
   const RangeSet all_foreign = without({&kAllTokens, 1}, replica_.ranges());
@@ -50,7 +52,8 @@ bool ForeignKeys::erase_some(int64_t unix_ms) {
     if (!intersect(all_foreign, {&tokens, 1})) continue;
     const bool is_full = replica_.log() != nullptr && !replica_.log()->has_room();
     if (erased >= kKeysAtOnce || is_full) return false;
-    const std::lock_guard lock(keyspace.slot(slot).lock);
+    const SlotLock::Guard guard = keyspace.slot(slot).lock.guard_within(kSlotPatienceUs);
+    if (!guard) return false;
     const bool is_split = intersect(replica_.ranges(), {&tokens, 1});
     const std::optional<size_t> count =
         is_split ? erase_part(slot, all_foreign) : erase_slot(slot, unix_ms);
@@ -60,7 +63,8 @@ bool ForeignKeys::erase_some(int64_t unix_ms) {
   // Last, since the disk would give back the keys that they have removed.
   FlushMap flushes;
   {
-    const std::lock_guard lock(keyspace.slot(0).lock);
+    const SlotLock::Guard guard = keyspace.slot(0).lock.guard_within(kSlotPatienceUs);
+    if (!guard) return false;
     flushes = replica_.flushes();
   }
   if (!flushes.keep_only(replica_.ranges()) || is_planted(PlantedFault::kFlushesUnclipped)) {

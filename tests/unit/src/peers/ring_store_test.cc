@@ -355,6 +355,22 @@ TEST_CASE("writes that came together wait together while a long command has the 
   CHECK(f.node("EXISTS " + free + " " + taken) == ":2\r\n");
 }
 
+TEST_CASE("the erasing of foreign keys does not wait for a long command") {
+  Fixture f;
+  const std::string foreign = f.key("foreign", false);
+  f.node("SET " + foreign + " v");
+  f.node.replica.set_ranges(f.topology.node(f.self).held);
+  RingStore store = f.store();
+  for (const SlotIndex slot : {slot_of(f.token(foreign)), SlotIndex{0}}) {
+    SlotLock& lock = f.node.client.keyspace().slot(slot).lock;
+    lock.lock();
+    CHECK_FALSE(store.drop_foreign());
+    lock.unlock();
+  }
+  CHECK(store.drop_foreign());
+  CHECK(f.node("EXISTS " + foreign) == ":0\r\n");
+}
+
 TEST_CASE("the pages of a slot have each key once, and a removed key that is written again") {
   Fixture f;
   const std::string tag = "{" + f.key("tag", true) + "}";
