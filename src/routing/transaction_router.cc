@@ -13,6 +13,8 @@
 #include "src/acl/acl.h"
 #include "src/peers/request_text.h"
 #include "src/routing/cross_owner.h"
+#include "src/routing/script_keys.h"
+#include "src/routing/split_command.h"
 
 namespace dyno {
 namespace {
@@ -74,6 +76,16 @@ bool lacks_watch(const Client& client, std::span<const RequestKey> keys) {
   return !client.failed_watches.empty() && std::ranges::any_of(keys, [&](const RequestKey& key) {
     return client.failed_watches.contains({key.db, key.name});
   });
+}
+
+// The error of a script in a transaction is inside the reply, where ClientReplies does not look.
+InFlightRequests::Then noting_script_errors(InFlightRequests::Then then) {
+  return [then = std::move(then)](std::string reply) {
+    if (reply.find("-ERR Script") != std::string::npos) {
+      for (const std::string& each : replies_of_exec(reply)) note_script_error(each);
+    }
+    then(std::move(reply));
+  };
 }
 
 }  // namespace
@@ -221,12 +233,9 @@ Take TransactionRouter::take_with_locks(Client& client, RoutedRequest request,
   const bool may_use_any = std::ranges::any_of(
       client.queue, [this](const auto& each) { return runs_script(each) || is_wide(each); });
   if (db != client.db || may_use_any) hold_pipeline(client);
-  const bool selects = db != client.db;
-  cross_->run_transaction(
-      client, std::move(request),
-      selects ? selecting(client.id, place, db) : [this, place, id = client.id](std::string reply) {
-        replies_.settle(id, place, std::move(reply));
-      });
+  InFlightRequests::Then then = selecting(client.id, place, db);
+  if (may_use_any) then = noting_script_errors(std::move(then));
+  cross_->run_transaction(client, std::move(request), std::move(then));
   leave_multi(client);
   return Take::kTaken;
 }
@@ -329,7 +338,10 @@ Take TransactionRouter::take_exec(Client& client) {
   const bool reaches_keys = has_script && request.facts.scripts_reach_keys;
   if (db != client.db || has_all_keys || reaches_keys) hold_pipeline(client);
   leave_multi(client);
-  if (db == client.db) {
+  if (has_script) {
+    in_flight_.ask(client.id, std::move(request),
+                   noting_script_errors(selecting(client.id, place, db)));
+  } else if (db == client.db) {
     in_flight_.forward(client.id, place, std::move(request));
   } else {
     in_flight_.ask(client.id, std::move(request), selecting(client.id, place, db));

@@ -199,6 +199,13 @@ class Commands(unittest.TestCase):
         self.assertGreater(self.round_trips(lambda: client.must(*tagged)), 0)
         self.assertEqual(self.round_trips(lambda: self.assertEqual(client.must(*tagged), 2)), 0)
 
+    def test_a_script_in_multi_learns_that_it_needs_locks(self):
+        tagged = "{%s}n" % self.a
+        script = ("EVAL", "return redis.call('INCR', ARGV[1])", 1, tagged)
+        self.client.must(*script, tagged)
+        self.assertIn(b"non declared key", transaction(self.client, (*script, self.b))[0])
+        self.assertEqual(transaction(self.client, (*script, self.b)), [1])
+
     def test_watch(self):
         # The primary of a key watches it itself.
         for node in self.entry, self.ring.nodes[0]:
