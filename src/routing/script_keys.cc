@@ -78,10 +78,13 @@ class Examiner {
       : commands_(commands), all_(lexemes_of(text)), concatenates_(contains(all_, "..")) {}
 
   ScriptKeys run() {
-    for (size_t i = 0; i < all_.size(); ++i) {
-      if (at(i) == "=") bind_assignment(i);
-      if (at(i) == "for") bind_loop(i);
-      if (at(i) == "function") bind_parameters(i);
+    // Each further pass follows a name into one more function.
+    constexpr int kPassesMax = 8;
+    bind_names(/*follows_calls=*/false);
+    for (int pass = 0; pass < kPassesMax && !functions_.empty(); ++pass) {
+      const auto before = names_;
+      bind_names(/*follows_calls=*/true);
+      if (names_ == before) break;
     }
     ScriptKeys worst = ScriptKeys::kDeclared;
     for (size_t i = 0; i < all_.size(); ++i) {
@@ -158,6 +161,15 @@ class Examiner {
     known = std::max(known, use);
   }
 
+  void bind_names(bool follows_calls) {
+    for (size_t i = 0; i < all_.size(); ++i) {
+      if (at(i) == "=") bind_assignment(i);
+      if (at(i) == "for") bind_loop(i);
+      if (at(i) == "function") bind_parameters(i);
+      if (follows_calls && at(i + 1) == "(") bind_arguments(i);
+    }
+  }
+
   void bind_assignment(size_t equals) {
     size_t first = equals - 1;
     if (equals == 0 || !is_identifier(at(first))) return;
@@ -185,10 +197,30 @@ class Examiner {
     }
   }
 
-  void bind_parameters(size_t i) {
+  void bind_parameters(size_t keyword) {
+    size_t i = keyword;
     while (i < all_.size() && at(i) != "(") ++i;
+    if (i > keyword + 1) {
+      functions_[at(i - 1)] = i;
+    } else if (keyword >= 2 && at(keyword - 1) == "=") {
+      functions_[at(keyword - 2)] = i;
+    }
     for (++i; i < all_.size() && at(i) != ")"; ++i) {
       if (is_identifier(at(i)) && !is_keys(i)) bind(at(i), ScriptKeys::kOpaque);
+    }
+  }
+
+  void bind_arguments(size_t name) {
+    const auto function = functions_.find(at(name));
+    if (function == functions_.end() || function->second == name + 1) return;
+    size_t parameter = function->second + 1;
+    for (const Range& value : expressions(name + 2)) {
+      if (value.begin == value.end || !is_identifier(at(parameter))) return;
+      const bool is_all_keys = value.end == value.begin + 1 && is_keys(value.begin);
+      bind(at(parameter),
+           is_all_keys ? use_of_name(at(value.begin), ScriptKeys::kDeclared) : use_of(value));
+      if (at(parameter + 1) != ",") return;
+      parameter += 2;
     }
   }
 
@@ -226,8 +258,9 @@ class Examiner {
   const std::vector<std::string_view> all_;
   const bool concatenates_;
   std::map<std::string_view, ScriptKeys> names_;
-  std::set<std::string_view> callers_;  // Other names of redis.call,
-  std::set<size_t> aliases_;            // and where they are given.
+  std::map<std::string_view, size_t> functions_;  // Where their parameter lists open.
+  std::set<std::string_view> callers_;            // Other names of redis.call,
+  std::set<size_t> aliases_;                      // and where they are given.
 };
 
 }  // namespace

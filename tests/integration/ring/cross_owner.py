@@ -206,6 +206,15 @@ class Commands(unittest.TestCase):
         self.assertIn(b"non declared key", transaction(self.client, (*script, self.b))[0])
         self.assertEqual(transaction(self.client, (*script, self.b)), [1])
 
+    def test_a_helper_function_may_be_given_an_undeclared_key(self):
+        script = """local function count(name) return redis.call('INCR', name) end
+            count(KEYS[1]) if ARGV[1] then return count(ARGV[1]) end"""
+        self.client.must("EVAL", script, 1, self.a)
+        self.assertEqual(self.client.call("EVAL", script, 1, self.a, self.b), 1)
+        script = """local function drop(keys) return redis.call('DEL', unpack(keys)) end
+            return drop(ARGV)"""
+        self.assertEqual(self.client.call("EVAL", script, 1, self.a, self.b), 1)
+
     def test_watch(self):
         # The primary of a key watches it itself.
         for node in self.entry, self.ring.nodes[0]:

@@ -49,6 +49,18 @@ TEST_CASE("keys from elsewhere") {
   expect(ScriptKeys::kWide, {"redis.call('scan', 0)", "redis.call('SORT', KEYS[1], 'BY', 'w*')"});
 }
 
+TEST_CASE("keys are followed into helper functions") {
+  expect(ScriptKeys::kComputed,
+         {"local function get(name) redis.call('GET', name) end get(KEYS[1]) get(ARGV[1])",
+          "local get = function(n, name) redis.call('GET', name) end get(1, 'total')",
+          "local function f(a) redis.call('GET', a) end local function g(b) f(b) end g(ARGV[1])",
+          "local function drop(keys) redis.call('DEL', unpack(keys)) end drop(ARGV)"});
+  expect(ScriptKeys::kOpaque,
+         {"local function set(name, to) redis.call('SET', name, to) end set(KEYS[1], ARGV[1])"});
+  expect(ScriptKeys::kDeclared,
+         {"local function drop(keys) redis.call('DEL', unpack(keys)) end drop(KEYS)"});
+}
+
 TEST_CASE("any piece of a script can be examined") {
   const std::string_view text =
       "#!lua\nlocal a, b = KEYS[1], 'x\\'' for k, v in pairs(KEYS) do redis.call('ZUNION', 2, a, "
