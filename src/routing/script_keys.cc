@@ -90,7 +90,10 @@ class Examiner {
     for (size_t i = 0; i < all_.size(); ++i) {
       const size_t size = callers_.contains(at(i)) && at(i + 1) == "(" ? 1 : caller_size(i);
       if (size != 0 && at(i + size) == "(") {
-        worst = std::max(worst, examine_call(i + size));
+        const ScriptKeys use = examine_call(i + size);
+        // The script would swallow the error by which a node learns that it needs locks.
+        const bool hides_refusal = use == ScriptKeys::kComputed && at(i + size - 1) == "pcall";
+        worst = std::max(worst, hides_refusal ? ScriptKeys::kUndeclared : use);
       } else if ((size != 0 && !aliases_.contains(i)) || (is_api(i) && at(i + 1) != ".")) {
         worst = std::max(worst, ScriptKeys::kOpaque);
       }

@@ -15,7 +15,7 @@
 
 namespace dyno {
 
-// One of kDeclared, kOpaque, kComputed and kWide. In a library, `keys` stands for KEYS.
+// Never kUnexamined, kOpaqueSeen or kComputedSeen. In a library, `keys` stands for KEYS.
 [[nodiscard]] ScriptKeys examine_script(std::string_view text, const CommandTable& commands);
 
 // The script of an EVAL or its kin, examined; null if this node does not have it.

@@ -215,6 +215,12 @@ class Commands(unittest.TestCase):
             return drop(ARGV)"""
         self.assertEqual(self.client.call("EVAL", script, 1, self.a, self.b), 1)
 
+    def test_pcall_reaches_another_owner_after_a_run_that_did_not(self):
+        tagged = "{%s}n" % self.a
+        script = ("EVAL", "return type(redis.pcall('INCR', ARGV[1]))", 1, tagged)
+        for key in tagged, self.b:
+            self.assertEqual(self.client.must(*script, key), b"number")
+
     def test_watch(self):
         # The primary of a key watches it itself.
         for node in self.entry, self.ring.nodes[0]:

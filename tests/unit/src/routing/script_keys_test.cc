@@ -46,6 +46,7 @@ TEST_CASE("keys from elsewhere") {
        "local key = KEYS[1] or ARGV[1] redis.call('GET', key)",
        "local id = redis.call('LPOP', KEYS[1]) redis.call('GET', id)", "redis.call(unpack(ARGV))",
        "local function get(name) redis.call('GET', name) end get(KEYS[1] .. 'x')"});
+  expect(ScriptKeys::kUndeclared, {"redis.pcall('GET', ARGV[1])"});
   expect(ScriptKeys::kWide, {"redis.call('scan', 0)", "redis.call('SORT', KEYS[1], 'BY', 'w*')"});
 }
 
