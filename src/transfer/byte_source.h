@@ -25,7 +25,12 @@ class ByteSource {
 
   // Adds to the unread bytes, and may wait for that. False at the end, and after a failure.
   [[nodiscard]] bool fill() {
-    buffer_.shrink(kKeptBytes);
+    // The room for a large value counts towards maxmemory, so it does not stay.
+    if (buffer_.capacity() > kKeptBytes && buffer_.size() < kReadBytes) {
+      ByteBuffer smaller;
+      smaller.append(buffer_.view());
+      buffer_.swap(smaller);
+    }
     return read_into(&buffer_);
   }
   [[nodiscard]] bool fill_to(size_t size) {

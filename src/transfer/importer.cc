@@ -74,6 +74,8 @@ bool Importer::add(const RdbRecord& record) {
 
 bool Importer::add_key(const RdbRecord& record) {
   if (!pipeline_.set_repeatable(true) || !pipeline_.select(record.db)) return false;
+  constexpr size_t kKeptBytes = size_t{1} << 20;
+  if (payload_.capacity() > kKeptBytes) std::string().swap(payload_);
   payload_.assign(1, static_cast<char>(record.type)).append(record.body);
   int64_t deadline_ms = std::max<int64_t>(record.deadline_ms, 0);
   bool is_timed = options_.holds_deadlines && deadline_ms != 0;

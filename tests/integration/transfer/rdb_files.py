@@ -114,6 +114,13 @@ class StartTest(FileTest):
         with Dyno("--appendonly", "yes", folder=self.folder) as node:
             require_same(all_data(node), expected)
 
+    def test_a_node_with_a_disk_loads_more_than_its_memory(self):
+        strings = [string_key(b"k%d" % i, bytes(20_000)) for i in range(1500)]
+        long_list = b"\x01\x01l\x7f\xff" + (b"\x42\x00" + bytes(512)) * 0x3fff
+        self.write(rdb(*strings[:1000], long_list, *strings[1000:]))
+        with Dyno("--storage-mode=spill", "--maxmemory=20mb", folder=self.folder) as node:
+            self.assertEqual([node.must("DBSIZE"), node.must("LLEN", "l")], [1501, 0x3fff])
+
     def test_a_failed_load_never_becomes_the_nodes_own_data(self):
         self.write(rdb(string_key(b"first", b"1"), b"\x02\x03set\x02\x01a\x01a"))
         self.assertRegex(self.refusal_to_start("--storage-mode=durable"), "set.*Bad data format")
