@@ -15,6 +15,16 @@ namespace {
 
 constexpr std::chrono::seconds kFollowerPause{1};
 
+// What an import that ends in this state may lack of its source's data, if anything.
+std::string lack_of_import(const ImportStatus& status) {
+  using Phase = ImportStatus::Phase;
+  const std::string cause = status.error.empty() ? "" : ": " + status.error;
+  if (status.is_partial) return "its data is incomplete" + cause;
+  if (status.phase == Phase::kNone || status.phase == Phase::kStreaming) return "";
+  if (status.history.empty()) return "nothing was imported" + cause;
+  return "it lacks any writes of the source after offset " + std::to_string(status.offset) + cause;
+}
+
 }  // namespace
 
 Follower::Follower(const TransferContext& context) : context_(context) {}
@@ -152,21 +162,18 @@ std::string Follower::end() {
     import_.reset();
     followed_.reset();
   }
-  std::string error;
-  if (status.is_partial) {
-    error = "the import has ended, but its data is incomplete: " + status.error;
-  } else if (!failure.why.empty()) {
-    error = "the import has ended, but not all its keys can expire yet: " + failure.why;
+  std::string lack = lack_of_import(status);
+  if (!failure.why.empty()) {
+    lack += (lack.empty() ? "" : "; and ");
+    lack += "not all its keys can expire yet: " + failure.why;
   }
-  if (!error.empty()) {
-    context_.warn(error);
-  } else if (status.phase == ImportStatus::Phase::kStreaming || status.error.empty()) {
+  if (lack.empty()) {
     context_.log.write(LogLevel::kNotice, "the import has ended",
                        {{"offset", std::to_string(status.offset)}});
-  } else {
-    context_.log.write(LogLevel::kWarning, "the import has ended without a link to its source",
-                       {{"offset", std::to_string(status.offset)}, {"reason", status.error}});
+    return "";
   }
+  std::string error = "the import has ended, but " + lack;
+  context_.warn(error);
   return error;
 }
 

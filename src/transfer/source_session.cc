@@ -194,7 +194,11 @@ bool SourceSession::follow_stream() {
       if (!acknowledge()) return false;
     }
     const Wish wish = parts_.wish();
-    if (wish == Wish::kEnd || (wish == Wish::kCatchUp && has_caught_up())) return true;
+    if (wish == Wish::kEnd) return true;
+    // A link that the network has cut is as quiet as one that has caught up.
+    if (wish == Wish::kCatchUp && has_caught_up()) {
+      return why_unanswered_.empty() || link_.fail(why_unanswered_);
+    }
     if (!link_.fill_within(kStreamWaitMs)) break;
   }
   if (last_offset_ > offset_) {
@@ -247,9 +251,10 @@ bool SourceSession::has_caught_up() {
 }
 
 // On a connection of its own, since a replica's cannot ask. Its user may lack the permission.
-std::optional<int64_t> SourceSession::ask_for_offset() const {
-  ServerLink link([this] { return parts_.wish() != Wish::kEnd; }, kEndingPatienceUs / 2000);
-  const auto reply = greet(link) ? link.must({"INFO", "replication"}) : std::nullopt;
+std::optional<int64_t> SourceSession::ask_for_offset() {
+  ServerLink link([this] { return parts_.wish() != Wish::kEnd; }, kEndingPatienceUs / 1000);
+  const auto reply = greet(link) ? link.call({"INFO", "replication"}) : std::nullopt;
+  if (!reply) why_unanswered_ = link.error();
   if (!reply || reply->find(history_) == reply->npos) return std::nullopt;
   return info_number(*reply, "master_repl_offset");
 }

@@ -51,7 +51,7 @@ class SourceSession {
   [[nodiscard]] bool follow_stream();
   [[nodiscard]] bool apply_received(CommandReader& reader);
   [[nodiscard]] bool has_caught_up();
-  [[nodiscard]] std::optional<int64_t> ask_for_offset() const;
+  [[nodiscard]] std::optional<int64_t> ask_for_offset();
   [[nodiscard]] bool acknowledge();
   // The data cannot be continued from here. Returns false.
   bool give_up(ImportFailure failure);
@@ -68,6 +68,7 @@ class SourceSession {
   int64_t catching_up_since_us_ = 0;
   int64_t busy_until_us_ = 0;           // Before this, the silence of the source does not count.
   std::optional<int64_t> last_offset_;  // To catch up with, if the source has told it.
+  std::string why_unanswered_;          // The question for that offset got no reply at all.
 };
 
 }  // namespace dyno

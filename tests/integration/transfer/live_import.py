@@ -161,6 +161,27 @@ class SingleNodeTest(unittest.TestCase):
             self.assertEqual(node.must("KEYS", "*"), [b"n"])
             self.assertIn("left out: the command", node.log())
 
+    def test_a_cut_over_without_the_source_is_an_error_that_ends_the_import(self):
+        def require_error(message):
+            self.assertRegex(node.call("REPLICAOF", "NO", "ONE"), message)
+            self.assertEqual(node.info()["role"], "master")
+            node.must("SET", "own", 1)
+
+        with Redis() as redis, Dyno() as node, link_to(redis) as link:
+            redis.must("SET", "k", 1)
+            with outage(link):
+                node.must("REPLICAOF", "127.0.0.1", link.port)
+                require_error(b"^ERR .*nothing was imported")
+            follow(node, link.port)
+            link.hold()
+            redis.must("SET", "k", 2)
+            require_error(b"^ERR .*lacks any writes")
+            self.assertEqual(node.must("GET", "k"), b"1")
+            follow(node, redis.port)
+            redis.kill()
+            require_error(b"^ERR .*lacks any writes")
+            self.assertEqual(node.must("GET", "k"), b"2")
+
     def test_keys_expire_after_a_crash_during_the_import(self):
         with Redis() as redis, Dyno("--storage-mode=durable") as node:
             follow(node, redis.port)
@@ -265,7 +286,7 @@ class RingTest(unittest.TestCase):
             second = RingNode(ring.nodes[3])
             second.must("REPLICAOF", "127.0.0.1", redis.port)
             await_true(second.info, lambda: "another node" in second.info()["import_error"])
-            cut_over(second)
+            self.assertRegex(second.call("REPLICAOF", "NO", "ONE"), b"^ERR .*nothing was imported")
             redis.must("INCR", "k2")
             redis.must("RENAME", "k1", "renamed")
             cut_over(node)
