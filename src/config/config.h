@@ -179,6 +179,7 @@ struct Config {
     std::atomic<StorageMode> mode{StorageMode::kOff};
     ConfigText path;
     std::atomic<StorageFsync> fsync{StorageFsync::kEverysec};
+    std::atomic<bool> await_write{false};
     std::atomic<bool> salvage{false};
     std::atomic<int64_t> scrub_interval_s{0};  // 0: never
     std::atomic<int64_t> queue_bytes_max{0};

@@ -352,6 +352,13 @@ void add_storage_rows(std::vector<ConfigRow>& rows, Config& config) {
         .doc = "What an acknowledged write survives. always: a power loss; the reply waits for a "
                "sync, which clients share. everysec: a power loss, except for the last second. no: "
                "a crash of the process."},
+       {.name = "storage.await_write",
+        .shape = flag(),
+        .fallback = "no",
+        .number = bind(storage.await_write),
+        .doc = "With storage.fsync = everysec, a reply waits until the operating system has the "
+               "write, which then survives a crash of the process, as in Redis. appendonly yes "
+               "turns it on."},
        {.name = "storage.salvage",
         .shape = flag(),
         .fallback = "no",

@@ -201,6 +201,10 @@ void RedisTranslator::choose_persistence(const Config& config, const ConfigPlace
     out.refuse(*append_only_, "appendonly",
                "expected no, since storage.mode is not durable at " + places.at("storage.mode"));
   }
+  // Redis writes to its log before it replies, whatever appendfsync says.
+  if (append_only_ && !places.contains("storage.await_write")) {
+    out.set(*append_only_, "storage.await_write", "yes");
+  }
   // Redis keeps its data over a restart unless it is told not to.
   if (!file_.empty() && !places.contains("rdb.save") && !is_durable && config.ring.seeds.empty() &&
       config.ring.join.empty()) {

@@ -120,7 +120,8 @@ void WriteLog::stop() {
 }
 
 bool WriteLog::replies_wait() const {
-  return config_.fsync.load(std::memory_order_relaxed) != StorageFsync::kEverysec;
+  return config_.fsync.load(std::memory_order_relaxed) != StorageFsync::kEverysec ||
+         config_.await_write.load(std::memory_order_relaxed);
 }
 
 void WriteLog::append(std::span<const std::string_view> frames) {

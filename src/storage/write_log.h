@@ -8,6 +8,7 @@
 //   safe       position up to which storage.fsync's promise holds: at `always` synced to disk, at
 //              `no` handed to the system. At `everysec` replies do not wait, but writers do when
 //              the disk is late: when the oldest unwritten frame has waited for a second.
+//              With storage.await_write, replies wait at `everysec` as they do at `no`.
 //
 // When the disk fails, commands that write are refused with the reason, and reads continue. What it
 // has missed is kept, and written in order when it recovers, which is tried twice a second: so a

@@ -75,13 +75,15 @@ def debians_file_starts_a_daemon(folder):
 def appendonly_survives_a_kill(folder):
     port = free_port()
     words = ["redis-server", "--save", "", "--appendonly", "yes", "--loglevel warning"]
-    words += ["--appendfsync", "always", "--port", port, "--bind", "127.0.0.1", "127.0.0.2"]
+    words += ["--appendfsync", "everysec", "--port", port, "--bind", "127.0.0.1", "127.0.0.2"]
     process = start(folder, port, *words)
-    same(call(port, "SET", "kept", "1", host="127.0.0.2"), b"OK")
-    process.kill()
+    with resp_client.Client(port, "127.0.0.2") as client:
+        for _ in range(300):
+            client.must("INCR", "kept")
+        process.kill()
     process.wait()
     start(folder, port, *words)
-    same(call(port, "GET", "kept"), b"1")
+    same(call(port, "GET", "kept"), b"300")
     same(call(port, "CONFIG", "GET", "appendonly")[1], b"yes")
     folder.write("redis.conf", "bind 127.0.0.1\nappendonly no\n")
     done = folder.run("redis.conf", "--check-config")
