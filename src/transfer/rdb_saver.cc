@@ -24,6 +24,29 @@ bool is_other_than_rdb(const std::filesystem::path& path) {
                                    !file.unread().starts_with("VALKEY"));
 }
 
+// The first field of such a file is dyno-ver.
+bool is_written_by_dyno(const std::filesystem::path& path) {
+  constexpr size_t kHeadBytes = 32;
+  FileSource file(path);
+  return file.fill() &&
+         file.unread().substr(0, kHeadBytes).find("dyno-ver") != std::string_view::npos;
+}
+
+// A file that the node has not loaded may be the only copy of its data. Returns the error.
+std::string set_unloaded_file_aside(const TransferContext& context,
+                                    const std::filesystem::path& path) {
+  std::error_code error;
+  if (!std::filesystem::is_regular_file(path, error)) return "";
+  const bool is_own = is_written_by_dyno(path);
+  if (is_own && context.is_durable()) return "";
+  const std::string kept = path.string() + (is_own ? ".previous" : ".unused");
+  std::filesystem::rename(path, kept, error);
+  if (error) return "cannot rename " + path.string() + ": " + error.message();
+  context.log.write(LogLevel::kWarning, "an RDB file that was not loaded is kept under a new name",
+                    {{"file", kept}});
+  return "";
+}
+
 }  // namespace
 
 std::filesystem::path rdb_path_of(const Config& config) {
@@ -163,6 +186,9 @@ std::string RdbSaver::write_file() {
                                       [this](const std::string& text) { context_.warn(text); });
   // A new snapshot of the source may have begun meanwhile.
   if (result.error.empty()) result.error = refusal_();
+  if (result.error.empty() && !is_from_file_.load() && state().count == 0) {
+    result.error = file.flush() ? set_unloaded_file_aside(context_, path) : file.error();
+  }
   if (result.error.empty() && !file.replace(path)) result.error = file.error();
   std::error_code ignored;
   std::filesystem::remove(fresh, ignored);

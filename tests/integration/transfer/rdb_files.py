@@ -164,6 +164,17 @@ class SaveTest(FileTest):
                 self.assertEqual(node.process.wait(PATIENCE), 0)
                 self.assertEqual(node.start().must("DBSIZE"), count)
 
+    def test_a_file_that_was_not_loaded_is_kept(self):
+        of_redis = rdb(string_key(b"precious", b"1"))
+        with Dyno("--storage-mode=durable", "--save=5000 1", folder=self.folder) as node:
+            self.write(of_redis)
+            for _ in range(2):
+                self.assertEqual(node.stop(), 0)
+                node.start()
+        names = sorted(name for name in os.listdir(self.folder) if name.startswith("dump"))
+        self.assertEqual(names, ["dump.rdb", "dump.rdb.unused"])
+        self.assertEqual(read(self.dump + ".unused"), of_redis)
+
     def test_every_acknowledged_write_is_in_the_last_file(self):
         def count_up():
             with node.client() as client, self.assertRaises((Closed, OSError)):
