@@ -32,18 +32,15 @@ bool is_written_by_dyno(const std::filesystem::path& path) {
          file.unread().substr(0, kHeadBytes).find("dyno-ver") != std::string_view::npos;
 }
 
-// A file that the node has not loaded may be the only copy of its data. Returns the error.
-std::string set_unloaded_file_aside(const TransferContext& context,
-                                    const std::filesystem::path& path) {
+// Returns the error.
+std::string set_rdb_aside(const Log& log, const std::filesystem::path& path) {
   std::error_code error;
   if (!std::filesystem::is_regular_file(path, error)) return "";
-  const bool is_own = is_written_by_dyno(path);
-  if (is_own && context.is_durable()) return "";
-  const std::string kept = path.string() + (is_own ? ".previous" : ".unused");
+  const std::string kept = path.string() + (is_written_by_dyno(path) ? ".previous" : ".unused");
   std::filesystem::rename(path, kept, error);
   if (error) return "cannot rename " + path.string() + ": " + error.message();
-  context.log.write(LogLevel::kWarning, "an RDB file that was not loaded is kept under a new name",
-                    {{"file", kept}});
+  log.write(LogLevel::kWarning, "the old RDB file is kept, since the node may lack its data",
+            {{"file", kept}});
   return "";
 }
 
@@ -171,6 +168,12 @@ std::string RdbSaver::run_job(Writers writers) {
   return error;
 }
 
+bool RdbSaver::may_be_only_copy(const std::filesystem::path& path) const {
+  if (keeps_old_file_.load()) return true;
+  if (is_from_file_.load() || state().count != 0) return false;
+  return !context_.is_durable() || !is_written_by_dyno(path);
+}
+
 std::string RdbSaver::write_file() {
   const std::filesystem::path path = rdb_path_of(context_.config);
   if (is_other_than_rdb(path)) return path.string() + " exists, and is no RDB file";
@@ -186,8 +189,9 @@ std::string RdbSaver::write_file() {
                                       [this](const std::string& text) { context_.warn(text); });
   // A new snapshot of the source may have begun meanwhile.
   if (result.error.empty()) result.error = refusal_();
-  if (result.error.empty() && !is_from_file_.load() && state().count == 0) {
-    result.error = file.flush() ? set_unloaded_file_aside(context_, path) : file.error();
+  if (result.error.empty() && may_be_only_copy(path)) {
+    result.error = file.flush() ? set_rdb_aside(context_.log, path) : file.error();
+    if (result.error.empty()) keeps_old_file_.store(false);
   }
   if (result.error.empty() && !file.replace(path)) result.error = file.error();
   std::error_code ignored;

@@ -39,6 +39,8 @@ class RdbSaver {
   void stop();
   // rdb.save has changed.
   void follow_rules();
+  // The node has lost data that the file may have, so the next save renames that first.
+  void keep_old_file() { keeps_old_file_.store(true); }
 
   // Whether SAVE writes the file.
   [[nodiscard]] bool is_in_use() const;
@@ -61,11 +63,13 @@ class RdbSaver {
 
   void run();
   [[nodiscard]] std::string run_job(Writers writers);
+  [[nodiscard]] bool may_be_only_copy(const std::filesystem::path& path) const;
   [[nodiscard]] std::string write_file();
 
   const TransferContext& context_;
   const std::function<std::string()> refusal_;
   std::atomic<bool> is_from_file_{false};
+  std::atomic<bool> keeps_old_file_{false};
   std::atomic<bool> is_cancelled_{false};
   std::atomic<bool> has_ended_{false};
 

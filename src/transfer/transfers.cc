@@ -5,7 +5,10 @@ namespace dyno {
 
 Transfers::Transfers(const TransferContext& context, ConfigTable& config_table)
     : context_(context) {
-  config_table.after_change("import.source", [this] { follower_.follow_setting(); });
+  config_table.after_change("import.source", [this] {
+    if (follower_.status().is_partial) saver_.keep_old_file();
+    follower_.follow_setting();
+  });
   config_table.after_change("rdb.save", [this] { saver_.follow_rules(); });
 }
 

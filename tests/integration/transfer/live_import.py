@@ -117,7 +117,9 @@ class SingleNodeTest(unittest.TestCase):
                     require_same(all_data(node), all_data(redis))
 
     def test_a_source_that_is_too_large_fails_the_import(self):
-        with Redis() as redis, Dyno("--maxmemory", "8mb") as node:
+        with Redis() as redis, Dyno("--maxmemory", "8mb", "--dbfilename=dump.rdb") as node:
+            node.must("SET", "old", 1)
+            node.must("SAVE")
             with redis.client() as client:
                 client.pipeline([["SET", "big%d" % i, os.urandom(200_000)] for i in range(100)])
             node.must("REPLICAOF", "127.0.0.1", redis.port)
@@ -127,6 +129,9 @@ class SingleNodeTest(unittest.TestCase):
             self.assertRegex(node.call("SYNC"), b"^LOADING")
             self.assertRegex(node.call("REPLICAOF", "NO", "ONE"), b"^ERR .*incomplete.*OOM")
             node.must("CONFIG", "SET", "maxmemory", 0)
+            node.must("SAVE")
+            with open(node.path("dump.rdb.previous"), "rb") as file:
+                self.assertIn(b"\x03old", file.read())
             follow(node, redis.port)
             self.assertEqual(node.must("DBSIZE"), 100)
 
