@@ -59,6 +59,8 @@ TEST_CASE("passwords are not shown") {
   CHECK(shown({"ACL", "GETUSER", "ann"}) == Words{"ACL", "GETUSER", "ann"});
   CHECK(shown({"CONFIG", "SET", "maxclients", "5", "requirepass", "secret"}) ==
         Words{"CONFIG", "SET", "maxclients", "5", "requirepass", hidden});
+  CHECK(shown({"CONFIG", "SET", "primaryauth", "secret"}) ==
+        Words{"CONFIG", "SET", "primaryauth", hidden});
 }
 
 }  // namespace
