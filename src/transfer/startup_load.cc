@@ -59,9 +59,12 @@ void StartupLoad::name_unused_files(std::string_view reason) const {
     const bool is_of_redis = file == named || file.extension() == ".rdb" ||
                              std::ranges::count(kAppendOnlyNames, file.filename().string()) != 0;
     if (!is_of_redis || file == path_) continue;
+    const bool needs_appendonly =
+        context_.ring == nullptr && !context_.is_durable() && file.extension() != ".rdb";
+    const std::string why(needs_appendonly ? "it is loaded only with appendonly yes" : reason);
     context_.log.write(LogLevel::kWarning,
                        "a file of Redis is unused; dyno-server --import adds it",
-                       {{"file", file}, {"reason", std::string(reason)}});
+                       {{"file", file}, {"reason", why}});
   }
 }
 

@@ -84,7 +84,9 @@ class StartTest(FileTest):
     def test_a_node_loads_the_file_and_saves_it(self):
         expected = self.save_by_redis()
         self.write(rdb(), "other.rdb")
+        os.mkdir(os.path.join(self.folder, "appendonlydir"))
         with Dyno(*FORMAT, folder=self.folder) as node:
+            self.assertRegex(node.log(), "unused.*appendonlydir.*only with appendonly yes")
             require_same(all_data(node), expected)
             self.assertRegex(node.log(), "unused.*other.rdb")
             node.must("FLUSHDB")
