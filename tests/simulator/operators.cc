@@ -80,8 +80,8 @@ void World::note_epoch(NodeIndex proposer, const Topology& topology) {
   if (scene_ == Scene::kLaggards) hold_back(proposer);
 }
 
-// Some nodes learn of the phase late, and go on in the one before. Meanwhile their writes reach only
-// some of the others.
+// Some nodes learn of the phase late, and go on in the one before. Meanwhile their writes reach
+// only some of the others.
 void World::hold_back(NodeIndex proposer) {
   for (NodeIndex node = 0; node < processes_.size() && !calm_; ++node) {
     if (node == proposer || !operator_random_.percent(40)) continue;
@@ -136,7 +136,9 @@ void World::disturb_phase(NodeIndex proposer) {
 // list of seeds.
 void World::lose_document(NodeIndex node) {
   const bool is_founder = node < epochs_.at(0)->nodes().size();
-  if (!is_founder || conditions_.unsafe_crashes || !operator_random_.percent(30)) return;
+  // Its seeds may all have left, so the others must be able to find it.
+  const bool is_safe = !conditions_.unsafe_crashes && conditions_.move_percent == 0;
+  if (!is_founder || !is_safe || !operator_random_.percent(30)) return;
   probe<"founder started from its seeds">();
   processes_[node].topology = epochs_.at(0).get();
 }
