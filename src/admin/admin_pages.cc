@@ -25,6 +25,8 @@ AdminPage json_page(std::string_view json) {
 AdminPage info_page(Server& server) {
   std::string body = "{" + dynomite_info_members(server);
   for_each_info_field(server, [&](std::string_view name, std::string_view value) {
+    // It may name a key, and this page is for anyone who reaches the port.
+    if (name == "import_error" && !value.empty()) value = "see INFO replication, or the log";
     body += ",\n" + json_quoted(name) + ":";
     body += parse_int64(value) ? std::string(value) : json_quoted(value);
   });

@@ -3,9 +3,11 @@
 """REPLICAOF: single nodes and rings follow a real Redis, and end with its data."""
 
 import contextlib
+import json
 import os
 import socket
 import unittest
+import urllib.request
 
 import local_ring
 import moved_data
@@ -14,6 +16,7 @@ from held_link import HeldLink
 from local_ring import DiskRing, Ring
 from moved_data import (LIBRARY, Dyno, Redis, RingNode, WritingLoad, all_data, await_link,
                         await_offset, await_true, fill, require_same)
+from server_process import free_port
 from tally import ALLOWANCE, PATIENCE
 
 RING = ["--ring-scope=ring", "--ring-timeout=%d" % (2000 * ALLOWANCE)]
@@ -117,7 +120,9 @@ class SingleNodeTest(unittest.TestCase):
                     require_same(all_data(node), all_data(redis))
 
     def test_a_source_that_is_too_large_fails_the_import(self):
-        with Redis() as redis, Dyno("--maxmemory", "8mb", "--dbfilename=dump.rdb") as node:
+        monitor = "127.0.0.1:%d" % free_port()
+        flags = ["--maxmemory", "8mb", "--dbfilename=dump.rdb", "--monitor-listen", monitor]
+        with Redis() as redis, Dyno(*flags) as node:
             node.must("SET", "old", 1)
             node.must("SAVE")
             with redis.client() as client:
@@ -125,6 +130,9 @@ class SingleNodeTest(unittest.TestCase):
             node.must("REPLICAOF", "127.0.0.1", redis.port)
             await_true(node.info, lambda: node.info()["import_state"] == "failed")
             self.assertRegex(node.info()["import_error"], 'key "big\\d+" of database 0 .*OOM')
+            with urllib.request.urlopen("http://%s/info" % monitor, timeout=PATIENCE) as page:
+                shown = json.load(page)["import_error"]
+            self.assertEqual(shown, "see INFO replication, or the log")
             self.assertRegex(node.call("GET", "big1"), b"^LOADING")
             self.assertRegex(node.call("SYNC"), b"^LOADING")
             self.assertRegex(node.call("REPLICAOF", "NO", "ONE"), b"^ERR .*incomplete.*OOM")
