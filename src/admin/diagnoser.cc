@@ -63,8 +63,8 @@ std::vector<ConfigTable::Pair> all_settings(const ConfigTable& table) {
 // Secrets, and what says where a node is.
 std::set<std::string> private_settings(const ConfigTable& table) {
   static constexpr std::string_view kOwnEnds[] = {
-      "listen",  ".announce", "file",  ".filename", ".path",   ".dc",  ".rack",
-      ".tokens", ".seeds",    ".join", "_seed",     ".source", ".user"};
+      "listen",  ".announce", "file",  ".filename", ".path", ".dc",     ".rack",
+      ".tokens", ".seeds",    ".join", ".node",     "_seed", ".source", ".user"};
   std::set<std::string> names;
   for (const ConfigTable::Pair& pair : all_settings(table)) {
     const auto is_end = [&](std::string_view end) { return pair.first.ends_with(end); };

@@ -73,6 +73,21 @@ class FiguresTest(unittest.TestCase):
             self.assertGreater(figures()["disk_free"], 0)
 
 
+class SettingsTest(unittest.TestCase):
+    def test_names_and_secrets_are_no_differences(self):
+        def place(node, number):
+            node.command = ["env", "DYNO_RING_NODE=name%d" % number]
+
+        with local_ring.Ring(racks=2, place=place) as ring:
+            first, last = ring.nodes
+            secrets = ("admin.password", "a", "import.password", "b", "requirepass", "c")
+            with ring.client(last) as client:
+                client.must("CONFIG", "SET", "maxmemory", "200mb", *secrets)
+            ring.await_true("both tell", lambda: len(data(first.admin, "diagnosis")["nodes"]) == 2)
+            settings = data(first.admin, "diagnosis")["settings"]
+            self.assertEqual([each["name"] for each in settings], ["memory.maxmemory"])
+
+
 class AccessTest(unittest.TestCase):
     def test_who_gets_the_page(self):
         with local_ring.Ring(racks=1) as ring:
