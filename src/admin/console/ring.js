@@ -38,7 +38,9 @@ class Ring {
       node.remarks ??= [];
     }
     this.reporting = this.nodes.filter(node => node.figures);
-    this.racks = grouped(this.nodes, node => `${node.dc}:${node.rack}`).map(([, nodes]) => nodes);
+    // A spare, and a node that is still joining, own no keys.
+    const owners = this.nodes.filter(node => !this.is_ring || node.ranges.length > 0);
+    this.racks = grouped(owners, node => `${node.dc}:${node.rack}`).map(([, nodes]) => nodes);
   }
 
   node(number) { return this.nodes.find(node => node.number === number); }

@@ -188,6 +188,7 @@ class PageTest(unittest.TestCase):
             self.check_looks("down", url_of(ring.nodes[0].admin))
             self.check_a_node_that_returns(ring)
         self.check_48_nodes(recording)
+        self.check_spares(recording)
 
     def check_a_whole_ring(self, ring):
         page, first, last = self.page, ring.nodes[0], ring.nodes[-1]
@@ -289,6 +290,19 @@ class PageTest(unittest.TestCase):
             page.await_text("No figures: it runs an older version", ".nodes")
             page.click("[data-action=order][value=behind]")
             self.assertIn("Down", page.texts(".nodes tbody tr")[0])
+
+    def check_spares(self, recording):
+        """One is down in a complete rack, and one is the first node of a new rack."""
+        nodes = recording["overview"]["nodes"]
+        down = dict(nodes[-1], number=4, rack=nodes[0]["rack"], ranges=[])
+        new = dict(nodes[0], number=5, rack="new", ranges=[])
+        new["figures"] = dict(new["figures"], keys=0)
+        keys = nodes[0]["figures"]["keys"] + nodes[1]["figures"]["keys"]
+        nodes += [down, new]
+        with console_mock.Mock(recording) as mock:
+            self.page.open(mock.url)
+            self.page.await_text("4 of 6 nodes are normal", "h1")
+            self.assertIn("Keys {:,} in each of 2 racks".format(keys), self.page.texts(".tile"))
 
     def test_alone(self):
         port = free_port()
