@@ -12,6 +12,7 @@
 #include "src/os/control_group.h"
 #include "src/peers/ring_node.h"
 #include "src/server/server.h"
+#include "src/stats/crossing_counts.h"
 
 namespace dyno {
 namespace {
@@ -83,7 +84,7 @@ NodeSampler::NodeSampler(Server& server)
       step_(read()),
       former_step_(step_) {}
 
-NodeSampler::Reading NodeSampler::read() const {
+NodeSampler::Reading NodeSampler::read() {
   // Not the section of clients, which visits each of them.
   static constexpr std::string_view kSections[] = {"memory", "persistence", "stats", "ring"};
   Reading reading{.at_us = monotonic_us()};
@@ -114,8 +115,21 @@ NodeSampler::Reading NodeSampler::read() const {
     const CommandStats& stats = server_.reporter().stats();
     const CommandStats::Sum sum = stats.sum(spec, /*with_histogram=*/false);
     if (sum.calls + sum.rejected != 0) reading.commands[spec.name] = stats.sum(spec, true);
+    add_crossings(spec, &reading.counts);
   }
   return reading;
+}
+
+// As "split:MGET" and "crossing:EXEC".
+void NodeSampler::add_crossings(const CommandSpec& spec, Figures* counts) {
+  const auto add = [&](std::string_view prefix, const CrossingCounts& crossings) {
+    const uint64_t count = crossings.of(server_.commands().index_of(spec));
+    if (count == 0) return;
+    const std::string& name = *names_.insert(std::string(prefix).append(spec.name)).first;
+    (*counts)[name] = static_cast<double>(count);
+  };
+  add("split:", CrossingCounts::split());
+  add("crossing:", CrossingCounts::locked());
 }
 
 NodeSampler::Recent NodeSampler::between(const Reading& from, const Reading& to) {

@@ -7,6 +7,7 @@
 #include <cstdint>
 #include <map>
 #include <memory>
+#include <set>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -46,12 +47,14 @@ class NodeSampler {
     std::string disk_error;
   };
 
-  [[nodiscard]] Reading read() const;
+  [[nodiscard]] Reading read();
+  void add_crossings(const CommandSpec& spec, Figures* counts);
   [[nodiscard]] static Recent between(const Reading& from, const Reading& to);
 
   Server& server_;
   const double cores_;
   const std::unique_ptr<DiskSpace> disk_;  // Null if the node uses none.
+  std::set<std::string> names_;            // Of the figures that are named after commands.
   Reading step_;                           // At the end of the last step.
   Reading former_step_;                    // And of the one before.
   Recent recent_;

@@ -13,6 +13,7 @@
 #include "src/routing/script_keys.h"
 #include "src/routing/step_program.h"
 #include "src/routing/whole_database_steps.h"
+#include "src/stats/crossing_counts.h"
 
 namespace dyno {
 namespace {
@@ -151,6 +152,7 @@ CrossOwner::Job& CrossOwner::add_job(const Client& client, RoutedRequest request
 void CrossOwner::run_command(const Client& client, const CommandSpec& spec, Args args,
                              RoutedRequest request, Then then) {
   Job& job = add_job(client, std::move(request), std::move(then));
+  CrossingCounts::locked().add(executor_.commands().index_of(spec));
   QueuedCommand& command =
       job.commands.emplace_back(QueuedCommand{&spec, {args.begin(), args.end()}, {}, 0});
   command.args.assign(command.storage.begin(), command.storage.end());
@@ -159,6 +161,9 @@ void CrossOwner::run_command(const Client& client, const CommandSpec& spec, Args
 
 void CrossOwner::run_transaction(Client& client, RoutedRequest request, Then then) {
   Job& job = add_job(client, std::move(request), std::move(then));
+  if (const CommandSpec* exec = executor_.commands().find_name("EXEC")) {
+    CrossingCounts::locked().add(executor_.commands().index_of(*exec));
+  }
   job.is_multi = true;
   job.commands = std::exchange(client.queue, {});
   job.watcher.watched = std::exchange(client.watched, {});

@@ -11,6 +11,7 @@
 #include "src/peers/request_text.h"
 #include "src/routing/copied_keys.h"
 #include "src/routing/split_command.h"
+#include "src/stats/crossing_counts.h"
 
 namespace dyno {
 namespace {
@@ -115,6 +116,7 @@ void ScatterGather::scatter(Client& client, const CommandSpec& spec, Args args,
                             std::span<const int> indexes, std::span<const Token> tokens,
                             const Plan& plan, Route route) {
   ++split_count;
+  CrossingCounts::split().add(executor_.commands().index_of(spec));
   ReplyPlace place = replies_.add_place(client, route.write, tokens);
   const RoutedRequest blank{.facts = planner_.facts_of(client),
                             .level = route.level,
@@ -150,6 +152,7 @@ Take ScatterGather::gather(Client& client, const CommandSpec& spec, Args args,
                            std::vector<int> indexes) {
   if (gatherings_ >= kGatheringsMax && !client.pending.empty()) return park(client);
   ++split_count;
+  CrossingCounts::split().add(executor_.commands().index_of(spec));
   auto work = std::make_shared<Gathering>(replies_.bytes());
   work->client = client.id;
   work->protocol = client.protocol;

@@ -76,6 +76,16 @@ function busy_commands({ commands }) {
   ], commands, 'No commands.');
 }
 
+// The commands that make up a figure, the most frequent first.
+function commands_of(ring, figure) {
+  const kMost = 5;
+  const parts = new Set(ring.reporting.flatMap(node => Object.keys(node.figures)));
+  return [...parts].filter(part => part.startsWith(`${figure}:`) && ring.total(part) > 0)
+    .sort((a, b) => ring.total(b) - ring.total(a)).slice(0, kMost)
+    .map(part => `${command_name(part.slice(figure.length + 1))} ${rate(ring.total(part))}/s`)
+    .join(', ');
+}
+
 function detours(ring) {
   const rows = [
     ['forwarded', 'Forwarded', 'Sent on to the node that owns the key'],
@@ -83,7 +93,8 @@ function detours(ring) {
     ['crossing', 'Locked across owners', 'Atomic on keys of several owners, at more round trips'],
     ['failed_over', 'Failed over', 'The preferred replica was down or slow']];
   return ranking('Requests that need other nodes', 'The last ten seconds', [
-    ['Kind', ([, name, meaning]) => [name, h('small', meaning)], 'lead'],
+    ['Kind', ([figure, name, meaning]) =>
+      [name, h('small', commands_of(ring, figure) || meaning)], 'lead'],
     ['Per second', ([figure]) => rate(ring.total(figure)), 'number'],
     ['Most at', ([figure]) => ring.total(figure) ? node_link(ring.worst(figure)) : soft(kDash),
       'tight.host'],

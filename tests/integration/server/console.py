@@ -72,6 +72,20 @@ class FiguresTest(unittest.TestCase):
             ring.await_true("it is measured", lambda: figures().get("disk", 0) > 3 << 20)
             self.assertGreater(figures()["disk_free"], 0)
 
+    def test_commands_that_cross_owners_are_named(self):
+        with local_ring.Ring(racks=1, nodes=2) as ring, ring.client(ring.nodes[0]) as client:
+            keys = [ring.keys_of(node, 1)[0] for node in ring.nodes]
+
+            def are_named():
+                client.must("MGET", *keys)
+                client.pipeline([("SET", keys[0], 1), ("RENAME", *keys)])
+                client.pipeline([("MULTI",), *[("INCR", key) for key in keys], ("EXEC",)])
+                figures = data(ring.nodes[1].admin, "overview")["nodes"][0].get("figures", {})
+                named = {name for name, rate in figures.items() if ":" in name and rate > 0}
+                return named == {"split:MGET", "crossing:RENAME", "crossing:EXEC"}
+
+            ring.await_true("they are named", are_named)
+
 
 class SettingsTest(unittest.TestCase):
     def test_names_and_secrets_are_no_differences(self):
@@ -225,7 +239,8 @@ class PageTest(unittest.TestCase):
             def is_hot():
                 client.pipeline([("GET", EVIL_KEY)] * 50 + [("MGET", *range(10))])
                 text = " ".join(page.texts("tr"))
-                return EVIL_KEY_SHOWN in text and re.search(r"Split [^.\d]*(0\.)?[1-9]", text)
+                is_split = re.search(r"Split across owners MGET [\d.,]+/s", text)
+                return EVIL_KEY_SHOWN in text and is_split
 
             ring.await_true("the hot key and the split command are shown", is_hot)
         page.await_text('EVAL "for i = 1, 2e7 do end" 0 ' + EVIL, "tr")
