@@ -6,6 +6,7 @@
 
 #include "engine/execution/executor.h"
 #include "engine/execution/key_locks.h"
+#include "engine/keyspace/slot_side.h"
 
 namespace dyno {
 

@@ -29,10 +29,10 @@ void DoubtResolver::ask_others(const Doubted& doubt) {
   for (const Owner& other : prepared.others) {
     host_.send({request_to(other, question)}, [this, doubt, poll](std::string answer) {
       if (poll->is_decided) return;
-      const Verdict verdict = read_verdict(std::move(answer)).verdict;
-      poll->is_decided = verdict == Verdict::kCommitted;
+      const LockVerdict verdict = read_verdict(std::move(answer)).verdict;
+      poll->is_decided = verdict == LockVerdict::kCommitted;
       if (poll->is_decided) return commit(doubt);
-      poll->is_complete &= verdict == Verdict::kGone;
+      poll->is_complete &= verdict == LockVerdict::kGone;
       if (--poll->missing != 0) return;
       if (poll->is_complete) return table_.abort(host_.now().mono_us, doubt->order.id);
       again(doubt, &DoubtResolver::ask_others);
@@ -50,7 +50,7 @@ void DoubtResolver::commit(const Doubted& doubt) {
   request.repeatable = false;
   request.level = prepared.level;
   host_.send({std::move(request)}, [this, doubt](std::string answer) {
-    if (read_verdict(std::move(answer)).verdict == Verdict::kDone) ++host_.counts().resolved;
+    if (read_verdict(std::move(answer)).verdict == LockVerdict::kDone) ++host_.counts().resolved;
     again(doubt, &DoubtResolver::commit);
   });
 }

@@ -71,23 +71,24 @@ std::optional<LockOrder> take_lock_order(std::string* context) {
   return order;
 }
 
-std::string with_verdict(Verdict verdict, NodeIndex node, std::string_view replies) {
+std::string with_verdict(LockVerdict verdict, NodeIndex node, std::string_view replies) {
   std::string out(kVerdictBytes, static_cast<char>(verdict));
   std::memcpy(&out[1], &node, sizeof node);
   return out.append(replies);
 }
 
 LockReply read_verdict(std::string answer) {
-  const auto verdict = answer.size() < kVerdictBytes ? Verdict::kUnknown : Verdict{answer.front()};
-  if (verdict == Verdict::kRefused) {
+  const auto verdict =
+      answer.size() < kVerdictBytes ? LockVerdict::kUnknown : LockVerdict{answer.front()};
+  if (verdict == LockVerdict::kRefused) {
     answer = answer.substr(0, answer.find("\r\n")) + "\r\n";
     // See coordinator.h.
     const bool is_unknown = answer.starts_with("-UNKNOWN") || answer.starts_with("-ERR Dynomite");
-    return {is_unknown ? Verdict::kUnknown : Verdict::kRefused, kNoNode, std::move(answer)};
+    return {is_unknown ? LockVerdict::kUnknown : LockVerdict::kRefused, kNoNode, std::move(answer)};
   }
-  if (verdict != Verdict::kDone && verdict != Verdict::kBusy && verdict != Verdict::kGone &&
-      verdict != Verdict::kCommitted) {
-    return {Verdict::kUnknown, kNoNode, "-UNKNOWN an owner's answer cannot be understood\r\n"};
+  if (verdict != LockVerdict::kDone && verdict != LockVerdict::kBusy &&
+      verdict != LockVerdict::kGone && verdict != LockVerdict::kCommitted) {
+    return {LockVerdict::kUnknown, kNoNode, "-UNKNOWN an owner's answer cannot be understood\r\n"};
   }
   NodeIndex node = kNoNode;
   std::memcpy(&node, &answer[1], sizeof node);

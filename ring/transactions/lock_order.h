@@ -63,7 +63,7 @@ struct LockOrder {
 [[nodiscard]] std::optional<LockOrder> take_lock_order(std::string* context);
 
 // The first byte of a reply.
-enum class Verdict : char {
+enum class LockVerdict : char {
   kDone = 'D',
   kBusy = 'B',       // Others have the locks.
   kGone = 'G',       // The transaction has no locks here, and has committed nothing.
@@ -74,12 +74,13 @@ enum class Verdict : char {
 };
 
 struct LockReply {
-  Verdict verdict = Verdict::kRefused;
+  LockVerdict verdict = LockVerdict::kRefused;
   NodeIndex node = kNoNode;  // That has given it.
   std::string bytes;         // The replies of the commands, or the error.
 };
 
-[[nodiscard]] std::string with_verdict(Verdict verdict, NodeIndex node, std::string_view replies);
+[[nodiscard]] std::string with_verdict(LockVerdict verdict, NodeIndex node,
+                                       std::string_view replies);
 // `answer` is that of the request which had the order.
 [[nodiscard]] LockReply read_verdict(std::string answer);
 

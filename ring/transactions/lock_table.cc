@@ -40,24 +40,24 @@ int64_t LockTable::Holder::due_us() const {
   return heard_us + (prepared && state == State::kHolding ? timeout_us / 2 : timeout_us);
 }
 
-std::optional<Verdict> LockTable::admit(int64_t now_us, const LockOrder& order,
-                                        std::span<const RequestKey> keys, std::string* context,
-                                        std::string* commands) {
+std::optional<LockVerdict> LockTable::admit(int64_t now_us, const LockOrder& order,
+                                            std::span<const RequestKey> keys, std::string* context,
+                                            std::string* commands) {
   using Verb = LockOrder::Verb;
   using State = Holder::State;
   const Change change(*this);
   if (const auto ended = ended_.find(order.id); ended != ended_.end()) {
-    return ended->second ? Verdict::kCommitted : Verdict::kGone;
+    return ended->second ? LockVerdict::kCommitted : LockVerdict::kGone;
   }
   const auto found = holders_.find(order.id);
   Holder* holder = found == holders_.end() ? nullptr : &found->second;
-  if (holder != nullptr && holder->state == State::kCommitting) return Verdict::kCommitted;
+  if (holder != nullptr && holder->state == State::kCommitting) return LockVerdict::kCommitted;
   const bool is_holding = holder != nullptr && holder->state == State::kHolding;
   switch (order.verb) {
     case Verb::kLock: {
-      if (!is_holding && (holder != nullptr || order.extends)) return Verdict::kGone;
-      const std::optional<Verdict> verdict = lock(now_us, order, keys);
-      if (verdict == Verdict::kDone && order.prepares) {
+      if (!is_holding && (holder != nullptr || order.extends)) return LockVerdict::kGone;
+      const std::optional<LockVerdict> verdict = lock(now_us, order, keys);
+      if (verdict == LockVerdict::kDone && order.prepares) {
         Holder& granted = holders_.at(order.id);
         granted.prepared = {{order, {keys.begin(), keys.end()}}, *context, *commands};
         look_at(granted.due_us());
@@ -68,7 +68,7 @@ std::optional<Verdict> LockTable::admit(int64_t now_us, const LockOrder& order,
     case Verb::kRenew:
       if (!is_holding || (order.verb == Verb::kStep && !has_locks(order, keys))) break;
       holder->heard_us = now_us;
-      return Verdict::kDone;
+      return LockVerdict::kDone;
     case Verb::kCommit:
     case Verb::kResolve:
       if (holder == nullptr || !holder->prepared) break;
@@ -78,7 +78,7 @@ std::optional<Verdict> LockTable::admit(int64_t now_us, const LockOrder& order,
       holder->heard_us = now_us;
       *context = std::move(holder->prepared->context);
       *commands = std::move(holder->prepared->commands);
-      return Verdict::kDone;
+      return LockVerdict::kDone;
     case Verb::kAsk:
       if (holder == nullptr) end(now_us, order.id, order.timeout_us);
       if (is_holding && holder->prepared) {
@@ -90,11 +90,11 @@ std::optional<Verdict> LockTable::admit(int64_t now_us, const LockOrder& order,
       end(now_us, order.id, order.timeout_us);
       break;
   }
-  return Verdict::kGone;
+  return LockVerdict::kGone;
 }
 
-std::optional<Verdict> LockTable::lock(int64_t now_us, const LockOrder& order,
-                                       std::span<const RequestKey> keys) {
+std::optional<LockVerdict> LockTable::lock(int64_t now_us, const LockOrder& order,
+                                           std::span<const RequestKey> keys) {
   std::vector<Token> tokens;
   for (size_t i = 0; i < keys.size() && !order.is_whole; ++i) tokens.push_back(keys[i].token);
   std::ranges::sort(tokens);
@@ -103,13 +103,13 @@ std::optional<Verdict> LockTable::lock(int64_t now_us, const LockOrder& order,
   if (obstacle == Obstacle::kNone) {
     drop_want(order.id);
     grant(now_us, order, tokens);
-    return Verdict::kDone;
+    return LockVerdict::kDone;
   }
   const auto want = wants_.find(order.id);
   const bool is_overdue = want != wants_.end() && now_us >= want->second.until_us;
   if (is_overdue || (obstacle == Obstacle::kOlder && !order.is_patient)) {
     drop_want(order.id);
-    return Verdict::kBusy;
+    return LockVerdict::kBusy;
   }
   if (want == wants_.end()) add_want(now_us, order, std::move(tokens));
   return std::nullopt;

@@ -53,9 +53,9 @@ class LockTable {
   // Carries out an order that came with these keys, context and commands. Nothing: it has to wait.
   // After kDone the caller runs `commands`, unless the order prepares them. A commit replaces both
   // texts by those that were prepared, and must be followed by committed().
-  [[nodiscard]] std::optional<Verdict> admit(int64_t now_us, const LockOrder& order,
-                                             std::span<const RequestKey> keys, std::string* context,
-                                             std::string* commands);
+  [[nodiscard]] std::optional<LockVerdict> admit(int64_t now_us, const LockOrder& order,
+                                                 std::span<const RequestKey> keys,
+                                                 std::string* context, std::string* commands);
   void committed(int64_t now_us, TransactionId id);
 
   // Whether a command of no transaction has to wait.
@@ -121,8 +121,8 @@ class LockTable {
   // Holds the mutex, and tells of changes when it ends.
   class Change;
 
-  [[nodiscard]] std::optional<Verdict> lock(int64_t now_us, const LockOrder& order,
-                                            std::span<const RequestKey> keys);
+  [[nodiscard]] std::optional<LockVerdict> lock(int64_t now_us, const LockOrder& order,
+                                                std::span<const RequestKey> keys);
   [[nodiscard]] Obstacle obstacle_in(const Lock& lock, const LockOrder& order) const;
   [[nodiscard]] Obstacle obstacle_for(const LockOrder& order, std::span<const Token> tokens) const;
   void grant(int64_t now_us, const LockOrder& order, std::span<const Token> tokens);

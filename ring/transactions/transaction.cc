@@ -22,9 +22,9 @@ constexpr std::string_view kNoLocks = "-TRYAGAIN an owner of the keys does not a
 
 // The error for a request that has applied nothing that matters.
 std::string error_of(LockReply reply) {
-  if (reply.verdict == Verdict::kRefused) return std::move(reply.bytes);
-  if (reply.verdict == Verdict::kBusy) return std::string(kStaysBusy);
-  return std::string(reply.verdict == Verdict::kUnknown ? kNoLocks : kLocksLost);
+  if (reply.verdict == LockVerdict::kRefused) return std::move(reply.bytes);
+  if (reply.verdict == LockVerdict::kBusy) return std::string(kStaysBusy);
+  return std::string(reply.verdict == LockVerdict::kUnknown ? kNoLocks : kLocksLost);
 }
 
 bool have_same_owners(const Topology& topology, Token a, Token b) {
@@ -106,7 +106,7 @@ void Transaction::attempt() {
   LockOrder turn = lock_order(/*is_patient=*/true);
   turn.is_exclusive = true;
   begin_round(pointers_to(further_), turn, /*has_work=*/false, [this](LockReply reply) {
-    has_turn_ = reply.verdict == Verdict::kDone;
+    has_turn_ = reply.verdict == LockVerdict::kDone;
     turn_node_ = node_of(wish_.turn->token);
     has_turn_ ? lock_parts() : end_attempt(std::move(reply));
   });
@@ -130,22 +130,23 @@ void Transaction::lock_parts() {
   rest.erase(busy);
   begin_round(first, first_order(true), /*has_work=*/true,
               [this, rest, ended, lock = first_order(false)](LockReply reply) {
-                if (reply.verdict != Verdict::kDone) return ended(std::move(reply));
+                if (reply.verdict != LockVerdict::kDone) return ended(std::move(reply));
                 begin_round(rest, lock, /*has_work=*/true, ended);
               });
 }
 
 void Transaction::end_attempt(LockReply reply) {
-  if (reply.verdict == Verdict::kDone && has_lost_locks()) reply.verdict = Verdict::kGone;
-  if (reply.verdict == Verdict::kDone) return std::exchange(locked_, {})({});
+  if (reply.verdict == LockVerdict::kDone && has_lost_locks()) reply.verdict = LockVerdict::kGone;
+  if (reply.verdict == LockVerdict::kDone) return std::exchange(locked_, {})({});
   release();
   const int64_t now_us = host_.now().mono_us;
-  const bool is_busy = reply.verdict == Verdict::kBusy;
+  const bool is_busy = reply.verdict == LockVerdict::kBusy;
   const bool has_moved = reply.bytes == kMovedError;
   if (has_moved) detours_.clear();
   busy_node_ = is_busy ? reply.node : kNoNode;
   if (!is_busy && !has_moved) troubled_us_ = std::min(troubled_us_, now_us);
-  const bool is_final = reply.verdict == Verdict::kRefused && !reply.bytes.starts_with("-TRYAGAIN");
+  const bool is_final =
+      reply.verdict == LockVerdict::kRefused && !reply.bytes.starts_with("-TRYAGAIN");
   const int64_t until_us = is_busy || has_moved ? began_us_ + kBusyTimeouts * timeout_us_
                                                 : troubled_us_ + timeout_us_ / 2;
   if (is_final || now_us >= until_us) return std::exchange(locked_, {})(error_of(std::move(reply)));
@@ -219,7 +220,7 @@ void Transaction::begin_round(const Parts& parts, LockOrder order, bool has_work
   const int64_t now_us = host_.now().mono_us;
   if (parts.empty()) {
     return host_.call_at(now_us, [self = shared_from_this(), then = std::move(then)] {
-      then({Verdict::kDone, kNoNode, {}});
+      then({LockVerdict::kDone, kNoNode, {}});
     });
   }
   // Without the turn, the other transaction may be waiting for this one.
@@ -266,28 +267,28 @@ void Transaction::answered(const std::shared_ptr<Round>& round, Part* part, cons
                            int64_t asked_us, LockReply reply) {
   if (!round->then) {
     // Its round has failed, and a release goes only to the nodes that are known.
-    if (reply.verdict != Verdict::kDone || reply.node == expected.node) return;
+    if (reply.verdict != LockVerdict::kDone || reply.node == expected.node) return;
     if (round->order.id == id_) return void(asked_.try_emplace(reply.node, Asked{expected.key}));
     LockOrder release = order(LockOrder::Verb::kRelease);
     release.id = round->order.id;
     return host_.send({request_to({reply.node, expected.key}, release)}, [](const std::string&) {});
   }
-  if (reply.verdict == Verdict::kBusy && host_.now().mono_us < round->waits_until_us) {
+  if (reply.verdict == LockVerdict::kBusy && host_.now().mono_us < round->waits_until_us) {
     return ask(round, part);
   }
-  if (reply.verdict == Verdict::kDone) {
+  if (reply.verdict == LockVerdict::kDone) {
     Asked& asked = asked_.try_emplace(reply.node, Asked{part->keys.front()}).first->second;
     asked.sure_until_us = asked_us + timeout_us_;
     part->reply = std::move(reply.bytes);
   }
-  if (reply.verdict == Verdict::kDone && reply.node != part->node) {
+  if (reply.verdict == LockVerdict::kDone && reply.node != part->node) {
     // The ring has routed it elsewhere. Other owners, and the work, depend on where the keys are.
     detours_[host_.runner_of(part->keys.front().token, level_)] = reply.node;
     for (const RequestKey& key : part->keys) placed_[key.token] = reply.node;
-    if (round->has_work) reply.verdict = Verdict::kGone;
+    if (round->has_work) reply.verdict = LockVerdict::kGone;
   }
   reply.node = part->node;
-  if (reply.verdict != Verdict::kDone || --round->missing == 0) {
+  if (reply.verdict != LockVerdict::kDone || --round->missing == 0) {
     std::exchange(round->then, {})(std::move(reply));
   }
 }
@@ -310,8 +311,8 @@ void Transaction::lock_further(std::vector<Part> parts, LockOrder order, Then th
   further_ = std::move(parts);
   const auto ended = [this, order, then = std::move(then)](LockReply reply) {
     const int64_t now_us = host_.now().mono_us;
-    troubled_us_ = reply.verdict == Verdict::kDone ? kNever : std::min(troubled_us_, now_us);
-    if (reply.verdict == Verdict::kDone) return then({});
+    troubled_us_ = reply.verdict == LockVerdict::kDone ? kNever : std::min(troubled_us_, now_us);
+    if (reply.verdict == LockVerdict::kDone) return then({});
     const bool has_moved = reply.bytes == kMovedError;
     if (!has_written_ && (!has_turn_ || has_moved)) return then(std::string(kNeedsTurn));
     const bool may_have_moved = reply.bytes.starts_with("-TRYAGAIN") && !order.is_whole;
@@ -353,7 +354,7 @@ void Transaction::commit(Then then) {
 
 void Transaction::end_commit(const std::vector<LockReply>& replies, const Then& then) {
   const auto has_not_run = [](const LockReply& reply) {
-    return reply.verdict == Verdict::kGone || reply.verdict == Verdict::kRefused;
+    return reply.verdict == LockVerdict::kGone || reply.verdict == LockVerdict::kRefused;
   };
   if (std::ranges::all_of(replies, has_not_run)) {
     release();
@@ -362,7 +363,7 @@ void Transaction::end_commit(const std::vector<LockReply>& replies, const Then& 
   asked_.clear();
   has_written_ = true;
   for (size_t i = 0; i < replies.size(); ++i) {
-    if (replies[i].verdict != Verdict::kDone) return then(failure({}));
+    if (replies[i].verdict != LockVerdict::kDone) return then(failure({}));
     parts_[i].reply = replies[i].bytes;
   }
   then({});
@@ -371,7 +372,7 @@ void Transaction::end_commit(const std::vector<LockReply>& replies, const Then& 
 void Transaction::step(Step step, std::function<void(LockReply)> then) {
   if (has_lost_locks()) {
     return host_.call_at(0, [then = std::move(then), error = failure(std::string(kLocksLost))] {
-      then({Verdict::kRefused, kNoNode, error});
+      then({LockVerdict::kRefused, kNoNode, error});
     });
   }
   LockOrder run = order(LockOrder::Verb::kStep);
@@ -388,9 +389,9 @@ void Transaction::step(Step step, std::function<void(LockReply)> then) {
              [self = shared_from_this(), writes = step.writes,
               then = std::move(then)](std::string answer) {
                LockReply reply = read_verdict(std::move(answer));
-               const bool is_done = reply.verdict == Verdict::kDone;
+               const bool is_done = reply.verdict == LockVerdict::kDone;
                const bool has_run = is_done && reply.bytes != kMovedError;
-               self->has_written_ |= writes && (has_run || reply.verdict == Verdict::kUnknown);
+               self->has_written_ |= writes && (has_run || reply.verdict == LockVerdict::kUnknown);
                if (!is_done) reply.bytes = self->failure(error_of(reply));
                then(std::move(reply));
              });
@@ -427,9 +428,9 @@ void Transaction::renew_later() {
                          const auto found = renewed->asked_.find(node);
                          if (found == renewed->asked_.end()) return;
                          int64_t& sure_us = found->second.sure_until_us;
-                         const Verdict verdict = read_verdict(std::move(answer)).verdict;
-                         if (verdict == Verdict::kDone) sure_us = std::max(sure_us, until_us);
-                         if (verdict == Verdict::kGone && sure_us != kNever) sure_us = 0;
+                         const LockVerdict verdict = read_verdict(std::move(answer)).verdict;
+                         if (verdict == LockVerdict::kDone) sure_us = std::max(sure_us, until_us);
+                         if (verdict == LockVerdict::kGone && sure_us != kNever) sure_us = 0;
                        });
     }
     self->renew_later();

@@ -57,14 +57,14 @@ bool RemoteRuns::passes_locks(bool* is_late) {
     *is_late &= !commits(order);
     return true;
   }
-  std::optional<Verdict> verdict = Verdict::kGone;
+  std::optional<LockVerdict> verdict = LockVerdict::kGone;
   if (!*is_late || !job.run.write) {
     verdict =
         table.admit(ring_now().mono_us, order, job.run.keys, &job.run.context, &job.run.command);
   }
   if (order.verb == LockOrder::Verb::kLock) node_.locks().note_use();
   if (!verdict) return wait();
-  if (verdict == Verdict::kDone && !job.run.context.empty()) {
+  if (verdict == LockVerdict::kDone && !job.run.context.empty()) {
     // A step that has waited for the disk must still have its locks.
     job.is_admitted = order.verb != LockOrder::Verb::kStep;
     if (order.prepares) job.run.command = trial_of(node_.context().executor, job.run.command);
@@ -86,7 +86,7 @@ void RemoteRuns::apply_order(const LockOrder& order, Session& session, SessionFa
 
 std::string RemoteRuns::conclude_order(const LockOrder& order, std::string_view replies) {
   if (commits(order)) node_.locks().table().committed(ring_now().mono_us, order.id);
-  return with_verdict(Verdict::kDone, node_.self(), replies);
+  return with_verdict(LockVerdict::kDone, node_.self(), replies);
 }
 
 }  // namespace dyno

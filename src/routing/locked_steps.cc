@@ -64,7 +64,7 @@ std::string LockedSteps::take_step(Transaction::Step step) {
   std::string bytes;
   await([&](const StepWorkers::Done& done) {
     transaction_.step(std::move(step), [this, &bytes, done](LockReply reply) {
-      (reply.verdict == Verdict::kDone ? bytes : failure_) = std::move(reply.bytes);
+      (reply.verdict == LockVerdict::kDone ? bytes : failure_) = std::move(reply.bytes);
       done();
     });
   });

@@ -296,11 +296,11 @@ void Transfers::add_by_steps(Transfer& transfer, const RequestKey& key, int64_t 
                              /*writes=*/words.front() == "SET"};
   };
   transfer.transaction->step(step({"GET", key.name}), [=, this, &transfer](const LockReply& read) {
-    if (read.verdict != Verdict::kDone) return then(read.bytes);
+    if (read.verdict != LockVerdict::kDone) return then(read.bytes);
     const std::string balance = std::to_string(balance_of(read.bytes) + amount);
     transfer.host.call_at(transfer.host.now().mono_us + random_.below(20 * kMs), [=, &transfer] {
       transfer.transaction->step(step({"SET", key.name, balance}), [then](const LockReply& set) {
-        then(set.verdict == Verdict::kDone ? "" : set.bytes);
+        then(set.verdict == LockVerdict::kDone ? "" : set.bytes);
       });
     });
   });
@@ -346,12 +346,12 @@ void Transfers::run(NodeIndex node, uint16_t lane, const Outbox::Run& wanted) {
   std::string commands = wanted.command;
   const std::optional<LockOrder> order =
       has_lock_order(context) ? take_lock_order(&context) : std::nullopt;
-  std::optional<Verdict> verdict = Verdict::kDone;
+  std::optional<LockVerdict> verdict = LockVerdict::kDone;
   if (wanted.write && now.mono_us > wanted.begins_by_us) {
-    verdict = Verdict::kGone;
+    verdict = LockVerdict::kGone;
   } else if (order) {
     verdict = own.table.admit(now.mono_us, *order, wanted.keys, &context, &commands);
-    if (verdict == Verdict::kDone) own.heard_us[order->id] = now.mono_us;
+    if (verdict == LockVerdict::kDone) own.heard_us[order->id] = now.mono_us;
     own.holders.try_emplace(own.table.last_holder(), order->id);
   } else if (own.table.holds_up({&wanted.keys.front().token, 1}, /*writes=*/true)) {
     verdict.reset();
@@ -365,7 +365,7 @@ void Transfers::run(NodeIndex node, uint16_t lane, const Outbox::Run& wanted) {
     });
   }
   std::string reply;
-  if (verdict == Verdict::kDone && !commands.empty() && !(order && order->prepares)) {
+  if (verdict == LockVerdict::kDone && !commands.empty() && !(order && order->prepares)) {
     process.engine->set_time(now.unix_ms);
     reply = process.engine->run(commands).value();
     if (order && commands.find("GET") == std::string::npos) {

@@ -13,7 +13,8 @@ constexpr int64_t kTimeoutUs = 1'000'000;
 
 struct Fixture {
   // The number of a transaction is also its age.
-  std::optional<Verdict> ask(uint64_t number, LockOrder order, std::vector<Token> tokens = {7}) {
+  std::optional<LockVerdict> ask(uint64_t number, LockOrder order,
+                                 std::vector<Token> tokens = {7}) {
     order.id = {1, number};
     order.age = number;
     order.timeout_us = kTimeoutUs;
@@ -41,26 +42,26 @@ struct Fixture {
 };
 
 TEST_CASE_FIXTURE(Fixture, "the older waits, the younger gives way, and readers share") {
-  CHECK(ask(5, read) == Verdict::kDone);
-  CHECK(ask(6, read) == Verdict::kDone);
-  CHECK(ask(7, write, {7, 8}) == Verdict::kBusy);
+  CHECK(ask(5, read) == LockVerdict::kDone);
+  CHECK(ask(6, read) == LockVerdict::kDone);
+  CHECK(ask(7, write, {7, 8}) == LockVerdict::kBusy);
   CHECK_FALSE(table.is_locked(8));
   CHECK(ask(4, write) == std::nullopt);
-  CHECK(ask(8, read) == Verdict::kBusy);
+  CHECK(ask(8, read) == LockVerdict::kBusy);
   CHECK(ask(9, patient) == std::nullopt);
   const uint64_t epoch = table.epoch();
   (void)ask(5, release);
   (void)ask(6, release);
   CHECK(table.epoch() > epoch);
   CHECK(ask(9, patient) == std::nullopt);
-  CHECK(ask(4, write) == Verdict::kDone);
+  CHECK(ask(4, write) == LockVerdict::kDone);
 }
 
 TEST_CASE_FIXTURE(Fixture, "a command that was held up goes before later locks") {
-  CHECK(ask(1, read) == Verdict::kDone);
+  CHECK(ask(1, read) == LockVerdict::kDone);
   CHECK_FALSE(holds_up(/*writes=*/false));
   CHECK(holds_up(/*writes=*/true));
-  CHECK(ask(2, read) == Verdict::kBusy);
+  CHECK(ask(2, read) == LockVerdict::kBusy);
   (void)ask(1, release);
   CHECK(ask(3, patient) == std::nullopt);
   SUBCASE("until it has run") {
@@ -69,53 +70,53 @@ TEST_CASE_FIXTURE(Fixture, "a command that was held up goes before later locks")
   SUBCASE("or has stayed away") {
     CHECK(table.handle_timeout(now_us = table.next_timeout()).empty());
   }
-  CHECK(ask(3, patient) == Verdict::kDone);
+  CHECK(ask(3, patient) == LockVerdict::kDone);
 }
 
 TEST_CASE_FIXTURE(Fixture, "a lock on the whole node meets every other") {
-  CHECK(ask(2, write) == Verdict::kDone);
-  CHECK(ask(3, {.is_whole = true}, {99}) == Verdict::kBusy);
-  CHECK(ask(2, {.is_whole = true}, {99}) == Verdict::kDone);
-  CHECK(ask(4, write, {50}) == Verdict::kBusy);
-  CHECK(ask(5, read, {50}) == Verdict::kDone);
+  CHECK(ask(2, write) == LockVerdict::kDone);
+  CHECK(ask(3, {.is_whole = true}, {99}) == LockVerdict::kBusy);
+  CHECK(ask(2, {.is_whole = true}, {99}) == LockVerdict::kDone);
+  CHECK(ask(4, write, {50}) == LockVerdict::kBusy);
+  CHECK(ask(5, read, {50}) == LockVerdict::kDone);
 }
 
 TEST_CASE_FIXTURE(Fixture, "locks last while they are renewed, and are not granted anew") {
-  CHECK(ask(1, write) == Verdict::kDone);
+  CHECK(ask(1, write) == LockVerdict::kDone);
   CHECK(table.holds_any(std::vector<TokenRange>{{0, 3}, {7, 7}}));
   CHECK_FALSE(table.holds_any(std::vector<TokenRange>{{0, 6}, {8, 100}}));
   now_us = kTimeoutUs - 1;
-  CHECK(ask(1, {.verb = Verb::kRenew}) == Verdict::kDone);
+  CHECK(ask(1, {.verb = Verb::kRenew}) == LockVerdict::kDone);
   (void)table.handle_timeout(now_us += kTimeoutUs - 1);
-  CHECK(ask(1, {.verb = Verb::kStep}, {8}) == Verdict::kGone);
+  CHECK(ask(1, {.verb = Verb::kStep}, {8}) == LockVerdict::kGone);
   CHECK(table.is_locked(7));
   (void)table.handle_timeout(++now_us);
   CHECK_FALSE(table.is_active());
-  CHECK(ask(1, write) == Verdict::kGone);
+  CHECK(ask(1, write) == LockVerdict::kGone);
 }
 
 TEST_CASE_FIXTURE(Fixture, "a commit gets what was prepared, once") {
   commands = "prepared";
-  CHECK(ask(1, prepare) == Verdict::kDone);
+  CHECK(ask(1, prepare) == LockVerdict::kDone);
   commands.clear();
-  CHECK(ask(1, {.verb = Verb::kCommit}) == Verdict::kDone);
+  CHECK(ask(1, {.verb = Verb::kCommit}) == LockVerdict::kDone);
   CHECK(commands == "prepared");
-  CHECK(ask(1, {.verb = Verb::kResolve}) == Verdict::kCommitted);
+  CHECK(ask(1, {.verb = Verb::kResolve}) == LockVerdict::kCommitted);
   table.committed(now_us, {1, 1});
   CHECK_FALSE(table.is_active());
-  CHECK(ask(1, {.verb = Verb::kAsk}) == Verdict::kCommitted);
+  CHECK(ask(1, {.verb = Verb::kAsk}) == LockVerdict::kCommitted);
 }
 
 TEST_CASE_FIXTURE(Fixture, "an owner that has said no refuses the coordinator") {
-  CHECK(ask(2, {.verb = Verb::kAsk}) == Verdict::kGone);
-  CHECK(ask(2, prepare) == Verdict::kGone);
-  CHECK(ask(1, prepare) == Verdict::kDone);
-  CHECK(ask(1, {.verb = Verb::kAsk}) == Verdict::kGone);
-  CHECK(ask(1, {.verb = Verb::kCommit}) == Verdict::kGone);
+  CHECK(ask(2, {.verb = Verb::kAsk}) == LockVerdict::kGone);
+  CHECK(ask(2, prepare) == LockVerdict::kGone);
+  CHECK(ask(1, prepare) == LockVerdict::kDone);
+  CHECK(ask(1, {.verb = Verb::kAsk}) == LockVerdict::kGone);
+  CHECK(ask(1, {.verb = Verb::kCommit}) == LockVerdict::kGone);
   const std::vector<Doubt> doubts = table.handle_timeout(now_us);
   REQUIRE(doubts.size() == 1);
   CHECK(doubts[0].order.others.at(0).key.name == "far");
-  CHECK(ask(1, {.verb = Verb::kResolve}) == Verdict::kDone);
+  CHECK(ask(1, {.verb = Verb::kResolve}) == LockVerdict::kDone);
 }
 
 TEST_CASE("malformed orders and verdicts are refused") {
@@ -124,7 +125,7 @@ TEST_CASE("malformed orders and verdicts are refused") {
     std::string cut = whole.substr(0, size);
     CHECK_FALSE(take_lock_order(&cut));
   }
-  CHECK(read_verdict("+OK\r\n").verdict == Verdict::kUnknown);
+  CHECK(read_verdict("+OK\r\n").verdict == LockVerdict::kUnknown);
   CHECK(read_verdict("-TRYAGAIN a\r\n-TRYAGAIN a\r\n").bytes == "-TRYAGAIN a\r\n");
 }
 
