@@ -141,7 +141,7 @@ class Executor {
 
   void set_observer(CommandObserver* observer) { observer_ = observer; }
   [[nodiscard]] CommandObserver* observer() const { return observer_; }
-  void set_recorder(EffectRecorder* recorder) { recorder_ = recorder; }
+  void set_recorder(EffectRecorder* recorder) { recorder_.store(recorder); }
   // Reports a key's event to the observer if it is asked for. The key's slot is locked; `db` is the
   // physical number, `by` as for on_event().
   void tell(const KeyEvent& event, int db, std::string_view key, Session* by = nullptr) const;
@@ -181,7 +181,9 @@ class Executor {
   [[nodiscard]] const CommandTable& commands() const { return commands_; }
   [[nodiscard]] Keyspace& keyspace() { return keyspace_; }
   // Null on a node without replicas.
-  [[nodiscard]] EffectRecorder* recorder() const { return kHasReplication ? recorder_ : nullptr; }
+  [[nodiscard]] EffectRecorder* recorder() const {
+    return kHasReplication ? recorder_.load() : nullptr;
+  }
   [[nodiscard]] const Limits& limits() const { return limits_; }
 
  private:
@@ -246,7 +248,7 @@ class Executor {
   const CommandTable& commands_;
   const Limits& limits_;
   CommandObserver* observer_ = nullptr;
-  EffectRecorder* recorder_ = nullptr;
+  std::atomic<EffectRecorder*> recorder_ = nullptr;  // a single rack gets one when it first grows
   ResidencyCheck* cold_gate_ = nullptr;
   KeyLocks* key_locks_ = nullptr;
   std::mutex deferred_mutex_;
