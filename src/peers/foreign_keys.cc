@@ -67,13 +67,13 @@ bool ForeignKeys::erase_some(int64_t unix_ms) {
     if (!guard) return false;
     flushes = replica_.flushes();
   }
-  if (!flushes.keep_only(replica_.ranges()) || is_planted(PlantedFault::kFlushesUnclipped)) {
-    return erased == 0;
+  // Each flush spreads over all tokens again, so clipping cannot count as work that is left.
+  if (flushes.keep_only(replica_.ranges()) && !is_planted(PlantedFault::kFlushesUnclipped)) {
+    keyspace.lock_all();
+    (void)replica_.clip_flushes();
+    keyspace.unlock_all();
   }
-  keyspace.lock_all();
-  (void)replica_.clip_flushes();
-  keyspace.unlock_all();
-  return false;
+  return erased == 0;
 }
 
 }  // namespace dyno
