@@ -32,8 +32,10 @@ bool is_cursor_of_whole_rack(const Topology& topology, uint64_t cursor) {
 bool is_cursor_of_retired(const Topology& topology, uint64_t cursor) {
   bool is_known = false;
   for (NodeIndex node = 0; node < topology.nodes().size(); ++node) {
-    const Topology::Rack& rack = topology.rack(topology.node(node).rack_number);
-    if (first_cursor(rack, node) != (cursor & ~kNodeCursorMask)) continue;
+    // A rack does not list its retired nodes.
+    const auto in_rack = std::ranges::count(topology.nodes(), topology.node(node).rack_number,
+                                            &Topology::Node::rack_number);
+    if (cursor >> kNodeCursorBits != (in_rack == 1 ? 0 : uint64_t{node} + 1)) continue;
     if (!topology.is_retired(node)) return false;
     is_known = true;
   }
