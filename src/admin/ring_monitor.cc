@@ -201,7 +201,7 @@ void RingMonitor::take_report(NodeIndex from, std::string_view body) {
   if (unanswered_ > 0) --unanswered_;
   for (const ReportedPoint& point : report.points) record_.history.add(from, point, now_s);
   for (const ReportedPoint& point : report.past_points) record_.history.add(self(), point, now_s);
-  if (report.has_past && !std::exchange(has_past_, true))
+  if (report.has_past && told_past_.insert(from).second && told_past_.size() == 1)
     record_.events.inherit(report.past_events);
   record_.events.note_start(from, report.started_ms, report.version);
   report.points.clear();
@@ -209,9 +209,10 @@ void RingMonitor::take_report(NodeIndex from, std::string_view body) {
   report.past_events.clear();
   record_.reports[from] = {now_us, body_of(report)};
 
-  // A node that has started together with this one knows no more.
-  const bool is_elder = report.started_ms + History::kStepS * 1000 < server_.started_ms();
-  if (has_past_ || !is_elder || now_us < next_past_us_) return;
+  // A node that has started together with this one knows no more. Of the others, one whose console
+  // was open knows the most.
+  const bool is_elder = report.started_ms + 1000 < server_.started_ms();
+  if (told_past_.contains(from) || !is_elder || now_us < next_past_us_) return;
   next_past_us_ = now_us + kMonitorSecondUs;
   ReportWanted wanted{.after_s = record_.history.newest_s(from), .wants_past = true};
   ++unanswered_;

@@ -12,6 +12,7 @@
 #include <functional>
 #include <mutex>
 #include <optional>
+#include <set>
 #include <thread>
 #include <vector>
 
@@ -72,7 +73,7 @@ class RingMonitor {
   int64_t next_ask_us_ = 0;
   size_t unanswered_ = 0;  // Of the last questions.
   int64_t step_ = 0;       // The present one of the history, counted from the epoch.
-  bool has_past_ = false;
+  std::set<NodeIndex> told_past_;
   int64_t next_past_us_ = 0;
 
   bool is_listening_ = false;  // For the thread, while it runs.
