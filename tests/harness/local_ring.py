@@ -214,6 +214,7 @@ class Ring:
                     try:
                         with self.client(node) as client:
                             states.append(client.call("RING", "STATUS"))
+                            states.append(client.call("RING", "TASKS"))
                             states.append(client.call("RING", "TASKS", "DEBUG"))
                     except (OSError, resp_client.Closed):
                         states.append("away")

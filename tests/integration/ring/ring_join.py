@@ -446,7 +446,7 @@ class DurableTest(Case):
             ring.start(ours)
             first = ring.nodes[0]
             ring.await_true("the reason", lambda: "a node of another ring" in ring.log(first))
-            self.assertEqual(ring.ring_info(first)["ring_nodes_up"], "1")
+            ring.await_true("it is down", lambda: ring.ring_info(first)["ring_nodes_up"] == "1")
 
 
 class CreateTest(Case):
