@@ -364,8 +364,9 @@ void Transfers::run(NodeIndex node, uint16_t lane, const Outbox::Run& wanted) {
       world_.settle(node, lane);
     });
   }
+  const LockVerdict given = *verdict;
   std::string reply;
-  if (verdict == LockVerdict::kDone && !commands.empty() && !(order && order->prepares)) {
+  if (given == LockVerdict::kDone && !commands.empty() && !(order && order->prepares)) {
     process.engine->set_time(now.unix_ms);
     reply = process.engine->run(commands).value();
     if (order && commands.find("GET") == std::string::npos) {
@@ -378,7 +379,7 @@ void Transfers::run(NodeIndex node, uint16_t lane, const Outbox::Run& wanted) {
       if (transfer.is_prepared) own.table.committed(now.mono_us, order->id);
     }
   }
-  process.lanes[lane]->ran(now, wanted.run, with_verdict(*verdict, node, reply),
+  process.lanes[lane]->ran(now, wanted.run, with_verdict(given, node, reply),
                            process.engine->take_written(wanted.keeps_frames));
   arm(node);
 }

@@ -294,7 +294,7 @@ TEST_CASE("the messages that change the members are read as they were written, a
   check_body(Accept{1, 2, "doc"}, 19);
   check_body(Accepted{1, 2, true}, 13);
   check_body(Petition{1, {{applicant}, {2}, {3}, {4}, {5}, true, false, true}}, 65);
-  check_body(Join{kPeerMagic, "c", 1, applicant}, 48);
+  check_body(Join{kPeerMagic, "c", 1, applicant}, 53);
   check_body(JoinAnswer{JoinAnswer::Result::kJoined, "", 1, "doc", {{"a", "b"}}}, 28);
 }
 

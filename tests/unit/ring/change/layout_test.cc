@@ -45,7 +45,7 @@ TEST_CASE("sets of ranges agree with sets of tokens, at both ends of the ring") 
 }
 
 TEST_CASE("a node that joins takes an even share, and nothing else moves") {
-  ChangingRing ring({{0}});
+  ChangingRing ring({std::vector<Token>{0}});
   for (int count = 2; count <= 12; ++count) {
     const NodeIndex node = ring.join("r1");
     const Layout before = ring.document.layout();
@@ -72,7 +72,7 @@ TEST_CASE("racks that grow alike get equal tokens, at once or one by one") {
 }
 
 TEST_CASE("a large rack stays nearly even, with few ranges") {
-  ChangingRing ring({{0}});
+  ChangingRing ring({std::vector<Token>{0}});
   for (int i = 1; i < 100; ++i) ring.join("r1");
   ring.settle();
   size_t ranges = 0;
