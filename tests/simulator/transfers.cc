@@ -346,27 +346,29 @@ void Transfers::run(NodeIndex node, uint16_t lane, const Outbox::Run& wanted) {
   std::string commands = wanted.command;
   const std::optional<LockOrder> order =
       has_lock_order(context) ? take_lock_order(&context) : std::nullopt;
-  std::optional<LockVerdict> verdict = LockVerdict::kDone;
+  LockVerdict verdict = LockVerdict::kDone;
+  bool waits = false;
   if (wanted.write && now.mono_us > wanted.begins_by_us) {
     verdict = LockVerdict::kGone;
   } else if (order) {
-    verdict = own.table.admit(now.mono_us, *order, wanted.keys, &context, &commands);
+    const auto admitted = own.table.admit(now.mono_us, *order, wanted.keys, &context, &commands);
+    waits = !admitted;
+    verdict = admitted.value_or(LockVerdict::kGone);
     if (verdict == LockVerdict::kDone) own.heard_us[order->id] = now.mono_us;
     own.holders.try_emplace(own.table.last_holder(), order->id);
   } else if (own.table.holds_up({&wanted.keys.front().token, 1}, /*writes=*/true)) {
-    verdict.reset();
+    waits = true;
   }
   arm(node);
-  if (!verdict) {
+  if (waits) {
     order ? world_.probe<"lock waited">() : world_.probe<"command waited for a lock">();
     return own.parked.push_back([this, node, lane, wanted] {
       run(node, lane, wanted);
       world_.settle(node, lane);
     });
   }
-  const LockVerdict given = *verdict;
   std::string reply;
-  if (given == LockVerdict::kDone && !commands.empty() && !(order && order->prepares)) {
+  if (verdict == LockVerdict::kDone && !commands.empty() && !(order && order->prepares)) {
     process.engine->set_time(now.unix_ms);
     reply = process.engine->run(commands).value();
     if (order && commands.find("GET") == std::string::npos) {
@@ -379,7 +381,7 @@ void Transfers::run(NodeIndex node, uint16_t lane, const Outbox::Run& wanted) {
       if (transfer.is_prepared) own.table.committed(now.mono_us, order->id);
     }
   }
-  process.lanes[lane]->ran(now, wanted.run, with_verdict(given, node, reply),
+  process.lanes[lane]->ran(now, wanted.run, with_verdict(verdict, node, reply),
                            process.engine->take_written(wanted.keeps_frames));
   arm(node);
 }
