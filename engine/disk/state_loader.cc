@@ -26,8 +26,12 @@ StateLoader::StateLoader(Replica& replica)
       scratch_(executor_, replica.clock().rack(), 1, replica.hash().secret()) {}
 
 bool may_go(Replica& replica, const Key& key, size_t* memory_bytes) {
-  return may_be_cold(replica, key.entry()) &&
-         disk_form(key.entry(), memory_bytes) != DiskForm::kNone && *memory_bytes <= kColdBytesMax;
+  // If it was logged anew after its deadline, the disk lacks its value.
+  const Entry* entry = key.entry();
+  if (entry->has_deadline() && entry->deadline() <= replica.clock().now_ms(kBeforeAllMs))
+    return false;
+  return may_be_cold(replica, entry) && disk_form(entry, memory_bytes) != DiskForm::kNone &&
+         *memory_bytes <= kColdBytesMax;
 }
 
 bool may_be_cold(Replica& replica, const Entry* entry) {
