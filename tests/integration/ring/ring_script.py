@@ -51,6 +51,7 @@ def first_node(server, *shape, port=None):
 
 def starts_and_stops(server):
     with first_node(server) as client:
+        same(client.must("PING"), b"PONG")
         same(client.must("SET", "k", "v"), b"OK")
 
 
