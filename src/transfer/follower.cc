@@ -64,7 +64,10 @@ void Follower::follow_setting() {
     context_.mode.set(ReplicaMode::State::kFollowing);
   }
   status_.change([this](ImportStatus& status) {
-    if (status.phase == ImportStatus::Phase::kNone) status = {.down_since_us = monotonic_us()};
+    if (status.phase == ImportStatus::Phase::kNone) {
+      status = ImportStatus();
+      status.down_since_us = monotonic_us();
+    }
     status.phase = is_busy_ ? ImportStatus::Phase::kConnecting : ImportStatus::Phase::kFailed;
     status.error = is_busy_ ? "" : "the system refuses a thread";
     status.source = *wanted_;
@@ -98,7 +101,10 @@ void Follower::run() {
     // Its keys must not keep held deadlines.
     tries_again = is_busy_ = import_ != nullptr;
     context_.mode.set(ReplicaMode::State::kOff);
-    status_.change([&](ImportStatus& status) { status = {.error = error}; });
+    status_.change([&](ImportStatus& status) {
+      status = ImportStatus();
+      status.error = error;
+    });
     for (const WhenDone& then : std::exchange(waiting_, {})) then(error);
   }
   lock.unlock();
