@@ -47,12 +47,8 @@ class Contestant:
         self.process.wait()
 
     def cpu_seconds(self):
-        ticks = 0
-        for pid in self.pids:
-            with open(f"/proc/{pid}/stat", encoding="ascii") as file:
-                after_name = file.read().rpartition(")")[2].split()
-            ticks += int(after_name[11]) + int(after_name[12])
-        return ticks / os.sysconf("SC_CLK_TCK")
+        # The clock of clock_getcpuclockid(3). The ticks of /proc are too coarse for a short load.
+        return sum(time.clock_gettime(~pid << 3 | 2) for pid in self.pids)
 
     def await_idle(self):
         """Waits for work that outlasts a load, such as compaction: it would slow down the next
@@ -64,6 +60,26 @@ class Contestant:
             if self.cpu_seconds() - before < IDLE_SHARE * IDLE_SECONDS:
                 return
         raise OSError("%s stays busy without clients" % self.process.args[0])
+
+
+def info(port, command="INFO"):
+    """The fields of a server's INFO."""
+    with socket.create_connection(("127.0.0.1", port), 60) as link, link.makefile("rb") as replies:
+        link.sendall(command.encode() + b"\r\n")
+        head = replies.readline()
+        if not head.startswith(b"$"):
+            raise OSError("%s: %r" % (command, head))
+        lines = replies.read(int(head[1:])).decode().splitlines()
+    return dict(line.split(":", 1) for line in lines if ":" in line)
+
+
+def await_infos(server, judge, what, command="INFO"):
+    """Waits until `judge` is content with the list of INFO of all processes."""
+    deadline = time.monotonic() + BUSY_SECONDS_MAX
+    while not judge([info(port, command) for port in server.ports]):
+        if time.monotonic() > deadline:
+            raise OSError("waited in vain for " + what)
+        time.sleep(0.05)
 
 
 def start_process(words):
@@ -81,10 +97,10 @@ def start_node(arguments, *flags, under=()):
     return listening(start_process(words + arguments.dyno_flags.split() + list(flags)))
 
 
-def start_redis(arguments):
+def start_redis(arguments, *flags):
     """Starts a redis-server without a disk, and waits until it serves."""
     words = [arguments.redis, "--port", "PORT", "--bind", "127.0.0.1", "--save", ""]
-    return listening(start_process(words))
+    return listening(start_process(words + list(flags)))
 
 
 def listening(server):
@@ -98,12 +114,10 @@ def listening(server):
     raise OSError("%s does not serve" % server.process.args[0])
 
 
-def measure(arguments, contestant, flags):
-    """Requests per second and microseconds of processor time per request, or None."""
+def run_load(arguments, ports, flags):
+    """The run in the JSON of dyno-bench with 50 clients, or None."""
     words = [arguments.bench, "-q", "--no-info", "-c", "50"]
-    words += ["--duration", arguments.duration, "--warmup", "0.3s"]
-    words += ["--server-pid", ",".join(map(str, contestant.pids))]
-    for port in contestant.ports:
+    for port in ports:
         words += ["-e", "127.0.0.1:%d" % port]
     with tempfile.NamedTemporaryFile(mode="r", encoding="utf-8") as file:
         done = subprocess.run(
@@ -111,9 +125,16 @@ def measure(arguments, contestant, flags):
         )
         if arguments.verbose or done.returncode != 0:
             print(done.stdout + done.stderr, flush=True)
-        if done.returncode != 0:
-            return None
-        run = json.load(file)["runs"][-1]
+        return json.load(file)["runs"][-1] if done.returncode == 0 else None
+
+
+def measure(arguments, contestant, flags):
+    """Requests per second and microseconds of processor time per request, or None."""
+    words = ["--duration", arguments.duration, "--warmup", "0.3s"]
+    words += ["--server-pid", ",".join(map(str, contestant.pids))]
+    run = run_load(arguments, contestant.ports, words + flags)
+    if run is None:
+        return None
     if run["failed"]:
         print(f"{'':<34} {run['failed']} requests failed: {run['errors']}", flush=True)
     return run["throughput"], run["server_cpu_us_per_request"]

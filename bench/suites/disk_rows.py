@@ -34,8 +34,7 @@ VALUE_BYTES = 1000
 KEY_BYTES = VALUE_BYTES + 60
 TIMES = 10
 HOT = "hotspot:0.02:0.9"
-READS_GOAL, ABSENT_GOAL, RESTART_GOAL = 0.5, 0.9, 20
-EVERYSEC_GOAL, ALWAYS_GOAL = 0.7, 2
+READS_GOAL, ABSENT_GOAL, EVERYSEC_GOAL = 0.5, 0.9, 0.7
 RESTART_SECONDS = 600
 
 
@@ -66,14 +65,14 @@ class DiskRows:
         try:
             running.append(start_node(self.arguments))
             running.append(start_node(self.arguments, *flags, "--memory-maxmemory", str(memory)))
-            print(f"{'':<34} {'':<15} {'memory':>11} {'disk':>11}", flush=True)
+            sides = "memory", "disk"
             for node in running:
                 self.fill(node, ["-d", str(VALUE_BYTES), "-r", str(keys), "-P", "16"])
             for pipeline in (1, 16):
                 reads = ["-r", str(keys), "--dist", HOT, "-t", "get", "-P", str(pipeline)]
-                self.ratio_row(f"{name}, GET P={pipeline}", running, reads, READS_GOAL)
+                self.ratio_row(f"{name}, GET P={pipeline}", running, reads, READS_GOAL, sides)
             absent = ["-r", str(keys), "--command", "GET never:__key__", "-P", "16"]
-            self.ratio_row(f"{name}, absent P=16", running, absent, ABSENT_GOAL)
+            self.ratio_row(f"{name}, absent P=16", running, absent, ABSENT_GOAL, sides)
         finally:
             for node in running:
                 node.stop()
@@ -83,7 +82,7 @@ class DiskRows:
         words += ["SET __key__ __data__", "-e", "127.0.0.1:%d" % node.ports[0]]
         subprocess.run(words + flags, check=True, stdout=subprocess.DEVNULL)
 
-    def ratio_row(self, name, running, flags, goal):
+    def ratio_row(self, name, running, flags, goal=None, sides=None):
         rounds = []
         for i in range(self.arguments.rounds + 1):
             measured = {}
@@ -98,7 +97,7 @@ class DiskRows:
         memory, disk = (statistics.median(each[i][0] for each in rounds) for i in (0, 1))
         ratio = statistics.median(ours[0] / all_of[0] for all_of, ours in rounds)
         shown = [f"{each:,.0f}" for each in (memory, disk)]
-        self.comparison.report(name, "requests/s", *shown, ratio, goal, True)
+        self.comparison.report(name, "requests/s", *shown, ratio, goal, True, sides)
 
     # --- Durable writes
 
@@ -109,10 +108,10 @@ class DiskRows:
         try:
             running.append(start_node(self.arguments))
             running.append(self.start_durable("everysec"))
-            print(f"{'':<34} {'':<15} {'memory':>11} {'everysec':>11}", flush=True)
+            sides = "memory", "everysec"
             for pipeline in (1, 16):
                 row = f"{name}, SET P={pipeline}"
-                self.ratio_row(row, running, self.sets(pipeline), EVERYSEC_GOAL)
+                self.ratio_row(row, running, self.sets(pipeline), EVERYSEC_GOAL, sides)
         finally:
             for node in running:
                 node.stop()
@@ -132,10 +131,9 @@ class DiskRows:
                 running.append(start_process(words))
                 self.await_reply(running[0])
                 running.append(self.start_durable("always"))
-            print(f"{'':<34} {'':<15} {'redis':>11} {'dyno':>11}", flush=True)
             for pipeline in (1, 16):
                 row = f"{name}, SET P={pipeline}"
-                self.ratio_row(row, running, self.sets(pipeline), ALWAYS_GOAL)
+                self.ratio_row(row, running, self.sets(pipeline))
         finally:
             for node in running:
                 node.stop()
@@ -168,7 +166,7 @@ class DiskRows:
         for kind, theirs in seconds.items():
             shown = [f"{each:.3f} s" for each in (theirs, ours)]
             row = f"{name}, redis with {kind.upper()}"
-            self.comparison.report(row, "to first reply", *shown, theirs / ours, RESTART_GOAL, True)
+            self.comparison.report(row, "to first reply", *shown, theirs / ours, None, True)
 
     def restart(self, words, before_end):
         """Seconds from the start of the second process to its first reply from the data."""

@@ -1,17 +1,20 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The rows of bench/compare about what replication costs in memory: a single node and a ring of two
-racks, both with the same data, written at one node unless the row says otherwise.
+"""The rows of bench/compare about what replication costs in memory: a ring of two racks beside a
+single node and beside the peer, all with the same data, written at one node unless the row says
+otherwise.
 
-For each kind of key: how many bytes one key (with its elements) adds to the single node, and to a
-node of the ring (the mean of both); accounted (used_memory) and resident, in fresh processes, once
-all tombstones are gone. The goal is the difference that the design allows: 16 bytes for a key and 9
-for each of its elements that was written separately.
+For each kind of key: how many bytes one key (with its elements) adds to a server, and to a node of
+the ring (the mean of both); accounted (used_memory) and resident, in fresh processes, once all
+tombstones are gone. One goal is the difference to the single node that the design allows: 16 bytes
+for a key and 9 for each of its elements that was written separately. The other is to need no more
+resident memory than the peer.
 """
 
 import socket
 import time
 
-from contestant import start_node
+from contestant import info, start_node, start_redis
+from ring_cost import await_leases
 from ring_rows import start_ring
 
 RACKS = 2
@@ -63,17 +66,6 @@ class Loader:
         if b"-" in replies[:1] + b"".join(replies.split(b"\r\n-")[1:]):
             raise OSError("refused: %r" % replies[:100])
 
-    def ask(self, line):
-        """A command whose reply is one bulk string."""
-        self.socket.sendall(line.encode() + b"\r\n")
-        reply = b""
-        while b"\r\n" not in reply:
-            reply += self.socket.recv(1 << 16)
-        head, _, text = reply.partition(b"\r\n")
-        while len(text) < int(head[1:]) + 2:
-            text += self.socket.recv(1 << 16)
-        return text.decode()
-
     def load(self, count, command):
         for first in range(0, count, BATCH):
             keys = range(first, min(count, first + BATCH))
@@ -95,18 +87,8 @@ def load(ports, count, commands):
 def purged_info(port):
     client = Loader(port)
     client.run(["MEMORY PURGE"])
-    lines = dict(line.split(":", 1) for line in client.ask("INFO").splitlines() if ":" in line)
     client.close()
-    return lines
-
-
-def await_lease(port):
-    """In its first seconds a process counts as an actor of its own, like a further rack."""
-    deadline = time.monotonic() + SETTLE_SECONDS
-    while purged_info(port)["ring_counts_as_rack"] == "0":
-        if time.monotonic() > deadline:
-            raise OSError("the node does not count as its rack")
-        time.sleep(0.2)
+    return info(port)
 
 
 def figures(port):
@@ -123,10 +105,7 @@ class ReplicaRows:
         self.arguments = comparison.arguments
 
     def run(self):
-        kinds = [kind for kind in KINDS if self.comparison.wanted("replicas: " + kind[0])]
-        if kinds:
-            print(f"{'':<34} {'':<15} {'alone':>11} {'ring':>11}", flush=True)
-        for kind in kinds:
+        for kind in [kind for kind in KINDS if self.comparison.wanted("replicas: " + kind[0])]:
             try:
                 self.row(*kind)
             except OSError as error:
@@ -136,19 +115,26 @@ class ReplicaRows:
         count = self.arguments.keys // (10 if "10" in kind else 1)
         alone = self.growth(start_node(self.arguments), count, commands)
         ring = self.growth(start_ring(self.arguments, self.root, RACKS), count, commands)
-        budget = PER_KEY + PER_ELEMENT * elements
+        peer = self.growth(start_redis(self.arguments), count, commands)
+        name, budget = "replicas: " + kind, PER_KEY + PER_ELEMENT * elements
         for i, what in enumerate(("B accounted", "B resident")):
             more = ring[i] - alone[i]
             shown = [f"{each:.1f}" for each in (alone[i], ring[i])]
-            self.comparison.report("replicas: " + kind, what, *shown, None, None, False)
-            self.comparison.judge(f"<= {budget} more, {more:+.1f}", more <= budget)
+            self.comparison.report(name, what, *shown, None, None, False, ("alone", "ring"))
+            # A counter of several racks keeps a subtotal for each.
+            if ELSEWHERE not in commands:
+                self.comparison.judge(f"<= {budget} more, {more:+.1f}", more <= budget)
+        if peer[1] <= 0:
+            raise OSError("the peer has not grown; expected more --keys")
+        shown = [f"{each[1]:.1f}" for each in (peer, ring)]
+        sides = self.comparison.peer, "ring"
+        self.comparison.report(name, "B resident", *shown, ring[1] / peer[1], 1.0, False, sides)
 
     def growth(self, running, count, commands):
         """By how many bytes per key a node grows, accounted and resident."""
         try:
             if len(running.ports) > 1:
-                for port in running.ports:
-                    await_lease(port)
+                await_leases(running)
             before = [figures(port) for port in running.ports]
             load(running.ports, count, commands)
             deadline = time.monotonic() + SETTLE_SECONDS

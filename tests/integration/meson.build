@@ -16,6 +16,7 @@ process_tests = [
   ['ring_large', []],
   ['bad_input', []],
   ['bench_end_to_end', with_bench],
+  ['bench_compare', with_bench],
   ['ring_namespaces', with_bench],
   ['tls', with_bench],
   ['ring_verify', with_bench],
@@ -112,6 +113,7 @@ endforeach
 undisturbed = ['placement', 'stalls']
 # These wait for timeouts, and leave the processors to the others.
 waiting = [
+  'bench_compare',
   'bench_failures', 'cross_owner', 'environment', 'long_absence', 'replace', 'ring_clock', 'ring_counters',
   'ring_namespaces', 'ring_rot', 'ring_salvage', 'ring_wait', 'ring_wide', 'salvage', 'scrub',
   'tls', 'wrong_list',
