@@ -31,8 +31,10 @@ void Gateways::follow(const Topology& topology) {
   }
   const auto is_former = [&](NodeIndex node) { return !topology.overlap(self_, node); };
   for (auto& [node, peer] : peers_) {
+    // fill() passes over a data center with a single stream, even if that is its own gateway.
+    const bool is_alone = far_[topology.node(node).dc_index].size() < 2;
     const bool has_lost_way =
-        peer.gateway != kNoNode && (is_former(node) || is_former(peer.gateway));
+        peer.gateway != kNoNode && (is_alone || is_former(node) || is_former(peer.gateway));
     if (has_lost_way && !topology.is_retired(node)) set_way(node, kNoNode);
   }
   std::erase_if(peers_, [&](const auto& entry) { return is_former(entry.first); });

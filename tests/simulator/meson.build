@@ -70,6 +70,8 @@ foreach name, args : {
   'moved_primary': ['--scene', 'handovers', '--seeds', '126'],
   # After a false ack, two nodes asked for a frame and sent the later ones, ever more often.
   'futile_gaps': ['--lies', '--seeds', '180'],
+  # A gateway's only neighbour was removed, and its own stream was sent neither way.
+  'lone_gateway': ['--seeds', '1309'],
 }
   test('simulator_' + name, simulator, args: args, suite: ['unit', 'ring'], timeout: hung_s)
 endforeach

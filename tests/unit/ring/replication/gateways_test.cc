@@ -174,6 +174,23 @@ TEST_CASE("streams that stand at different places meet again") {
   CHECK(near.fill() == "3: 2 2 7");
 }
 
+TEST_CASE("a gateway whose neighbours leave the ring gets its stream directly") {
+  Near near;
+  near.publish(1);
+  REQUIRE(near.fill() == "3: 7");
+  RingDocument document = near.topology.document().successor(1);
+  for (NodeIndex node = kFirst + 1; node < 6; ++node) {
+    document.members[node].role = Role::kDeparted;
+    document.members[node].tokens.clear();
+  }
+  near.topology = Topology(std::make_shared<const RingDocument>(document));
+  CHECK(near.streams->follow().empty());
+  near.gateways->follow(near.topology);
+  near.publish(2);
+  CHECK(near.fill().empty());
+  CHECK_FALSE(near.gateways->carries(kFirst));
+}
+
 TEST_CASE("a gateway that goes is left, and what it had is sent again") {
   Near near;
   near.publish(1);
