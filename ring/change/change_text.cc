@@ -88,7 +88,8 @@ class PlanText {
     if (!role_text(member).empty()) text_.append(", ").append(role_text(member));
     if (!without(to_[node], from_[node]).empty()) add_memory(node);
     text_ += "\n";
-    if (member.role == Role::kDead && !present_.members[node].is_gone()) {
+    const bool has_data = member.role == Role::kDead || present_.runs(node);
+    if (member.is_gone() && !present_.members[node].is_gone() && has_data) {
       warn("writes that only " + address + " has are lost, and it cannot return with its data");
     }
   }

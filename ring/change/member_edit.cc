@@ -18,6 +18,35 @@ bool has_ranges(const RangeSet& ranges) {
   return !ranges.empty();
 }
 
+// In SWITCH, ranges whose new holders have all been removed go back to their former ones, which would
+// otherwise erase the last copy. A rack that was to leave stays for that, until the next change.
+void return_orphaned_ranges(RingDocument* document) {
+  std::vector<Member>& members = document->members;
+  const Layout former = document->layout();
+  Layout next = document->next_layout();
+  RangeSet orphaned{kAllTokens};
+  RackSet staying;
+  for (NodeIndex node = 0; node < members.size(); ++node) {
+    if (!members[node].is_gone()) orphaned = without(orphaned, next[node]);
+    if (!next[node].empty()) staying.insert(members[node].rack);
+  }
+  const bool has_active = std::ranges::count(members, Role::kActive, &Member::role) != 0;
+  for (NodeIndex node = 0; node < members.size(); ++node) {
+    const RangeSet returned = intersected(orphaned, former[node]);
+    if (members[node].is_gone() || returned.empty()) continue;
+    for (NodeIndex mate = 0; mate < members.size(); ++mate) {
+      if (members[mate].rack != members[node].rack) continue;
+      next[mate] = !staying.contains(members[node].rack) ? former[mate]
+                   : mate == node                        ? united(next[mate], returned)
+                                                         : without(next[mate], returned);
+      members[mate].next.clear();
+      for (const TokenRange& range : next[mate]) members[mate].next.push_back(range.first);
+    }
+    if (!has_active) members[node].role = Role::kActive;
+    document->switched = document->epoch;
+  }
+}
+
 class Editor {
  public:
   Editor(const MemberEdit& edit, MemberFacts facts, RingDocument* document)
@@ -163,6 +192,9 @@ class Editor {
           has_ranges(without(document_.next_layout()[node], document_.layout()[node]));
       if (gains) abort_change(&document_);
     }
+    if (!edit_.remove.empty() && document_.phase == ChangePhase::kSwitch) {
+      return_orphaned_ranges(&document_);
+    }
     release_members(&document_);
     return {};
   }
@@ -192,16 +224,16 @@ class Editor {
   [[nodiscard]] EditRefusal check_removals() const {
     if (edit_.remove.empty()) return {};
     const Layout layout =
-        before_.phase == ChangePhase::kSwitch ? before_.next_layout() : before_.layout();
+        before_.phase == ChangePhase::kSwitch ? document_.next_layout() : before_.layout();
     RangeSet kept;
     size_t running = 0;
     size_t remaining = 0;
     for (NodeIndex node = 0; node < layout.size(); ++node) {
-      if (!before_.runs(node)) continue;
+      const bool stays = !document_.members[node].is_gone();
+      if (stays) kept = united(kept, layout[node]);
+      if (node >= before_.members.size() || !before_.runs(node)) continue;
       ++running;
-      if (document_.members[node].is_gone()) continue;
-      ++remaining;
-      kept = united(kept, layout[node]);
+      if (stays) ++remaining;
     }
     if (kept != RangeSet{kAllTokens}) {
       return {"that would drop the last copy of some keys: bring a node back, or use FORCE"};

@@ -58,7 +58,8 @@ void ChangeTasks::look(int64_t now_us, const Topology& topology, const Facts& fa
 }
 
 RingTask ChangeTasks::running(int64_t now_us, const RingDocument& document, const Facts& facts) {
-  RingTask task{.what = "change", .phase = moves_ + ", " + phase_in_words(document)};
+  const std::string moves = moves_.empty() ? "no keys move" : moves_;
+  RingTask task{.what = "change", .phase = moves + ", " + phase_in_words(document)};
   const ChangeSummary& summary = facts.summary;
   for (NodeIndex node = 0; node < facts.is_up.size(); ++node) {
     if (!facts.is_up[node] && document.votes(node)) task.waits_for.push_back(node);

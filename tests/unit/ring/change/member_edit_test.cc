@@ -105,6 +105,55 @@ TEST_CASE("removing a node that gains ranges aborts the change, and the others t
   CHECK(ring.share(other) == 0.5);
 }
 
+// Ends the change, and checks that the node has held all tokens in each epoch up to then.
+void check_keeps_all(ChangingRing& ring, NodeIndex node) {
+  REQUIRE(RingDocument::read(ring.document.bytes()).has_value());
+  CHECK(ring.topology().node(node).ranges == RangeSet{kAllTokens});
+  CHECK(ring.document.switched == ring.document.epoch);
+  ring.settle();
+  CHECK(ring.share(node) == 1);
+}
+
+TEST_CASE("ranges whose only new owner is removed in SWITCH return to the former one") {
+  ChangingRing ring(std::vector<std::vector<Token>>{{0}});
+  const NodeIndex dead = ring.join("r1");
+  SUBCASE("which stays") {}
+  SUBCASE("which was to leave") {
+    REQUIRE(ring.edit({.leave = {0}}) == "");
+  }
+  ring.go_to(ChangePhase::kSwitch);
+  ring.down = {dead};
+  CHECK(says(ring.edit({.remove = {dead}}), "nodes would agree"));
+  REQUIRE(ring.edit({.remove = {dead}, .is_forced = true}) == "");
+  check_keeps_all(ring, 0);
+  CHECK(ring.topology().is_retired(dead));
+  CHECK(target_layout(ring.document) == ring.document.layout());
+}
+
+TEST_CASE("a rack that has the last copy of ranges in SWITCH leaves only with the next change") {
+  ChangingRing ring(std::vector<std::vector<Token>>{{0}});
+  const NodeIndex dead = ring.join("r2");
+  const NodeIndex other = ring.join("r2");
+  REQUIRE(ring.edit({.add = {dead, other}, .leave = {0}, .may_drop_racks = true}) == "");
+  ring.go_to(ChangePhase::kSwitch);
+  ring.down = {dead};
+  REQUIRE(ring.edit({.remove = {dead}, .is_forced = true}) == "");
+  check_keeps_all(ring, 0);
+  ring.settle();
+  CHECK(ring.share(other) == 1);
+  CHECK(ring.document.members[0].role == Role::kLeft);
+}
+
+TEST_CASE("a removal in SWITCH returns nothing that another rack has") {
+  ChangingRing ring({{0}, {0}});
+  const NodeIndex dead = ring.join("r1");
+  ring.go_to(ChangePhase::kSwitch);
+  const Layout next = ring.document.next_layout();
+  ring.down = {dead};
+  REQUIRE(ring.edit({.remove = {dead}}) == "");
+  CHECK(ring.document.next_layout() == next);
+}
+
 TEST_CASE("a node does not leave when the one that was to replace it is given up") {
   for (const ChangePhase phase : {ChangePhase::kStable, ChangePhase::kCopy, ChangePhase::kJoint}) {
     ChangingRing ring({{0}, {0}});
