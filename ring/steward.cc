@@ -88,8 +88,10 @@ JoinAnswer Steward::answer_join(const Join& join) {
   for (const auto& [name, value] : join.settings) {
     const auto own = std::ranges::find(settings, name, &RingSetting::name);
     if (own == settings.end() || own->value == value) continue;
-    return {JoinAnswer::Result::kRefused, name + ": expected the ring's '" + own->value +
-                                              "', or no setting; got '" + value + "'"};
+    return {.result = JoinAnswer::Result::kRefused,
+            .reason = name + ": expected the ring's '" + own->value + "', or no setting; got '" +
+                      value + "'",
+            .settings = settings};
   }
   JoinAnswer answer = changes_.petitions().answer(join);
   if (answer.result == JoinAnswer::Result::kJoined) answer.settings = std::move(settings);

@@ -23,6 +23,7 @@
 #include "protocol/check.h"
 #include "src/acl/acl.h"
 #include "src/admin/admin_server.h"
+#include "src/admin/joining_ports.h"
 #include "src/commands/all_commands.h"
 #include "src/commands/command_page.h"
 #include "src/config/config.h"
@@ -100,6 +101,12 @@ bool settle_process(const dyno::Config& config, dyno::Daemon& daemon) {
   return !error;
 }
 
+dyno::RingStart find_own_ring(dyno::Config& config, dyno::ConfigTable& table,
+                              const dyno::Limits& limits) {
+  dyno::JoiningPorts ports;
+  return dyno::find_ring(config, table, limits, [&] { return ports.open(config); });
+}
+
 // The admin port, and what an init script waits for.
 class Companions final : public dyno::ServerCompanion {
  public:
@@ -169,7 +176,7 @@ int main(int argc, char** argv) {
   std::signal(SIGXFSZ, SIG_IGN);  // Likewise for a file that grows too large.
   std::signal(SIGHUP, SIG_IGN);   // As in Redis: tools that rotate logs send it.
   limits.machine_bytes = dyno::usable_memory_bytes();
-  dyno::RingStart start = dyno::find_ring(config, table, limits);
+  dyno::RingStart start = find_own_ring(config, table, limits);
   if (!start.error.empty()) {
     const dyno::Log log(config.log);
     log.write(dyno::LogLevel::kWarning, "cannot start: " + start.error);

@@ -10,6 +10,7 @@ dyno_server_sources += files(
   'history.cc',
   'http_server.cc',
   'info_metrics.cc',
+  'joining_ports.cc',
   'large_keys.cc',
   'metrics.cc',
   'node_sampler.cc',

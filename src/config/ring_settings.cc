@@ -4,6 +4,9 @@
 #include <algorithm>
 #include <cstdint>
 #include <string_view>
+#include <utility>
+
+#include "engine/base/limits.h"
 
 namespace dyno {
 namespace {
@@ -36,7 +39,9 @@ constexpr Shared kShared[] = {{"ring.cluster", Bond::kFixed},
                               {"ring.wan_compression", Bond::kDefault},
                               {"ring.wan_rate", Bond::kDefault},
                               {"client.databases", Bond::kDefault},
+                              {"storage.await_write", Bond::kDefault},
                               {"ring.primary_rack", Bond::kOfDc},
+                              {kDurability, Bond::kContext},
                               {"ring.dc", Bond::kContext}};
 
 std::string setting_in(const ConfigTable& table, std::string_view name) {
@@ -48,6 +53,15 @@ bool is_configured(const ConfigTable& table, std::string_view name) {
   return table.is_given(name) && (name != "ring.hash_seed" || setting_in(table, name) != "0");
 }
 
+// It counts as a kDefault.
+bool is_further(const ConfigTable& table, std::string_view name) {
+  return table.is_shared(name) && std::ranges::count(kShared, name, &Shared::name) == 0;
+}
+
+std::string unknown_value(const RingSetting& ring) {
+  return ring.name + ": the ring has '" + ring.value + "', which this version does not know";
+}
+
 }  // namespace
 
 std::vector<RingSetting> ring_settings(const ConfigTable& table) {
@@ -55,7 +69,21 @@ std::vector<RingSetting> ring_settings(const ConfigTable& table) {
   for (const Shared& each : kShared) {
     settings.push_back({std::string(each.name), setting_in(table, each.name)});
   }
+  Config config;
+  Limits limits;
+  const ConfigTable defaults(config, limits);
+  constexpr std::string_view kAll[] = {"*.*"};
+  for (auto& [name, value] : table.get(kAll)) {
+    if (is_further(table, name) && value != setting_in(defaults, name)) {
+      settings.push_back({std::move(name), std::move(value)});
+    }
+  }
   return settings;
+}
+
+bool is_of_durable_node(std::span<const RingSetting> settings) {
+  const auto found = std::ranges::find(settings, kDurability, &RingSetting::name);
+  return found != settings.end() && found->value == "yes";
 }
 
 std::vector<RingSetting> demanded_settings(const ConfigTable& table) {
@@ -79,13 +107,17 @@ std::string adopt_settings(std::span<const RingSetting> settings, bool only_fixe
     }
     if (!is_configured(table, name)) {
       if (table.adopt(name, ring->value)) continue;
-      return ring->name + ": the ring has '" + ring->value + "', which this version does not know";
+      return unknown_value(*ring);
     }
     if (const std::string own = setting_in(table, name);
         bond == Bond::kFixed && own != ring->value) {
       return ring->name + ": expected the ring's '" + ring->value + "', or no setting; got '" +
              own + "'";
     }
+  }
+  for (const RingSetting& ring : settings) {
+    if (only_fixed || !is_further(table, ring.name) || table.is_given(ring.name)) continue;
+    if (!table.adopt(ring.name, ring.value)) return unknown_value(ring);
   }
   return "";
 }

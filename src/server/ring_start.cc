@@ -36,9 +36,10 @@ class RingFinder {
         certificates_(config),
         path_(member_record_path(config)) {}
 
-  [[nodiscard]] RingStart find() {
+  [[nodiscard]] RingStart find(const OpenProbes& open_probes) {
     std::optional<MemberRecord> record;
     std::string why = read_membership(config_, &membership_);
+    if (why.empty() && joins() && has_been_durable()) become_durable();
     if (why.empty() && is_durable() && !membership_.alone) why = take_file_of_snapshot();
     if (why.empty()) why = read_member_record(path_, &record);
     if (why.empty() && record) why = drop_if_outdated(&record);
@@ -47,9 +48,10 @@ class RingFinder {
                  {{"path", path_}, {"epoch", std::to_string(record->document.epoch)}});
       why = resume(std::move(*record));
     } else if (why.empty() && joins()) {
-      why = prepare();
+      JoinOutcome outcome;
+      why = apply(open_probes, &outcome);
       if (!why.empty()) return {{}, std::move(why), 1};
-      why = join();
+      why = join(std::move(outcome));
     }
     if (!why.empty()) return {{}, std::move(why), kExitBadConfig};
     membership_.settings = ring_settings(table_);
@@ -61,6 +63,28 @@ class RingFinder {
   [[nodiscard]] bool joins() const { return !membership_.contacts.empty(); }
   [[nodiscard]] std::string data_path() const { return config_.storage.path.get() + "/db"; }
   [[nodiscard]] bool is_durable() const { return config_.storage.mode == StorageMode::kDurable; }
+
+  // A node without a storage.mode is durable if its contact was. Else keys that the ring has on disk
+  // would be moved into its memory, and be lost with it.
+  [[nodiscard]] bool may_become_durable() const {
+    return !table_.is_given("storage.mode") && !is_durable() && !config_.storage.path.empty();
+  }
+
+  [[nodiscard]] bool has_been_durable() const {
+    const std::filesystem::path folder = config_.storage.path.get();
+    std::error_code unknown;
+    return may_become_durable() && !std::filesystem::exists(path_, unknown) &&
+           (std::filesystem::exists(folder / kMemberFile, unknown) ||
+            std::filesystem::exists(folder / kMemberFileOfSnapshot, unknown)) &&
+           claim_folder(folder);
+  }
+
+  void become_durable() {
+    config_.storage.mode.store(StorageMode::kDurable);
+    path_ = member_record_path(config_);
+    log_.write(LogLevel::kNotice, "storage.mode is durable, as in the ring",
+               {{"path", config_.storage.path.get()}});
+  }
 
   [[nodiscard]] std::string take_file_of_snapshot() const {
     const auto copy = std::filesystem::path(path_).replace_filename(kMemberFileOfSnapshot);
@@ -119,7 +143,8 @@ class RingFinder {
   }
 
   [[nodiscard]] std::string in_use() const {
-    return "storage: " + config_.storage.path.get() + ": another process has it";
+    return "storage: " + config_.storage.path.get() +
+           ": another process has it: expected a storage.path for each node";
   }
 
   // A node that the ring has admitted, and that then fails to start, would hold up its changes.
@@ -150,6 +175,7 @@ class RingFinder {
                       .wants_ranges = config_.ring.tokens.get() == "auto",
                       .limit_bytes = data_limit_bytes(config_, limits_)};
     join.settings = demanded_settings(table_);
+    if (may_become_durable()) join.settings.push_back({std::string(kDurability), "no"});
     std::error_code unknown;
     join.has_data = is_durable() && std::filesystem::exists(data_path() + "/CURRENT", unknown);
     log_.write(LogLevel::kNotice, "asking to join the ring",
@@ -162,8 +188,35 @@ class RingFinder {
                        certificates_.for_peers().get(), log_);
   }
 
-  [[nodiscard]] std::string join() {
-    JoinOutcome outcome = ask();
+  // Returns why the node cannot ask.
+  [[nodiscard]] std::string apply(const OpenProbes& open_probes, JoinOutcome* outcome) {
+    std::string why = prepare();
+    if (why.empty()) why = open_probes().value_or("");
+    if (!why.empty()) return why;
+    *outcome = ask();
+    const bool is_refused = outcome->answer.result == JoinAnswer::Result::kRefused;
+    if (!is_refused || !may_become_durable() || !is_of_durable_node(outcome->answer.settings))
+      return "";
+    become_durable();
+    why = prepare();
+    if (why.empty()) *outcome = ask();
+    return why;
+  }
+
+  void warn_of_own_levels(const std::vector<RingSetting>& of_ring) const {
+    for (const auto& [name, value] : of_ring) {
+      if (!name.ends_with("_consistency")) continue;
+      const std::string_view known = name;
+      for (const auto& [same_name, own] : table_.get({&known, 1})) {
+        if (own == value) continue;
+        log_.write(LogLevel::kWarning,
+                   "this node is configured with another level than its contact, and keeps it",
+                   {{"name", name}, {"value", own}, {"contact", value}});
+      }
+    }
+  }
+
+  [[nodiscard]] std::string join(JoinOutcome outcome) {
     JoinAnswer& answer = outcome.answer;
     if (answer.result == JoinAnswer::Result::kRefused) {
       return "cannot join the ring at " + outcome.contact + ": " + answer.reason;
@@ -178,6 +231,7 @@ class RingFinder {
     if (outcome.certified && !names_member(*outcome.certified)) {
       return outcome.contact + " has a certificate that names no member of its ring";
     }
+    warn_of_own_levels(record.settings);
     const RingDocument::Member& own = record.document.members[record.self];
     log_.write(LogLevel::kNotice,
                own.role == Role::kSpare
@@ -234,14 +288,15 @@ class RingFinder {
   const Limits& limits_;
   const Log log_;
   Certificates certificates_;
-  const std::string path_;
+  std::string path_;
   RingMembership membership_;
 };
 
 }  // namespace
 
-RingStart find_ring(Config& config, ConfigTable& table, const Limits& limits) {
-  return RingFinder(config, table, limits).find();
+RingStart find_ring(Config& config, ConfigTable& table, const Limits& limits,
+                    const OpenProbes& open_probes) {
+  return RingFinder(config, table, limits).find(open_probes);
 }
 
 }  // namespace dyno

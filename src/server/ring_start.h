@@ -5,6 +5,8 @@
 // are written into the configuration, since the keyspace is built from them.
 #pragma once
 
+#include <functional>
+#include <optional>
 #include <string>
 
 #include "engine/base/limits.h"
@@ -19,7 +21,10 @@ struct RingStart {
   int exit_code = 0;       // and how it ends.
 };
 
-// Waits for as long as no contact answers; SIGTERM and SIGINT then end the process.
-[[nodiscard]] RingStart find_ring(Config& config, ConfigTable& table, const Limits& limits);
+// Waits for as long as no contact answers; SIGTERM and SIGINT then end the process. Before it
+// asks, it calls `open_probes`, which returns why the process cannot start.
+using OpenProbes = std::function<std::optional<std::string>()>;
+[[nodiscard]] RingStart find_ring(Config& config, ConfigTable& table, const Limits& limits,
+                                  const OpenProbes& open_probes);
 
 }  // namespace dyno

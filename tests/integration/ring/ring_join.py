@@ -89,9 +89,9 @@ class GrowingRing(Ring):
             raise AssertionError("it ended with %d:\n%s" % (ended, self.log(node)))
         return self.log(node)
 
-    def readiness(self, node):
+    def readiness(self, node, path="/readyz"):
         try:
-            with urllib.request.urlopen("http://127.0.0.1:%d/readyz" % node.admin) as page:
+            with urllib.request.urlopen("http://127.0.0.1:%d%s" % (node.admin, path)) as page:
                 return page.status, page.read().decode().strip()
         except urllib.error.HTTPError as error:
             return error.code, error.read().decode().strip()
@@ -253,6 +253,8 @@ class JoinTest(Case):
             for node in stopped, waiting:
                 ring.add(node)
                 ring.await_true("it says why", lambda n=node: "keeps trying" in ring.log(n))
+            self.assertEqual(ring.readiness(waiting, "/healthz"), (200, "ok"))
+            self.assertEqual(ring.readiness(waiting), (503, "LOADING, asking to join the ring"))
             ring.stop(stopped)
             ring.nodes.remove(stopped)
             ring.start(first)
@@ -281,6 +283,8 @@ class JoinTest(Case):
                 self.assertIn(reason, ring.refusal(ring.newcomer(option)))
             taken = ring.newcomer("--client-listen=127.0.0.1:%d" % first.port)
             self.assertIn("cannot listen", ring.refusal(taken, code=1))
+            taken = ring.newcomer("--admin-listen=127.0.0.1:%d" % first.admin)
+            self.assertIn("admin.listen: cannot listen", ring.refusal(taken, code=1))
             homeless = ring.newcomer("--storage-path=%s/below" % ring.log_path(first))
             self.assertIn("cannot store the node's membership", ring.refusal(homeless, code=1))
             found = ring.ring_info(first)
@@ -346,6 +350,21 @@ class DurableTest(Case):
             self.assertIn("joins anew", ring.log(second))
             self.assertEqual(ring.share(second), 50)
             self.assertEqual(ring.call(second, "DBSIZE"), len(KEYS) - 1)
+
+    def test_a_node_without_a_storage_mode_is_as_durable_as_its_contact(self):
+        own_path = ["--storage-fsync=everysec"]  # Any option gives each node a directory.
+        with GrowingRing(racks=1, storage=own_path, options=DURABLE) as ring:
+            first = ring.nodes[0]
+            crowding = ring.newcomer("--storage-path=" + ring.path(first))
+            self.assertIn("a storage.path for each node", ring.refusal(crowding, code=1))
+            self.assertEqual(ring.ring_info(first)["ring_epoch"], "0")
+            ring.write(first, "kept")
+            second = ring.join()
+            self.await_cleaned(ring, copies=1)
+            ring.restart_all()
+            self.assert_everywhere(ring, b"kept")
+            self.assertEqual(ring.setting(second, "storage.mode"), "durable")
+            self.assertEqual(ring.setting(ring.join("--storage-mode=off"), "storage.mode"), "off")
 
     def test_a_former_owner_frees_its_disk_and_tells_its_clients(self):
         with GrowingRing(racks=1, storage=DURABLE) as ring:
@@ -527,6 +546,18 @@ class CreateTest(Case):
                 lambda: sum(map(ring.own_keys, ring.nodes)) == len(KEYS) + 4,
             )
             self.assertLessEqual(ring.figure(first, "storage_cold_keys"), ring.own_keys(first))
+
+    def test_a_node_that_joins_takes_the_settings_that_it_lacks(self):
+        with SingleNode("--maxmemory-policy=allkeys-lru", "--hz=20") as ring:
+            ring.call(ring.first, "CONFIG", "SET", "notify-keyspace-events", "xE")
+            self.assertEqual(ring.create(), b"OK")
+            second = ring.join("--hz=30", "--ring-read-consistency=dc_one")
+            self.assertIn("configured with another level", ring.log(second))
+            names = "maxmemory-policy", "notify-keyspace-events", "hz"
+            for _ in "joined", "restarted":
+                found = [ring.setting(second, name) for name in names]
+                self.assertEqual(found, ["allkeys-lru", "xE", "30"])
+                ring.restart_all()
 
     def test_a_refused_creation_changes_nothing(self):
         with SingleNode("--ring-write-consistency=dc_quorum", "--ring-scope=node") as ring:
