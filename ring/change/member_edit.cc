@@ -146,9 +146,23 @@ class Editor {
     return {};
   }
 
+  // A member's rack never changes, so such a node becomes a new member.
+  [[nodiscard]] bool moves_without_keys(const Member& member, const Applicant& applicant) const {
+    return (member.role == Role::kSpare || member.role == Role::kLeft) && member.next.empty() &&
+           member.rack != document_.find_rack(applicant.dc, applicant.rack);
+  }
+
   // A new rack waits for an operator, so that a typing mistake adds no copy.
   [[nodiscard]] EditRefusal join(const Applicant& applicant) {
     NodeIndex node = member_for(applicant, facts_, document_);
+    if (node != kNoNode && moves_without_keys(document_.members[node], applicant)) {
+      if (facts_.is_up[node]) {
+        return {"the node " + applicant.name + " is still up in " +
+                    rack_name(document_.members[node].rack),
+                /*may_pass=*/true};
+      }
+      document_.members[std::exchange(node, kNoNode)].role = Role::kDeparted;
+    }
     if (node == kNoNode) {
       if (EditRefusal refusal = add_member(applicant)) return refusal;
       node = static_cast<NodeIndex>(document_.members.size() - 1);

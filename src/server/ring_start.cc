@@ -110,6 +110,15 @@ class RingFinder {
     return addresses;
   }
 
+  [[nodiscard]] bool is_spare_of_other_place(const MemberRecord& record) const {
+    const RingDocument& document = record.document;
+    const RingDocument::Member& own = document.members[record.self];
+    const RingDocument::Rack& rack = document.racks[own.rack - 1];
+    return own.role == Role::kSpare && !document.votes(record.self) &&
+           ((table_.is_given("ring.dc") && config_.ring.dc.get() != document.dcs[rack.dc]) ||
+            (table_.is_given("ring.rack") && config_.ring.rack.get() != rack.name));
+  }
+
   [[nodiscard]] std::string drop_if_outdated(std::optional<MemberRecord>* stored) {
     const MemberRecord& record = **stored;
     if (record.has_left) {
@@ -119,7 +128,11 @@ class RingFinder {
                path_;
       }
       stored->reset();
-      return empty_directory();
+      return empty_directory("this node has left its ring: it drops its data, and joins anew");
+    }
+    if (joins() && is_spare_of_other_place(record)) {
+      stored->reset();
+      return empty_directory("this spare has got another place: it joins anew");
     }
     if (record.document.members[record.self].is_gone()) {
       return std::string(kWasRemoved) + "; its membership is in " + path_;
@@ -130,8 +143,8 @@ class RingFinder {
   }
 
   // What it has not erased yet is with the others, who may have deleted it since.
-  [[nodiscard]] std::string empty_directory() {
-    log_.write(LogLevel::kNotice, "this node has left its ring: it drops its data, and joins anew");
+  [[nodiscard]] std::string empty_directory(std::string_view why) {
+    log_.write(LogLevel::kNotice, why);
     std::error_code error;
     if (is_durable()) {
       if (!claim_folder(config_.storage.path.get())) return in_use();

@@ -366,6 +366,20 @@ class DurableTest(Case):
             self.assertEqual(ring.setting(second, "storage.mode"), "durable")
             self.assertEqual(ring.setting(ring.join("--storage-mode=off"), "storage.mode"), "off")
 
+    def test_a_mistyped_place_is_corrected_by_a_restart(self):
+        with GrowingRing(racks=1, storage=DURABLE) as ring:
+            first = ring.nodes[0]
+            ring.write(first, "kept")
+            node = ring.join(rack="rakc0")
+            ring.stop(node)
+            node.rack = "rack0"
+            ring.own_options[node].append("--ring-rack=rack0")
+            ring.start(node)
+            ring.await_stable()
+            self.assertEqual(ring.share(node), 50)
+            self.assertNotIn(b"rakc0", ring.call(first, "RING", "STATUS"))
+            self.assert_everywhere(ring, b"kept")
+
     def test_a_former_owner_frees_its_disk_and_tells_its_clients(self):
         with GrowingRing(racks=1, storage=DURABLE) as ring:
             first = ring.nodes[0]

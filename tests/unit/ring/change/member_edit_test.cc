@@ -35,6 +35,20 @@ TEST_CASE("a node of a new rack is a spare, and a misspelt rack is refused") {
   CHECK(says(ring.edit({.joins = {ring.applicant("a:b")}}), "no colon"));
 }
 
+TEST_CASE("a spare that returns in another rack is a new member") {
+  ChangingRing ring({{0}, {0}});
+  Applicant applicant = ring.applicant("typo");
+  REQUIRE(ring.edit({.joins = {applicant}}) == "");
+  applicant.rack = "r1";
+  CHECK(says(ring.edit({.joins = {applicant}}), "still up in rack typo"));
+  ring.down = {2};
+  REQUIRE(ring.edit({.joins = {applicant, applicant}}) == "");
+  REQUIRE(ring.document.members.size() == 4);
+  CHECK(ring.topology().is_retired(2));
+  ring.settle();
+  CHECK(ring.share(3) == 0.5);
+}
+
 TEST_CASE("the last node of a rack leaves only by a plan, and the last of the ring never") {
   ChangingRing ring({{0}, {0}});
   CHECK(says(ring.edit({.leave = {0}}), "last node of rack r1"));
