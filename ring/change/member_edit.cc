@@ -18,8 +18,8 @@ bool has_ranges(const RangeSet& ranges) {
   return !ranges.empty();
 }
 
-// In SWITCH, ranges whose new holders have all been removed go back to their former ones, which would
-// otherwise erase the last copy. A rack that was to leave stays for that, until the next change.
+// In SWITCH, ranges whose new holders have all been removed go back to their former ones, which
+// would otherwise erase the last copy. A rack that was to leave stays until the next change.
 void return_orphaned_ranges(RingDocument* document) {
   std::vector<Member>& members = document->members;
   const Layout former = document->layout();

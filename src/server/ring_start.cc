@@ -64,8 +64,8 @@ class RingFinder {
   [[nodiscard]] std::string data_path() const { return config_.storage.path.get() + "/db"; }
   [[nodiscard]] bool is_durable() const { return config_.storage.mode == StorageMode::kDurable; }
 
-  // A node without a storage.mode is durable if its contact was. Else keys that the ring has on disk
-  // would be moved into its memory, and be lost with it.
+  // A node without a storage.mode is durable if its contact was. Else keys that the ring has on
+  // disk would be moved into its memory, and be lost with it.
   [[nodiscard]] bool may_become_durable() const {
     return !table_.is_given("storage.mode") && !is_durable() && !config_.storage.path.empty();
   }
