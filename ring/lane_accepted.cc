@@ -157,6 +157,13 @@ std::string Lane::handle_accepted(Now now, LinkId id, AcceptedLink& link,
     return handled == Handled::kBroken ? bad() : std::string();
   };
   if (steward_ != nullptr && Steward::is_question(message.kind)) {
+    // Clients get their turn, and the other node merges the first answers meanwhile.
+    const bool takes_long =
+        message.kind == MessageKind::kList || message.kind == MessageKind::kPull;
+    if (takes_long && !store_.has_time()) {
+      not_yet_ = no_time_ = true;
+      return "";
+    }
     return result(steward_->handle_question(now, id, link.node, message));
   }
   bool good = false;

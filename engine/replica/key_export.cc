@@ -12,6 +12,7 @@
 #include "engine/replica/plain_string.h"
 #include "engine/replica/tombstone_digest.h"
 #include "engine/types/sketch.h"
+#include "engine/types/string.h"
 #include "protocol/peer_message.h"
 
 namespace dyno {
@@ -95,6 +96,28 @@ StatePlace read_place(std::string_view bytes) {
   return !bytes.empty() && read_body(bytes, &place) ? place : StatePlace{};
 }
 
+// A plain string is written as the SET that made it, for which merging has a shortcut. False, with
+// nothing written, for any other key.
+bool export_plain(Replica& replica, int db, std::string_view name, int64_t now_ms,
+                  FrameWriter* frame) {
+  const KeyHash hash = replica.keyspace().hash(name);
+  const PlainString plain(replica, hash.slot(), db, name);
+  const Stamp stamp = plain.is_plain() ? plain.stamp() : 0;
+  if (stamp == 0) return false;
+  LiveKey live(replica.executor(), db, name, hash, INT64_MIN);
+  Key& key = live.key();
+  if (!key.exists() || key.is_cold() || (plain.is_timed() && key.deadline() <= now_ms))
+    return false;
+  String::Buffer buffer;
+  frame->add(db, name, {.kind = FactKind::kClear, .stamp = stamp});
+  frame->add(db, name,
+             {.kind = FactKind::kValue, .stamp = stamp, .value = String(key).view(&buffer)});
+  if (plain.is_timed()) {
+    frame->add(db, name, {.kind = FactKind::kDeadline, .stamp = stamp, .number = key.deadline()});
+  }
+  return true;
+}
+
 }  // namespace
 
 void export_key(Replica& replica, int db, std::string_view name, int64_t unix_ms,
@@ -138,11 +161,13 @@ bool is_worth_awaiting(Replica& replica, int db, std::string_view name) {
 
 void export_part(Replica& replica, int db, std::string_view name, int64_t unix_ms, size_t bytes_max,
                  std::string* place, FrameWriter* frame) {
+  const int64_t now_ms = replica.clock().now_ms(unix_ms);
+  if (place->empty() && export_plain(replica, db, name, now_ms, frame)) return;
   const std::string bytes = std::exchange(*place, {});
   StatePlace from = read_place(bytes);
   std::string gone;
   KeyFacts state(replica, db, name, frame);
-  state.write_part(replica.clock().now_ms(unix_ms), bytes_max, &from, &gone);
+  state.write_part(now_ms, bytes_max, &from, &gone);
   if (from.step == StatePlace::kEnd) return;
   BodyWriter writer(place);
   from.visit(writer);
@@ -179,7 +204,9 @@ void export_flushes(const Replica& replica, int db, FrameWriter* frame) {
 }
 
 Digest key_version(Replica& replica, int db, std::string_view name) {
-  return KeyState(replica, replica.keyspace().hash(name).slot(), db, name).version();
+  const SlotIndex slot = replica.keyspace().hash(name).slot();
+  const PlainString plain(replica, slot, db, name);
+  return plain.is_plain() ? plain.digest() : KeyState(replica, slot, db, name).version();
 }
 
 void keep_version(Replica& replica, int db, std::string_view name) {

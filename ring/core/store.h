@@ -82,6 +82,8 @@ class Store {
 
   virtual ~Store() = default;
 
+  // Whether the link's share of the turn allows one more piece of work, such as a frame.
+  [[nodiscard]] virtual bool has_time() { return true; }
   // Hint: these frames are about to be applied, one by one. Returns for how many it prepared.
   virtual size_t expect(std::span<const std::string_view> frames) { return frames.size(); }
   // Hint: the versions of these keys are about to be read.

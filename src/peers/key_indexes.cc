@@ -9,6 +9,7 @@ namespace dyno {
 namespace {
 
 constexpr size_t kBucketKeys = 1024;
+constexpr size_t kKeptNameBytes = 64;
 
 // Peers list and pull some slots at a time, more if they are small, and then none for long.
 constexpr size_t kIndexesMax = 64;
@@ -21,7 +22,9 @@ constexpr int64_t kUnusedMs = 120'000;
 }  // namespace
 
 KeyIndex::KeyIndex(Replica& replica, SlotIndex slot)
-    : walk_(slot), buckets_(replica.slot(slot).keys().size() / kBucketKeys + 1) {}
+    : walk_(slot), buckets_(replica.slot(slot).keys().size() / kBucketKeys + 1) {
+  if (buckets_.size() == 1) buckets_[0].reserve(replica.slot(slot).keys().size());
+}
 
 void KeyIndex::build_some(Replica& replica) {
   if (!walk_.has_ended()) {
@@ -29,22 +32,50 @@ void KeyIndex::build_some(Replica& replica) {
       const uint64_t hash = replica.hash().key(db, name);
       buckets_[bucket_of(hash)].push_back(
           {hash, replica.key_hash(db, name),
-           position_in_slot(replica.keyspace().hash(name).inner, db)});
+           position_in_slot(replica.keyspace().hash(name).inner, db), keep_name(db, name)});
     });
   }
   for (size_t keys = 0; !is_built() && keys < SlotWalk::kStepKeys; ++sorted_) {
     std::vector<IndexedKey>& bucket = buckets_[sorted_];
     keys += bucket.size();
-    std::ranges::sort(bucket);
-    bucket.erase(std::unique(bucket.begin(), bucket.end()), bucket.end());
+    const auto hashes = [](const IndexedKey& key) {
+      return std::pair(key.listed_hash, key.key_hash);
+    };
+    std::ranges::sort(bucket, {}, hashes);
+    bucket.erase(std::ranges::unique(bucket, {}, hashes).begin(), bucket.end());
     if (buckets_.size() > 1) bucket.shrink_to_fit();
     size_ += bucket.size();
   }
 }
 
+uint32_t KeyIndex::keep_name(int db, std::string_view name) {
+  const bool is_small = buckets_.size() == 1 && buckets_[0].size() < kBucketKeys;
+  if (!is_small || name.size() > kKeptNameBytes) return 0;
+  names_ += name;
+  names_ += static_cast<char>(name.size());
+  names_ += static_cast<char>(db);
+  return static_cast<uint32_t>(names_.size());
+}
+
+std::optional<ReplicaSlot::KeyName> KeyIndex::name_of(const IndexedKey& key) const {
+  if (key.name_end == 0) return std::nullopt;
+  const size_t end = key.name_end - 2;
+  const auto size = static_cast<size_t>(names_[end]);
+  return ReplicaSlot::KeyName{names_[end + 1], std::string_view(names_).substr(end - size, size)};
+}
+
+size_t KeyIndex::seek(const std::vector<IndexedKey>& bucket, uint64_t hash) const {
+  for (const size_t at : {sought_ + 1, sought_}) {
+    const bool is_first = at == 0 || (at <= bucket.size() && bucket[at - 1].listed_hash < hash);
+    if (is_first && (at == bucket.size() || bucket[at].listed_hash >= hash)) return sought_ = at;
+  }
+  const auto at = std::ranges::lower_bound(bucket, hash, {}, &IndexedKey::listed_hash);
+  return sought_ = static_cast<size_t>(at - bucket.begin());
+}
+
 std::span<const IndexedKey> KeyIndex::find(uint64_t listed_hash) const {
   const std::vector<IndexedKey>& bucket = buckets_[bucket_of(listed_hash)];
-  const auto first = std::ranges::lower_bound(bucket, listed_hash, {}, &IndexedKey::listed_hash);
+  const auto first = bucket.begin() + static_cast<std::ptrdiff_t>(seek(bucket, listed_hash));
   auto end = first;
   while (end != bucket.end() && end->listed_hash == listed_hash) ++end;
   return {first, end};
@@ -52,9 +83,8 @@ std::span<const IndexedKey> KeyIndex::find(uint64_t listed_hash) const {
 
 std::optional<uint64_t> KeyIndex::first_from(uint64_t listed_hash) const {
   for (size_t i = bucket_of(listed_hash); i < buckets_.size(); ++i) {
-    const auto at =
-        std::ranges::lower_bound(buckets_[i], listed_hash, {}, &IndexedKey::listed_hash);
-    if (at != buckets_[i].end()) return at->listed_hash;
+    const size_t at = seek(buckets_[i], listed_hash);
+    if (at != buckets_[i].size()) return buckets_[i][at].listed_hash;
   }
   return std::nullopt;
 }
@@ -88,7 +118,10 @@ void KeyIndexes::drop_unused(int64_t now_ms) {
 }
 
 KeyIndexes::Kept& KeyIndexes::use(SlotIndex slot, int64_t now_ms) {
-  if (slots_.size() >= kIndexesMax && !slots_.contains(slot)) make_room();
+  // Counting takes a walk over all of them.
+  constexpr size_t kCountedEvery = 16;
+  const bool is_due = slots_.size() >= kIndexesMax && slots_.size() % kCountedEvery == 0;
+  if (is_due && !slots_.contains(slot)) make_room();
   Kept& kept = slots_[slot];
   kept.used_ms = used_ms_ = now_ms;
   return kept;

@@ -12,6 +12,7 @@
 #include <map>
 #include <optional>
 #include <span>
+#include <string>
 #include <vector>
 
 #include "engine/replica/replica.h"
@@ -23,8 +24,7 @@ struct IndexedKey {
   uint64_t listed_hash;  // Several keys may have the same.
   uint64_t key_hash;
   uint32_t position;  // In the slot's table. Also of a key that is gone: it may be written again.
-
-  auto operator<=>(const IndexedKey&) const = default;
+  uint32_t name_end = 0;  // For KeyIndex::name_of(); 0: the name is not kept.
 };
 
 class KeyIndex {
@@ -40,16 +40,23 @@ class KeyIndex {
   [[nodiscard]] std::span<const IndexedKey> find(uint64_t listed_hash) const;
   // The least hash of a key that is not below this one.
   [[nodiscard]] std::optional<uint64_t> first_from(uint64_t listed_hash) const;
+  // Short names of small slots are kept, which saves a search of the slot's table.
+  [[nodiscard]] std::optional<ReplicaSlot::KeyName> name_of(const IndexedKey& key) const;
 
  private:
+  [[nodiscard]] uint32_t keep_name(int db, std::string_view name);
   [[nodiscard]] size_t bucket_of(uint64_t hash) const {
     return (hash >> 32) * buckets_.size() >> 32;
   }
+  // The position of the bucket's first key whose hash is not below this one.
+  [[nodiscard]] size_t seek(const std::vector<IndexedKey>& bucket, uint64_t hash) const;
 
   SlotWalk walk_;
   std::vector<std::vector<IndexedKey>> buckets_;  // Ranges of hashes, each quick to sort.
+  std::string names_;  // Each is followed by a byte for its size, and one for its database.
   size_t sorted_ = 0;
   size_t size_ = 0;
+  mutable size_t sought_ = 0;  // By the last seek(): lists and pulls ask in ascending order.
 };
 
 class KeyIndexes {

@@ -48,6 +48,7 @@ class RingStore : public Store {
         holds_all_(topology.node(self).held == RangeSet{kAllTokens}),
         unix_ms_(std::move(unix_ms)) {}
 
+  [[nodiscard]] bool has_time() override;
   size_t expect(std::span<const std::string_view> frames) override {
     return prefetch_merges(replica_, frames);
   }
@@ -151,16 +152,12 @@ class RingStore : public Store {
   static constexpr size_t kAskedAhead = 64;
 
   [[nodiscard]] bool has_room(std::string_view frames);
-  [[nodiscard]] bool has_time();
   [[nodiscard]] Version unique_version();
   // Null if it has none. REQUIRES: the slot is locked.
   [[nodiscard]] KeyHistory* history_of(const RequestKey& key);
-  // These five require that the slot is locked.
+  // These three require that the slot is locked.
   [[nodiscard]] Version dead_version(SlotIndex slot, int db, std::string_view name);
   [[nodiscard]] Version listed_version(SlotIndex slot, std::span<const NamedKey> keys);
-  [[nodiscard]] std::optional<NamedKey> find_key(SlotIndex slot, const IndexedKey& indexed) const;
-  [[nodiscard]] std::vector<NamedKey> find_keys(SlotIndex slot, const KeyIndex& index,
-                                                TokenRange range, uint64_t hash) const;
   [[nodiscard]] std::vector<KeyDigest> flushes_of(TokenRange range) const;
   [[nodiscard]] bool is_of_another_dc(Stamp stamp) const;
   // Whether new stamps for a write, which has those from `first` to `last`, might undo later ones.

@@ -13,8 +13,8 @@
 #include <algorithm>
 #include <array>
 #include <mutex>
-#include <unordered_map>
 
+#include "engine/base/prefetch.h"
 #include "engine/keyspace/cold_keys.h"
 #include "engine/replica/key_state.h"
 #include "engine/replica/log_rewrites.h"
@@ -64,6 +64,65 @@ SlotSet set_of(const std::vector<SlotIndex>& slots) {
   for (const SlotIndex slot : slots) set.insert(slot);
   return set;
 }
+
+// Finds the keys of a slot that have a listed hash, and a token in the range. The slot is locked.
+class ListedKeyFinder {
+ public:
+  ListedKeyFinder(Replica& replica, SlotIndex slot, const KeyIndex& index, TokenRange range)
+      : replica_(replica),
+        slot_(slot),
+        index_(index),
+        range_(range),
+        is_whole_(range.covers(tokens_of(slot))) {}
+
+  // Hint: the values of so many keys are about to be read. They lie all over memory.
+  void expect(size_t keys) const {
+    constexpr size_t kCachedKeys = 1024;
+    const EntryTable& table = replica_.keyspace().slot(slot_).table;
+    if (table.size() > std::min(2 * keys, kCachedKeys)) return;
+    table.for_each([](uint64_t* word) {
+      prefetch_lines(EntryTable::node(*word), 2);
+      return true;
+    });
+  }
+  // Valid until the next call.
+  [[nodiscard]] std::vector<NamedKey>& find(uint64_t hash) {
+    size_t count = 0;
+    for (const IndexedKey& indexed : index_.find(hash)) {
+      const std::optional<ReplicaSlot::KeyName> key = name_of(indexed);
+      if (!key || !(is_whole_ || range_.contains(replica_.keyspace().hash(key->name).token))) {
+        continue;
+      }
+      if (count == keys_.size()) keys_.emplace_back();
+      keys_[count].db = key->db;
+      keys_[count++].name = key->name;
+    }
+    keys_.resize(count);
+    return keys_;
+  }
+
+ private:
+  [[nodiscard]] std::optional<ReplicaSlot::KeyName> name_of(const IndexedKey& indexed) const {
+    const uint64_t word = replica_.slot(slot_).find(indexed.key_hash);
+    if (word == 0) return std::nullopt;
+    std::optional<ReplicaSlot::KeyName> found = ReplicaSlot::key_name(word);
+    if (!found) found = index_.name_of(indexed);
+    if (found) return found;
+    (void)replica_.keyspace().slot(slot_).table.scan(indexed.position, 1, [&](uint64_t* each) {
+      const Entry* entry = EntryTable::node(*each);
+      if (found || replica_.key_hash(entry->db(), entry->key()) != indexed.key_hash) return;
+      found = {entry->db(), entry->key()};
+    });
+    return found;
+  }
+
+  Replica& replica_;
+  const SlotIndex slot_;
+  const KeyIndex& index_;
+  const TokenRange range_;
+  const bool is_whole_;
+  std::vector<NamedKey> keys_;  // Keeps the memory of a name.
+};
 
 }  // namespace
 
@@ -170,9 +229,11 @@ uint64_t RingStore::list(SlotIndex slot, TokenRange range, ListPage page,
   }
   if (takes_pages) page.keys_max = std::clamp(page.keys_max, 1U, kPageKeys);
   const KeyIndex& index = indexes_.of(slot, now_ms);
+  ListedKeyFinder finder(replica_, slot, index, range);
+  keys->reserve(keys->size() + std::min<size_t>(index.size(), page.keys_max));
   std::optional<uint64_t> hash = index.first_from(page.first_hash);
   for (uint32_t count = 0; hash && (count < page.keys_max || *hash < kEmptyPagesMax); ++count) {
-    const std::vector<NamedKey> found = find_keys(slot, index, range, *hash);
+    const std::vector<NamedKey>& found = finder.find(*hash);
     if (!found.empty()) keys->push_back({*hash, listed_version(slot, found)});
     hash = *hash == UINT64_MAX ? std::nullopt : index.first_from(*hash + 1);
   }
@@ -194,54 +255,28 @@ void RingStore::list_same(SlotIndex slot, TokenRange range, bool is_first_page,
   const std::lock_guard lock(replica_.keyspace().slot(slot).lock);
   if (is_first_page && !SlotWalk::is_long(replica_, slot)) indexes_.renew(slot, unix_ms_());
   *keys = flushes_of(range);
-  if (others.empty()) return;
-  const KeyIndex& index = indexes_.of(slot, unix_ms_());
+  if (others.empty() || replica_.slot(slot).keys().size() == 0) return;
+  ListedKeyFinder finder(replica_, slot, indexes_.of(slot, unix_ms_()), range);
   ColdKeys* cold = replica_.keyspace().cold_keys();
   const auto is_wanted = [&](const NamedKey& key) {
     return cold != nullptr &&
            cold->unreadable().state_of(slot, key.db, key.name) == UnreadableKeys::State::kReplacing;
   };
   for (const ListedKey& other : others) {
-    const std::vector<NamedKey> found = find_keys(slot, index, range, other.hash);
+    const std::vector<NamedKey>& found = finder.find(other.hash);
     if (found.empty()) continue;
     keys->push_back(
         {other.hash, listed_version(slot, found), std::ranges::any_of(found, is_wanted)});
   }
 }
 
-std::optional<NamedKey> RingStore::find_key(SlotIndex slot, const IndexedKey& indexed) const {
-  const uint64_t word = replica_.slot(slot).find(indexed.key_hash);
-  if (word == 0) return std::nullopt;
-  if (const auto buried = ReplicaSlot::key_name(word)) {
-    return NamedKey{buried->db, std::string(buried->name)};
-  }
-  std::optional<NamedKey> found;
-  (void)replica_.keyspace().slot(slot).table.scan(indexed.position, 1, [&](uint64_t* each) {
-    const Entry* entry = EntryTable::node(*each);
-    if (replica_.key_hash(entry->db(), entry->key()) != indexed.key_hash) return;
-    found = {entry->db(), std::string(entry->key())};
-  });
-  return found;
-}
-
-std::vector<NamedKey> RingStore::find_keys(SlotIndex slot, const KeyIndex& index, TokenRange range,
-                                           uint64_t hash) const {
-  std::vector<NamedKey> keys;
-  for (const IndexedKey& indexed : index.find(hash)) {
-    std::optional<NamedKey> key = find_key(slot, indexed);
-    if (!key || !range.contains(replica_.keyspace().hash(key->name).token)) continue;
-    keys.push_back(std::move(*key));
-  }
-  return keys;
-}
-
 void RingStore::ask_ahead_for_export(SlotIndex slot, TokenRange range,
                                      std::span<const uint64_t> hashes) {
   if (!replica_.keyspace().has_chilled() || is_taken(slot)) return;
   const std::lock_guard lock(replica_.keyspace().slot(slot).lock);
-  const KeyIndex& index = indexes_.of(slot, unix_ms_());
+  ListedKeyFinder finder(replica_, slot, indexes_.of(slot, unix_ms_()), range);
   for (const uint64_t hash : hashes) {
-    for (const NamedKey& key : find_keys(slot, index, range, hash)) {
+    for (const NamedKey& key : finder.find(hash)) {
       ask_for_part(replica_, key.db, key.name, {});
     }
   }
@@ -250,9 +285,13 @@ void RingStore::ask_ahead_for_export(SlotIndex slot, TokenRange range,
 size_t RingStore::export_hashes(SlotIndex slot, TokenRange range, std::span<const uint64_t> hashes,
                                 size_t bytes_max, std::string* part, std::string* frames) {
   std::lock_guard lock(replica_.keyspace().slot(slot).lock);
-  const KeyIndex& index = indexes_.of(slot, unix_ms_());
-  std::unordered_map<uint64_t, int> flushes;
-  for (int db = 0; db < kDatabaseCount; ++db) flushes[flush_hash(replica_, db)] = db;
+  const int64_t unix_ms = unix_ms_();
+  ListedKeyFinder finder(replica_, slot, indexes_.of(slot, unix_ms), range);
+  finder.expect(hashes.size());
+  std::array<uint64_t, kDatabaseCount> flushes{};
+  for (size_t db = 0; db < flushes.size(); ++db) {
+    flushes[db] = flush_hash(replica_, static_cast<int>(db));
+  }
   auto is_in_parts = [&](std::span<const NamedKey> keys) {
     return part != nullptr && keys.size() == 1;
   };
@@ -266,7 +305,7 @@ size_t RingStore::export_hashes(SlotIndex slot, TokenRange range, std::span<cons
   size_t answered = 0;
   for (uint64_t hash : hashes) {
     if (answered > 0 && frames->size() >= bytes_max) break;
-    std::vector<NamedKey> keys = find_keys(slot, index, range, hash);
+    std::vector<NamedKey>& keys = finder.find(hash);
     // A fragment would make a peer that cannot read its own copy drop that.
     std::erase_if(keys, [this](const NamedKey& key) { return is_lost(key.name); });
     const Presence presence = ask_for(keys, part == nullptr ? std::string_view() : *part);
@@ -276,22 +315,22 @@ size_t RingStore::export_hashes(SlotIndex slot, TokenRange range, std::span<cons
     } else if (presence == Presence::kComing) {
       for (uint64_t next :
            hashes.subspan(answered + 1, std::min(hashes.size() - answered - 1, kAskedAhead))) {
-        ask_for(find_keys(slot, index, range, next), {});
+        ask_for(finder.find(next), {});
       }
       break;
     }
-    if (const auto flush = flushes.find(hash); flush != flushes.end()) {
+    if (const auto flush = std::ranges::find(flushes, hash); flush != flushes.end()) {
       FrameWriter alone;
-      export_flushes(replica_, flush->second, &alone);
+      export_flushes(replica_, static_cast<int>(flush - flushes.begin()), &alone);
       if (!alone.empty()) frames->append(alone.finish());
     }
     if (is_in_parts(keys)) {
       const size_t room = bytes_max - std::min(bytes_max, frames->size());
-      export_part(replica_, keys[0].db, keys[0].name, unix_ms_(), room, part, &frame);
+      export_part(replica_, keys[0].db, keys[0].name, unix_ms, room, part, &frame);
     } else {
       if (part != nullptr) part->clear();
       for (const NamedKey& key : keys) {
-        dyno::export_key(replica_, key.db, key.name, unix_ms_(), &frame);
+        dyno::export_key(replica_, key.db, key.name, unix_ms, &frame);
       }
     }
     if (!frame.empty()) frames->append(frame.finish());

@@ -7,6 +7,7 @@
 #include <random>
 #include <string>
 
+#include "engine/replica/delta/plain_set.h"
 #include "engine/replica/key_export.h"
 #include "tests/support/replica_node.h"
 
@@ -34,6 +35,30 @@ int move_in_parts(ReplicaNode& from, ReplicaNode& to, const std::string& name, s
 }
 
 }  // namespace
+
+TEST_CASE("a plain string is written as a SET, which gives the same as its whole state") {
+  for (const char* command : {"SET k text", "SET k 12", "SET k text EX 100"}) {
+    ReplicaNode origin(1);
+    ReplicaNode other(2);
+    origin(command);
+    const auto state_of = [](ReplicaNode& node) {
+      FrameWriter frame;
+      node.locked("k", [&] { export_key(node.replica, 0, "k", node.client.now_ms, &frame); });
+      return std::string(frame.finish());
+    };
+    std::string place;
+    FrameWriter part;
+    origin.locked(
+        "k", [&] { export_part(origin.replica, 0, "k", origin.client.now_ms, 1, &place, &part); });
+    CHECK(place.empty());
+    const std::string bytes(part.finish());
+    std::vector<Delta> deltas;
+    REQUIRE(read_frame(bytes, &deltas).empty());
+    CHECK(is_plain_set(deltas.at(0)));
+    REQUIRE(other.receive(bytes, FrameOrigin::kState).refused.empty());
+    CHECK(state_of(other) == state_of(origin));
+  }
+}
 
 TEST_CASE("a counter that comes alive between two parts is in one of them, with its past") {
   ReplicaNode origin(1);
