@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """The rows of bench/compare about a node that joins one of three racks, and takes half of its keys.
-Each round has a fresh ring. The time counts from when the node copies until it compares.
+Each round has a fresh ring. The time counts from when the node copies until it compares. That
+includes the phase's barrier, which takes most of a second however little is copied: see --keys.
 
 move, small keys     Keys per second, without a throttle.
 move, large values   Megabytes of values per second, without a throttle.
@@ -8,6 +9,7 @@ move, p99            That of clients during a move with the default throttle, be
 """
 
 import argparse
+import functools
 import json
 import os
 import re
@@ -39,13 +41,13 @@ def ask(port: int, request: str) -> str:
         return replies.read(int(head[1:])).decode()
 
 
-def await_status(port: int, pattern: str) -> float:
+def await_status(port: int, pattern: str, pause: float = 0.005) -> float:
     """Returns the time at which the node's status has matched."""
     deadline = time.monotonic() + CHANGE_SECONDS_MAX
     while not re.search(pattern, ask(port, "STATUS")):
         if time.monotonic() > deadline:
             raise OSError("the change does not go on: " + ask(port, "TASKS"))
-        time.sleep(0.005)
+        time.sleep(pause)
     return time.monotonic()
 
 
@@ -133,4 +135,6 @@ class MoveRows:
             before = self.p99_ms(words, path, lambda: time.sleep(5))
             with self.join(ring, os.path.join(path, "node")) as node:
                 ended = r"owns 50.0% this node.*epoch \d+\n"
-                return before, self.p99_ms(words, path, lambda: await_status(node.ports[0], ended))
+                # Frequent questions would be a load that the time before the move has not had.
+                wait = functools.partial(await_status, node.ports[0], ended, pause=0.1)
+                return before, self.p99_ms(words, path, wait)
