@@ -140,7 +140,12 @@ void Steward::handle_note(const Note& note) {
   } else if (const auto* yielded = std::get_if<LaneYielded>(&note)) {
     primacy_.lane_yielded(yielded->lane, yielded->handover, store_.clock());
   } else if (const auto* drained = std::get_if<LaneDrained>(&note)) {
+    const bool had_drained = progress_.report().is_drained;
     progress_.lane_drained(drained->lane, drained->epoch);
+    // New holders begin to copy when a heartbeat has told them.
+    if (!had_drained && progress_.report().is_drained && topology_.phase() == ChangePhase::kCopy) {
+      primacy_.hurry(Primacy::Hurry::kForRequests);
+    }
   } else if (const auto* epoch = std::get_if<EpochSeen>(&note)) {
     epoch->document ? changes_.offer(epoch->document) : changes_.fetch_from(epoch->node);
   } else if (const auto* awaited = std::get_if<PeersAwaited>(&note)) {
@@ -209,8 +214,11 @@ Handled Steward::handle_answer(Now now, NodeIndex from, const PeerMessage& messa
       if (!addresses_.take(message.body)) return Handled::kBroken;
       make_view();
       return Handled::kDone;
-    default:
-      return take_repair_answer(now, from, message, repairs_.anti_entropy);
+    default: {
+      const Handled handled = take_repair_answer(now, from, message, repairs_.anti_entropy);
+      if (repairs_.anti_entropy.has_pulled()) advance_fill(now);
+      return handled;
+    }
   }
 }
 
@@ -261,6 +269,7 @@ Handled Steward::take_heartbeat_answer(Now now, NodeIndex from, const PeerMessag
   repairs_.allow_pulls_from(from);
   data_.rate_donor(from);
   repairs_.note_supply(from);
+  if (repairs_.fill.defers(from)) advance_fill(now);
   return Handled::kDone;
 }
 
@@ -354,6 +363,7 @@ void Steward::hurry(Now now) {
 void Steward::handle_timeout(Now now) {
   if (now.mono_us >= members_.detector.next_timeout()) look_at_all(now);
   if (changes_.has_news()) install(now, changes_.take_news());
+  if (now.mono_us >= next_cleaning_us_) look_at_progress(now);
   hurry(now);
   tell_news(now);
   repairs_.anti_entropy.handle_timeout(now);
@@ -362,7 +372,7 @@ void Steward::handle_timeout(Now now) {
 int64_t Steward::next_timeout() const {
   if (changes_.has_news() || pace_.has_news()) return 0;
   return std::min({members_.detector.next_timeout(), repairs_.anti_entropy.next_timeout(),
-                   primacy_.next_hurry_us()});
+                   primacy_.next_hurry_us(), next_cleaning_us_});
 }
 
 void Steward::look_at_all(Now now) {
@@ -389,11 +399,26 @@ void Steward::look_at_all(Now now) {
   data_.completeness.set_horizon(data_.frontier.horizon(), data_.frontier.known_by_all());
   renew_actor_lease();
   repairs_.demand_pulls(now);
+  look_at_progress(now);
+  changes_.look(now);
+  make_view();
+}
+
+void Steward::look_at_progress(Now now) {
   progress_.look({.has_data = data_.bootstrap.is_filled() && repairs_.fill.is_done(),
                   .published = claims_.published(),
                   .copied = repairs_.fill.counts()});
-  changes_.look(now);
-  make_view();
+  // Keys are erased in many short steps, between which clients are served.
+  const bool goes_on =
+      progress_.is_cleaning() && progress_.report().is_drained && !topology_.is_gone(self_);
+  next_cleaning_us_ = goes_on ? now.mono_us + kMicrosPerMs : kNever;
+}
+
+void Steward::advance_fill(Now now) {
+  if (!repairs_.advance_fill()) return;
+  look_at_progress(now);
+  // The barrier waits for a mark of each stream.
+  primacy_.hurry(Primacy::Hurry::kForRequests);
 }
 
 void Steward::look_at_clocks(Now now) {

@@ -190,6 +190,8 @@ class Steward {
   // False while stale data is still there.
   [[nodiscard]] bool purge_if_stale(Now now);
   void renew_actor_lease();
+  void look_at_progress(Now now);
+  void advance_fill(Now now);
 
   void publish();
   void make_view(bool wants_marks = false);
@@ -219,6 +221,7 @@ class Steward {
   OwnProgress progress_;
   ChangeControl changes_;
   SharedView view_;
+  int64_t next_cleaning_us_ = kNever;
 };
 
 }  // namespace dyno

@@ -146,6 +146,7 @@ void AntiEntropy::start(Now now, NodeIndex node, Peer& peer, bool background) {
   round.full = background || peer.wants_all;
   round.watermark = watermark_;
   round.supply = peer.supply;
+  round.pace = PullPace(peer.round_trip_us);
   if (background) note_busy(now, peer, round);
   SlotSet slots;
   for (const auto& [lane, dirty] : peer.wants_dirty) {

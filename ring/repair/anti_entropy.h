@@ -35,7 +35,7 @@
 //
 // Over a slow line all of these are smaller: no more is requested at once than the
 // rate allows in a second, or than the line has shown to carry (pull_window.h), so that long lists
-// come in pages.
+// come in pages. A move that has a rate takes many small steps (pull_pace.h).
 #pragma once
 
 #include <cstdint>
@@ -54,6 +54,7 @@
 #include "ring/core/store.h"
 #include "ring/core/topology.h"
 #include "ring/core/view.h"
+#include "ring/repair/pull_pace.h"
 #include "ring/repair/pull_window.h"
 #include "ring/repair/supply.h"
 
@@ -177,6 +178,7 @@ class AntiEntropy {
 
   // The pulls that ended since the last call.
   [[nodiscard]] std::vector<Pulled> take_pulled();
+  [[nodiscard]] bool has_pulled() const { return !pulled_.empty(); }
   // No demanded pull waits or runs.
   [[nodiscard]] bool is_quiet() const;
   [[nodiscard]] const AntiEntropyCounts& counts() const { return counts_; }
@@ -225,6 +227,7 @@ class AntiEntropy {
     bool is_recent = false;        // The last question said so: see Recent.
     uint64_t first_hash = 0;       // Before it is listed: where the next page begins.
     bool is_begun = false;         // Store::prepare_list() was called.
+    size_t asked = 0;              // How many keys the last question had.
 
     // Takes a piece or a difference, or drops the pieces if the answer has neither. False: it does
     // not fit. The same answer may be passed in again.
@@ -274,10 +277,12 @@ class AntiEntropy {
     size_t lists_at_once = kListsAtOnce;
     size_t pulls_at_once = 1;
     size_t answered_bytes = 0;  // Of the lists or pulls that were requested together.
+    size_t answered_keys = 0;   // Of those pulls.
     size_t merged_bytes = 0;    // Already merged of the next answer's states.
     bool lacks_states = false;  // Some states were refused.
     int64_t asked_us = 0;
     int64_t resume_us = 0;
+    PullPace pace;
 
     [[nodiscard]] uint64_t slots_left() const;
   };
@@ -340,10 +345,15 @@ class AntiEntropy {
   bool note_damage(const Round& round, SlotIndex slot, std::string_view extensions);
   // In bytes per second.
   [[nodiscard]] int64_t rate_from(NodeIndex node) const;
+  // The node copies ranges that it gains, at a limited rate.
+  [[nodiscard]] bool is_paced() const;
+  // What the answers of the next step should bring.
+  [[nodiscard]] size_t step_bytes(NodeIndex node, const Round& round) const;
   [[nodiscard]] size_t flight_bytes(NodeIndex node) const;
   [[nodiscard]] size_t listed_bytes(NodeIndex node) const;
   [[nodiscard]] size_t questions_max(NodeIndex node) const;
   [[nodiscard]] size_t keys_at_once(NodeIndex node, const Place& place) const;
+  void adapt_lists(NodeIndex node, Round& round) const;
   // When all answers of a step have come: asks on once the rate allows it, or after `most_us`.
   void pace(Now now, NodeIndex from, Round& round, int64_t most_us);
   void pause(Round& round, int64_t until_us);

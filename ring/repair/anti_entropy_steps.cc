@@ -48,6 +48,16 @@ int64_t AntiEntropy::rate_from(NodeIndex node) const {
   return std::clamp<int64_t>(options_.wan_bytes_per_second / std::max<int64_t>(racks, 1), 1, rate);
 }
 
+bool AntiEntropy::is_paced() const {
+  const Topology::Node& own = topology_.node(self_);
+  return options_.move_bytes_per_second != 0 && own.held != own.complete;
+}
+
+size_t AntiEntropy::step_bytes(NodeIndex node, const Round& round) const {
+  const size_t most = flight_bytes(node);
+  return is_paced() ? std::min(round.pace.step_bytes(rate_from(node)), most) : most;
+}
+
 size_t AntiEntropy::flight_bytes(NodeIndex node) const {
   return std::clamp(static_cast<size_t>(rate_from(node)), kFlightBytesMin,
                     peers_.at(node).window.bytes());
@@ -71,7 +81,7 @@ size_t AntiEntropy::keys_at_once(NodeIndex node, const Place& place) const {
 }
 
 void AntiEntropy::ask_pulls(Now now, NodeIndex node, Round& round) {
-  round.answered_bytes = 0;
+  round.answered_bytes = round.answered_keys = 0;
   // States in pieces come first, one at a time, and the latest first: the other node keeps only the
   // one that it was last asked for.
   size_t count = std::min(round.pulls_at_once, round.listed.size());
@@ -83,11 +93,22 @@ void AntiEntropy::ask_pulls(Now now, NodeIndex node, Round& round) {
     // It may be the smaller room that has made pieces of them.
     round.pulls_at_once = std::min(round.pulls_at_once, kPullsAtOnce);
   }
+  const size_t bytes = step_bytes(node, round);
+  size_t keys_left = is_paced() ? round.pace.keys_in(bytes) : SIZE_MAX;
   for (size_t i = 0; i < count; ++i) {
     Place& place = round.listed[i];
-    size_t keys = keys_at_once(node, place);
+    place.asked = std::min(keys_at_once(node, place), keys_left);
+    keys_left -= place.asked;
+    if (keys_left == 0) count = i + 1;
+  }
+  const size_t share = flight_bytes(node) * kPullsAtOnce / std::max(count, kPullsAtOnce);
+  // A small step is no reason to send a state of some KiB in pieces.
+  constexpr size_t kWholeBytes = size_t{128} << 10;
+  Room room{static_cast<uint32_t>(std::min(share, std::max(kPullsInFlight * bytes, kWholeBytes)))};
+  for (size_t i = 0; i < count; ++i) {
+    Place& place = round.listed[i];
     auto from = place.hashes.begin() + static_cast<std::ptrdiff_t>(place.pulled);
-    std::vector<uint64_t> hashes(from, from + static_cast<std::ptrdiff_t>(keys));
+    std::vector<uint64_t> hashes(from, from + static_cast<std::ptrdiff_t>(place.asked));
     Pull pull{place.slot, place.range.first, place.range.last, std::move(hashes), 0};
     std::string extensions;
     StatePart part{place.part};
@@ -100,8 +121,6 @@ void AntiEntropy::ask_pulls(Now now, NodeIndex node, Round& round) {
     if (place.is_recent) append_extension(kRecentTag, recent, &extensions);
     Difference accepted{place.changed_bytes_max()};
     if (accepted.size != 0) append_extension(kDifferenceTag, accepted, &extensions);
-    Room room{
-        static_cast<uint32_t>(flight_bytes(node) * kPullsAtOnce / std::max(count, kPullsAtOnce))};
     if (room.bytes < kFlightBytes) append_extension(kRoomTag, room, &extensions);
     pull.extensions = extensions;
     ask(now, node, round, Step::kPull, MessageKind::kPull, pull);
@@ -276,11 +295,18 @@ void AntiEntropy::handle_list(Now now, NodeIndex from, uint64_t id, const ListAn
   if (!place.hashes.empty()) round->listed.push_back(std::move(place));
   round->answered_bytes += answer.keys.size() * sizeof(ListedKey);
   if (!round->questions.empty()) return;
-  size_t at_once = round->lists_at_once;
-  if (round->answered_bytes < listed_bytes(from) / 4) at_once *= 2;
-  if (round->answered_bytes > listed_bytes(from) / 2) at_once /= 2;
-  round->lists_at_once = std::max(std::min(at_once, questions_max(from)), kListsAtOnce);
+  adapt_lists(from, *round);
   pace(now, from, *round, kNever);
+}
+
+void AntiEntropy::adapt_lists(NodeIndex node, Round& round) const {
+  // An entry of a list is short, but takes about as long as a small state.
+  const size_t bytes = is_paced() ? step_bytes(node, round) / 2 : listed_bytes(node);
+  size_t at_once = round.lists_at_once;
+  if (round.answered_bytes < bytes / 4) at_once *= 2;
+  if (round.answered_bytes > bytes / 2) at_once /= 2;
+  round.lists_at_once =
+      std::max(std::min(at_once, questions_max(node)), is_paced() ? 1 : kListsAtOnce);
 }
 
 bool AntiEntropy::Place::take_piece(const StatePiece& next, std::string_view bytes) {
@@ -362,12 +388,11 @@ void AntiEntropy::pulled(Now now, NodeIndex from, Round& round, const PullAnswer
   Place place = std::move(round.listed.front());
   round.listed.pop_front();
   note_damage(round, place.slot, answer.extensions);
-  size_t asked = keys_at_once(from, place);
   StatePart part;
   const bool is_piece = place.piece.size != 0;
   const bool awaits_piece = is_piece && !place.has_all();
   const bool is_good = read_extension(answer.extensions, kPartTag, &part) &&
-                       answer.next_skip <= asked &&
+                       answer.next_skip <= place.asked &&
                        (answer.next_skip != 0 || !part.place.empty() || awaits_piece);
   if (!is_good) return abort(now, peers_[from]);
   place.pulled += answer.next_skip;
@@ -378,8 +403,10 @@ void AntiEntropy::pulled(Now now, NodeIndex from, Round& round, const PullAnswer
   counts_.keys_pulled += answer.next_skip;
   counts_.bytes_pulled += answer.states.size();
   round.answered_bytes += answer.states.size();
+  round.answered_keys += answer.next_skip;
   if (place.pulled < place.hashes.size()) round.listed.push_back(std::move(place));
   if (!round.questions.empty()) return;
+  round.pace.note_states(round.answered_keys, round.answered_bytes);
   // After a short last piece, two large states would be begun at once, and one of them in vain.
   if (round.answered_bytes < flight_bytes(from) / 2 && !is_piece) {
     round.pulls_at_once = std::min(2 * round.pulls_at_once, questions_max(from));
@@ -395,7 +422,12 @@ void AntiEntropy::pace(Now now, NodeIndex from, Round& round, int64_t most_us) {
   peer.window.note_step(peer.round_trip_us, round.answered_bytes, now.mono_us - round.asked_us);
   const int64_t cost_us =
       std::min(static_cast<int64_t>(round.answered_bytes) * 1'000'000 / rate_from(from), most_us);
-  if (cost_us > kMicrosPerMs) return pause(round, now.mono_us + cost_us);
+  if (is_paced()) {
+    const int64_t due_us = round.pace.note_step(round.asked_us, now.mono_us, cost_us);
+    if (due_us > now.mono_us) return pause(round, due_us);
+  } else if (cost_us > kMicrosPerMs) {
+    return pause(round, now.mono_us + cost_us);
+  }
   ask_next(now, from, peer);
 }
 

@@ -142,6 +142,14 @@ void RepairScheduler::demand_pulls(Now now) {
   }
 }
 
+bool RepairScheduler::advance_fill() {
+  if (fill.is_done() || purge_.is_active()) return false;
+  count_pulled();
+  fill.look();
+  allow_pulls();
+  return fill.is_done();
+}
+
 void RepairScheduler::demand_all() {
   for (NodeIndex node : topology_.node(self_).sharers) anti_entropy.demand(node);
 }

@@ -36,6 +36,9 @@ class RepairScheduler {
   // Called with each heartbeat: counts the pulls that have ended, and demands those that the
   // bootstrap and the frontier wait for.
   void demand_pulls(Now now);
+  // While ranges are copied, takes the next step without waiting for a heartbeat. True if that has
+  // completed them.
+  [[nodiscard]] bool advance_fill();
   // Pulls everything from every peer.
   void demand_all();
   // The data is dropped, and with it what the pulls that have ended brought.

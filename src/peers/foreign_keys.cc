@@ -40,7 +40,7 @@ size_t ForeignKeys::erase_part(SlotIndex slot, const RangeSet& foreign) {
 }
 
 bool ForeignKeys::erase_some(int64_t unix_ms) {
-  constexpr size_t kKeysAtOnce = 16384;
+  constexpr size_t kKeysAtOnce = 256;
   // A long command may have the slot, and this thread must go on answering heartbeats.
   constexpr int64_t kSlotPatienceUs = 5000;
   Keyspace& keyspace = replica_.keyspace();

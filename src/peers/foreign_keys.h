@@ -23,7 +23,7 @@ class ForeignKeys {
     next_slot_ = 0;
     drop_.reset();
   }
-  // Works for some milliseconds. True if there was nothing left to erase.
+  // Erases some hundred keys, or one slot. True if there was nothing left to erase.
   [[nodiscard]] bool erase_some(int64_t unix_ms);
 
  private:

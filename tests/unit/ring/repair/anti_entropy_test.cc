@@ -10,6 +10,7 @@
 #include <string_view>
 
 #include "ring/repair/restoration.h"
+#include "tests/support/changing_ring.h"
 #include "tests/support/small_ring.h"
 
 namespace dyno::anti_entropy_test {
@@ -27,6 +28,7 @@ struct Example {
   explicit Example(int64_t wan_rate = 0)
       : topology(two_racks(wan_rate == 0 ? "dc" : "far")),
         options{.wan_bytes_per_second = wan_rate} {}
+  Example(Topology given, NodeIndex own) : topology(std::move(given)), self(own) {}
 
   // The question to the peer, if there is one.
   bool asks_digests(Digests* digests) {
@@ -43,10 +45,11 @@ struct Example {
   }
 
   Topology topology;
+  NodeIndex self = 0;
   RegisterStore store{1};
   Outbox outbox;
   AntiEntropyOptions options;
-  AntiEntropy machine{topology, 0, options, store, outbox};
+  AntiEntropy machine{topology, self, options, store, outbox};
 };
 
 // Plays the peer, whose data is in `peer`, far away: what is asked at once is answered at once.
@@ -88,7 +91,7 @@ struct FarExample : Example {
       REQUIRE(read_body(message.body, &pull));
       std::string bytes;
       PullAnswer answer;
-      REQUIRE(answering.answer(now, 0, pull, &answer, &bytes));
+      REQUIRE(answering.answer(now, self, pull, &answer, &bytes));
       if (bytes_per_ms != 0) now.mono_us += std::ssize(bytes) / bytes_per_ms * kMicrosPerMs;
       CHECK(machine.handle_pull(now, 1, message.id, answer) == Handled::kDone);
     }
@@ -411,6 +414,65 @@ TEST_CASE("A line that is slower than was said gets less to carry, until answers
   example.bytes_per_ms = kBytesPerMs;
   while (!example.machine.is_quiet() && example.exchanges < 1000) example.exchange();
   CHECK(example.store.registers["large"].value.size() == 3'000'000);
+}
+
+// The node copies half of the peer's keys.
+struct MoveExample : FarExample {
+  static constexpr int64_t kRate = 32'000'000;
+
+  static Topology copying() {
+    ChangingRing ring({{0}, {0}});
+    ring.join("r1");
+    ring.go_to(ChangePhase::kCopy);
+    return ring.topology();
+  }
+  MoveExample(size_t keys, size_t value_bytes) : FarExample(copying(), 2) {
+    for (int i = 0; peer.registers.size() < keys; ++i) {
+      const std::string key = std::to_string(i);
+      if (!topology.holds(self, token_of(key, 0))) continue;
+      peer.registers[key] = {256, std::string(value_bytes, 'v')};
+    }
+    machine.set_move_rate(kRate);
+  }
+  // Returns the bytes of the largest step.
+  uint64_t copy(int64_t step_us) {
+    exchange_us = step_us;
+    machine.link_up(now, 1, kSumsRanges);
+    machine.heard(1, Supply{}, 0);
+    machine.demand(1);
+    machine.handle_timeout(now);
+    uint64_t largest = 0;
+    while (!machine.is_quiet() && exchanges < 100'000) {
+      const uint64_t before = machine.counts().bytes_pulled;
+      exchange();
+      largest = std::max(largest, machine.counts().bytes_pulled - before);
+    }
+    CHECK(store.registers.size() == peer.registers.size());
+    return largest;
+  }
+  [[nodiscard]] int64_t rate() const {
+    return static_cast<int64_t>(machine.counts().bytes_pulled) * 1'000'000 / now.mono_us;
+  }
+};
+
+TEST_CASE("A move keeps to its rate, in steps of a millisecond") {
+  MoveExample example(1500, 4000);
+  CHECK(example.copy(/*step_us=*/100) <= MoveExample::kRate / 1000);
+  CHECK(example.rate() > MoveExample::kRate * 9 / 10);
+  CHECK(example.rate() < MoveExample::kRate * 11 / 10);
+}
+
+TEST_CASE("A move from a peer that is slow to answer takes larger steps") {
+  MoveExample example(1500, 30'000);
+  CHECK(example.copy(/*step_us=*/5 * kMicrosPerMs) > MoveExample::kRate / 200);
+  CHECK(example.rate() > MoveExample::kRate * 7 / 10);
+}
+
+TEST_CASE("A move sends long strings once, in pieces of a few milliseconds") {
+  constexpr size_t kBytes = 1'000'000;
+  MoveExample example(8, kBytes);
+  CHECK(example.copy(/*step_us=*/100) <= MoveExample::kRate / 200);
+  CHECK(example.machine.counts().bytes_pulled < 9 * kBytes);
 }
 
 TEST_CASE("Sums over more slots than there are are refused") {
