@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <atomic>
 #include <chrono>
+#include <utility>
 
 #include "engine/keyspace/value.h"
 #include "engine/memory/span.h"
@@ -28,6 +29,10 @@ constexpr size_t kUrgentPart = 8;
 constexpr size_t kUrgentSpansMin = 128;
 // A pause ends when the unused bytes of spans have grown by this part of the used ones.
 constexpr int64_t kEmptierPart = 16;
+// Objects that keep growing leave their spans by themselves. So while the data set grows, this part
+// of it and so many bytes may lie unused.
+constexpr int64_t kGrowingPart = 8;
+constexpr int64_t kGrowingBytes = int64_t{8} << 20;
 
 // Counts the choices that found any spans.
 std::atomic<uint64_t> choices{0};
@@ -40,6 +45,7 @@ struct Pace {
   uint32_t pause = 0;        // Calls between the last choice and the next.
   uint32_t left = 0;         // Calls left until the next choice.
 } pace;
+int64_t last_used_bytes = 0;
 
 }  // namespace
 
@@ -50,6 +56,8 @@ void Compactor::choose() {
   const int64_t used_bytes = memory::small_used_bytes();
   const int64_t unused_bytes = memory::span_bytes() - used_bytes;
   pace.unused_bytes = std::min(pace.unused_bytes, unused_bytes);
+  const bool grows = used_bytes > std::exchange(last_used_bytes, used_bytes);
+  if (grows && unused_bytes < used_bytes / kGrowingPart + kGrowingBytes) return;
   const bool is_emptier = unused_bytes - pace.unused_bytes > used_bytes / kEmptierPart;
   if (pace.left != 0 && !is_emptier) {
     --pace.left;
@@ -64,7 +72,7 @@ void Compactor::choose() {
                   std::memory_order_relaxed);
   if (chosen == 0) return;
   choices.fetch_add(1, std::memory_order_relaxed);
-  const uint32_t pause = is_worth ? 0 : std::min(2 * pace.pause + 1, kPauseMax);
+  const uint32_t pause = is_worth ? 0 : std::min(4 * pace.pause + 3, kPauseMax);
   pace = {moved, unused_bytes, pause, pause};
 }
 

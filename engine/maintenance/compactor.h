@@ -28,7 +28,8 @@ class Compactor {
   void run(Replica* replica);
   // To be called every 100 ms or so by one thread: chooses the spans to empty, for all compactors.
   // After a choice that found few spans, or none whose objects can move, the next choices follow
-  // ever more rarely, since writes always leave some spans behind.
+  // ever more rarely, since writes always leave some spans behind. While the data set grows, it
+  // chooses only if much is unused.
   static void choose();
 
  private:
