@@ -51,9 +51,13 @@ if host_machine.cpu_family() != 'x86_64'
   add_project_arguments('-fsigned-char', '-ffp-contract=off', '-Wno-psabi', language: 'cpp')
 endif
 # gcc clears and copies small structures with `rep`, which is slower than a call of libc.
-string_args = cpp.get_supported_arguments('-mstringop-strategy=libcall')
-add_project_arguments(string_args, language: 'cpp')
-add_project_link_arguments(string_args, language: 'cpp')
+tuning_args = cpp.get_supported_arguments('-mstringop-strategy=libcall')
+# It also reads two words at once that were just written one by one, which stalls.
+if cpp.get_id() == 'gcc'
+  tuning_args += '-fno-tree-slp-vectorize'
+endif
+add_project_arguments(tuning_args, language: 'cpp')
+add_project_link_arguments(tuning_args, language: 'cpp')
 # Objects that can be linked with and without link-time optimisation: the server with, tests without.
 # What no test links is spared the half that tests would need.
 only_lto_args = []

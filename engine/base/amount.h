@@ -23,7 +23,10 @@ struct Amount {
     return {whole, number - static_cast<long double>(whole)};
   }
   // Whether `whole` alone would not restore the bits: a negative zero counts.
-  [[nodiscard]] bool has_part() const { return part != 0 || std::signbit(part); }
+  [[nodiscard]] bool has_part() const {
+    const ExtendedBits bits = Extended::bits(part);
+    return (bits.mantissa | bits.sign_and_exponent) != 0;
+  }
   [[nodiscard]] long double rounded() const { return Extended::add(Extended::of(whole), part); }
 
   friend Amount operator+(Amount a, Amount b) {

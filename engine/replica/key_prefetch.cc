@@ -151,12 +151,14 @@ void KeyPrefetch::add(int db, std::string_view name, KeyHash hash, std::string_v
   if (repeats) return;
   run_.name = name;
   run_.slot = hash.slot();
-  const Look& look = looks_[count_++] = {.slot = &keyspace.slot(hash.slot()),
-                                         .replica_slot = &replica_.slot(hash.slot()),
-                                         .position = position_in_slot(hash.inner, db),
-                                         .db = db,
-                                         .key_hash = key_hash,
-                                         .element = element};
+  // One by one: copying a whole that was just written in parts stalls.
+  Look& look = looks_[count_++];
+  look.slot = &keyspace.slot(hash.slot());
+  look.replica_slot = &replica_.slot(hash.slot());
+  look.position = position_in_slot(hash.inner, db);
+  look.db = db;
+  look.key_hash = key_hash;
+  look.element = element;
   __builtin_prefetch(look.slot);
   look.replica_slot->prefetch();
 }

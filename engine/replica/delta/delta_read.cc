@@ -188,6 +188,7 @@ long double read_long_double(PartReader& in) {
   const char* start = in.at();
   const auto sign_and_exponent = in.fixed<uint16_t>(kExpected);
   const auto mantissa = in.fixed<uint64_t>(kExpected);
+  if (sign_and_exponent == 0 && mantissa == 0) return 0;
   const unsigned exponent = sign_and_exponent & ExtendedBits::kExponentMask;
   if (exponent == ExtendedBits::kExponentMask)
     in.refuse(start, kExpected, "one that is not finite");

@@ -48,6 +48,8 @@ class PackedRows {
 
  public:
   using Row = std::array<uint64_t, kColumns>;
+  // Spare bits for column 0 of a block with few rows.
+  static constexpr unsigned kEarlyBits = 4;
 
   PackedRows() = default;
   // Takes over what release() returned.
@@ -103,10 +105,10 @@ class PackedRows {
   }
 
   // Replaces all rows, with room for more rows and for somewhat larger numbers in column 0.
-  void assign(std::span<const Row> rows) {
+  void assign(std::span<const Row> rows, unsigned spare_bits = 1) {
     *this = PackedRows();
     if (rows.empty()) return;
-    *this = make(rows, /*spare_bits=*/1, room_after(rows.size()));
+    *this = make(rows, spare_bits, room_after(rows.size()));
     for (const Row& row : rows) write_row(block_->count++, row);
   }
   void set(size_t i, const Row& row) {
@@ -142,7 +144,6 @@ class PackedRows {
   static constexpr size_t kSpareRows = 2;
   static constexpr size_t kBaseBytes = 6;
   static constexpr size_t kFewRows = 8;
-  static constexpr unsigned kEarlyBits = 4;
 
   struct Block {
     std::array<uint8_t, kBaseBytes> base{};
@@ -201,20 +202,14 @@ class PackedRows {
   // How many bits of that word follow `end`.
   [[nodiscard]] static size_t bits_after(size_t end) { return (8 - end % 8) % 8; }
   [[nodiscard]] static uint64_t mask_of(size_t width) { return (uint64_t{1} << width) - 1; }
-  [[nodiscard]] uint64_t read(size_t bit, size_t width) const {
+  [[nodiscard]] uint64_t word_ending_at(size_t end) const {
     uint64_t word;
-    std::memcpy(&word, word_before(bit + width), sizeof(word));
-    // In two steps, since the width may be 0.
-    return word << bits_after(bit + width) >> 1 >> (63 - width);
+    std::memcpy(&word, word_before(end), sizeof(word));
+    return word;
   }
-  void write(size_t bit, size_t width, uint64_t number) {
-    if (width == 0) return;
-    uint8_t* const at = word_before(bit + width);
-    const size_t shift = 64 - width - bits_after(bit + width);
-    uint64_t word;
-    std::memcpy(&word, at, sizeof(word));
-    word = (word & ~(mask_of(width) << shift)) | number << shift;
-    std::memcpy(at, &word, sizeof(word));
+  [[nodiscard]] uint64_t read(size_t bit, size_t width) const {
+    // In two steps, since the width may be 0.
+    return word_ending_at(bit + width) << bits_after(bit + width) >> 1 >> (63 - width);
   }
   // Returns where the rare columns begin.
   [[gnu::always_inline]] size_t read_usual(size_t i, Row* row) const {
@@ -247,17 +242,25 @@ class PackedRows {
     for (size_t c = kUsualColumns; c < kPacked; ++c) any |= row[c];
     return any != 0;
   }
-  // Gathers columns before writing: reading back a word that was just written in part stalls.
+  // Gathers columns into pieces, and reads memory only before the first is written: reading back a
+  // word that was just written in part stalls.
   void write_row(size_t i, const Row& row) {
     const size_t rare_bits = block_->rare_bits();
     size_t bit = first_bit(i);
+    uint64_t recent = word_ending_at(bit) << bits_after(bit);  // The bits before `bit`, at the top.
+    size_t end = bit + rare_bits;
+    for (size_t c = 0; c < kUsualColumns; ++c) end += block_->widths[c];
+    const uint64_t following = word_ending_at(end) & ~(UINT64_MAX >> bits_after(end));
     uint64_t piece = row[0] - base_of(row);
     size_t piece_width = block_->widths[0];
+    const auto write_piece = [&](uint64_t after) __attribute__((always_inline)) {
+      recent = recent >> piece_width | std::exchange(piece, 0) << 1 << (63 - piece_width);
+      bit += std::exchange(piece_width, 0);
+      const uint64_t word = recent >> bits_after(bit) | after;
+      std::memcpy(word_before(bit), &word, sizeof(word));
+    };
     const auto add = [&](size_t width, uint64_t number) __attribute__((always_inline)) {
-      if (piece_width + width > kColumnBitsMax) {
-        write(bit, piece_width, std::exchange(piece, 0));
-        bit += std::exchange(piece_width, 0);
-      }
+      if (piece_width + width > kColumnBitsMax) write_piece(0);
       piece |= number << piece_width;
       piece_width += width;
     };
@@ -269,7 +272,7 @@ class PackedRows {
       for (size_t c = kPacked; c-- > kUsualColumns;) rare = rare << block_->widths[c] | row[c];
       add(rare_bits, rare);
     }
-    write(bit, piece_width, piece);
+    write_piece(following);
     if constexpr (kIsTagged) body()[i] = static_cast<uint8_t>(row.back());
   }
 
