@@ -23,9 +23,18 @@ void KeyMerge::put_field(const Fact& fact) {
   const bool is_timed = state_->field_deadlines != nullptr || state_->shelved_deadlines != nullptr;
   Hash hash(key(), is_timed ? nullptr : &search_);
   ElementHash element_hash = state_.element_hash(fact.element);
+  const Stamp if_there = state_.element_stamp(element_hash);
+  // Most writes win whether the field exists or not, which saves a search.
+  if (fact.stamp > if_there && !is_timed && state_->gone == nullptr) {
+    const Stamp old = hash.set(fact.element, fact.value) ? 0 : if_there;
+    count_conflict(fact, old);
+    state_.put_element(element_hash, old, fact.stamp);
+    changed_ = true;
+    return;
+  }
   FieldPlace place =
       key().exists() ? hash.fields().find(fact.element, HashFields::kBeforeAll) : FieldPlace{};
-  Stamp old = place ? state_.element_stamp(element_hash) : 0;
+  Stamp old = place ? if_there : 0;
   packed::Item::Buffer buffer;
   bool larger = place && old == fact.stamp && fact.value > place.value().view(&buffer);
   const Stamp gone = state_->gone_stamp(Type::kHash, fact.element);

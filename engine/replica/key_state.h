@@ -42,6 +42,10 @@ struct ElementHash {
 
 class KeyState {
  public:
+  // The version of so many elements takes some tenths of a microsecond to compute. For more, storing
+  // it takes less than a byte each.
+  static constexpr size_t kFewElements = 16;
+
   KeyState(Replica& replica, SlotIndex slot, int db, std::string_view name);
   ~KeyState();
   KeyState(const KeyState&) = delete;
@@ -78,7 +82,7 @@ class KeyState {
   [[nodiscard]] ElementHash element_hash(std::string_view element) const {
     return {replica_.element_hash(hash_, element), replica_.hash().element(element)};
   }
-  // The stamp of an existing element.
+  // The stamp of an existing element. For another, it is any of the key's, or 0.
   [[nodiscard]] Stamp element_stamp(ElementHash element_hash) const;
   // The element exists with `stamp`; `old` is its former stamp, 0 if it did not exist.
   void put_element(ElementHash element_hash, Stamp old, Stamp stamp);

@@ -19,10 +19,7 @@
 namespace dyno {
 namespace {
 
-// The version of so many elements takes some tenths of a microsecond to compute. For more, storing
-// it takes less than a byte each.
-constexpr size_t kFewElements = 16;
-// A counter has to be unpacked for that.
+// A counter has to be unpacked to compute a version.
 constexpr size_t kElementsPerCounter = 5;
 // Listing so many elements anew takes about a millisecond.
 constexpr size_t kRelistedMax = 8192;

@@ -13,6 +13,8 @@
 #include "engine/replica/log_rewrites.h"
 #include "engine/replica/missing_values.h"
 #include "engine/replica/plain_counter.h"
+#include "engine/replica/plain_field.h"
+#include "engine/replica/plain_list.h"
 #include "engine/replica/plain_string.h"
 #include "engine/replica/record/shared_counter.h"
 
@@ -189,7 +191,9 @@ void FrameMerge::merge_key(const Delta& delta, KeyHash hash) {
   const bool is_write = origin == FrameOrigin::kWrite;
   const Digest before = slot.digest;
   const bool is_plain = merge_plain_string(replica, delta, hash, is_write, now_ms) ||
-                        merge_plain_counter(replica, delta, hash, is_write, now_ms);
+                        merge_plain_counter(replica, delta, hash, is_write, now_ms) ||
+                        merge_plain_field(replica, delta, hash, is_write, now_ms) ||
+                        merge_plain_push(replica, delta, hash, is_write, now_ms);
   const Merged merged = is_plain ? Merged{} : merge_facts(delta, hash);
   if (merged.has_lost_state) replica.log_anew(hash.slot(), delta.db, delta.key, now_ms);
   // Most states that comparisons bring have nothing new.

@@ -19,6 +19,8 @@ engine_sources += files(
   'origin.cc',
   'origin_values.cc',
   'plain_counter.cc',
+  'plain_field.cc',
+  'plain_list.cc',
   'plain_string.cc',
   'replica.cc',
   'replica_flush.cc',

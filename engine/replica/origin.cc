@@ -11,6 +11,8 @@
 #include "engine/replica/key_export.h"
 #include "engine/replica/origin_write.h"
 #include "engine/replica/plain_counter.h"
+#include "engine/replica/plain_field.h"
+#include "engine/replica/plain_list.h"
 #include "engine/replica/plain_string.h"
 #include "protocol/check.h"
 
@@ -349,7 +351,9 @@ void Origin::will_overwrite(int db, std::string_view key) {
 void Origin::record(const Effect& effect) {
   Pending& p = pending();
   if (effect.kind == EffectKind::kFlush) return flush(effect);
-  if (comes_in_series(effect.kind) || p.is_open(effect.db, effect.key)) {
+  const bool is_open = p.is_open(effect.db, effect.key);
+  if (!is_open && effect.kind == EffectKind::kListInsert && record_plain_push(effect)) return;
+  if (is_open || comes_in_series(effect.kind)) {
     KeyState& state = open(effect.db, effect.key);
     Write(replica_, effect, p.hash, state).run();
     // As objects, a million counters would take hundreds of megabytes.
@@ -359,7 +363,8 @@ void Origin::record(const Effect& effect) {
   }
   p.close();
   const KeyHash hash = replica_.keyspace().hash(effect.key);
-  if (!record_plain(effect, hash) && !record_plain_increment(effect, hash)) {
+  if (!record_plain(effect, hash) && !record_plain_increment(effect, hash) &&
+      !record_plain_field(effect, hash)) {
     KeyState state(replica_, hash.slot(), effect.db, effect.key);
     Write(replica_, effect, hash, state).run();
   }
@@ -399,15 +404,53 @@ bool Origin::record_plain_increment(const Effect& effect, KeyHash hash) {
       !replica_.slot(hash.slot()).is_adopted) {
     return false;
   }
-  const Stamp stamp = p.stamp_after(replica_.clock(), state.counter().latest());
+  const Stamp stamp = p.stamp_after(replica_.clock(), state.latest());
   if (!state.is_plain(stamp_ms(stamp))) return false;
   FrameWriter& frame = p.frame(hash.token, Pending::Cut::kYes);
   if (effect.is_new) {
     frame.add(effect.db, effect.key, {.kind = FactKind::kDeadline, .stamp = stamp, .number = -1});
   }
   Fact fact{.kind = FactKind::kTotal, .type = Type::kString, .stamp = stamp};
-  fact.total = state.add(stamp, effect.amount);
+  fact.total = state.add(stamp, effect.amount.whole);
   frame.add(effect.db, effect.key, fact);
+  return true;
+}
+
+bool Origin::record_plain_field(const Effect& effect, KeyHash hash) {
+  if (effect.kind != EffectKind::kFieldIncrement || effect.is_new || !effect.before.empty() ||
+      effect.amount.part != 0 || !replica_.slot(hash.slot()).is_adopted) {
+    return false;
+  }
+  Pending& p = pending();
+  PlainField state(replica_, hash.slot(), effect.db, effect.key, effect.element);
+  if (!state.is_plain(p.now_ms) || (p.stamp != 0 && p.stamp <= state.latest())) return false;
+  const Stamp stamp = p.stamp_after(replica_.clock(), state.latest());
+  if (!state.is_plain(stamp_ms(stamp))) return false;
+  const std::optional<Total> total = state.add(stamp, effect.amount);
+  if (!total) return false;
+  Fact fact{.kind = FactKind::kTotal, .type = Type::kHash, .stamp = stamp};
+  fact.element = effect.element;
+  fact.total = *total;
+  p.frame(hash.token, Pending::Cut::kYes).add(effect.db, effect.key, fact);
+  return true;
+}
+
+bool Origin::record_plain_push(const Effect& effect) {
+  Pending& p = pending();
+  p.close();
+  const KeyHash hash = replica_.keyspace().hash(effect.key);
+  if (!replica_.slot(hash.slot()).is_adopted) return false;
+  PlainList state(replica_, hash.slot(), effect.db, effect.key);
+  if (!state.is_plain(p.now_ms) || (p.stamp != 0 && p.stamp <= state.latest())) return false;
+  const bool is_head = effect.position == 0;
+  if (!is_head && static_cast<size_t>(effect.position) != state.size()) return false;
+  const Stamp stamp = p.stamp_after(replica_.clock(), state.latest());
+  if (!state.is_plain(stamp_ms(stamp))) return false;
+  Fact fact{.kind = FactKind::kItem, .stamp = stamp, .value = effect.element};
+  fact.item = {is_head, p.next_item++, stamp};
+  state.push(fact.item);
+  p.frame(hash.token, Pending::Cut::kYes).add(effect.db, effect.key, fact);
+  replica_.note_write(hash.slot(), stamp);
   return true;
 }
 

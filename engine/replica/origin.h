@@ -58,6 +58,9 @@ class Origin final : public EffectRecorder {
   [[nodiscard]] bool record_plain(const Effect& effect, KeyHash hash);
   // The same for a whole number that is added to a plain counter (plain_counter.h).
   [[nodiscard]] bool record_plain_increment(const Effect& effect, KeyHash hash);
+  // The same for a field (plain_field.h), and for a push (plain_list.h).
+  [[nodiscard]] bool record_plain_field(const Effect& effect, KeyHash hash);
+  [[nodiscard]] bool record_plain_push(const Effect& effect);
   // Finishes the open frames, and gives them to the sink.
   void hand_on();
   // The same before the command commits: a flush may have a million, which would take hundreds of

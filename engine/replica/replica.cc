@@ -120,12 +120,16 @@ void Replica::read_inline(const InlineRecord& row, int db, std::string_view name
   } else {
     row.read(record);
   }
-  if (!row.is_timed()) return;
+  record->deadline_ms = inline_deadline_ms(row, db, name);
+}
+
+int64_t Replica::inline_deadline_ms(const InlineRecord& row, int db, std::string_view name) {
+  if (!row.is_timed()) return -1;
   const KeyHash hash = keyspace().hash(name);
   const uint32_t position = position_in_slot(hash.inner, db);
   const uint64_t* word = keyspace().slot(hash.slot()).table.find(position, {name, db});
   const Entry* entry = word == nullptr ? nullptr : EntryTable::node(*word);
-  record->deadline_ms = entry != nullptr && entry->has_deadline() ? entry->deadline() : INT64_MAX;
+  return entry != nullptr && entry->has_deadline() ? entry->deadline() : INT64_MAX;
 }
 
 Actor Replica::actor_for(const SharedCounter* counter, Stamp stamp) const {

@@ -86,7 +86,7 @@ struct PlantedFaults {
   bool eviction_deletes_now = false;  // Eviction deletes with the current stamp.
   bool digest_without_deadlines = false;
   bool patches_anything = false;  // Patches apply to any version of a string.
-  bool no_shortcuts = false;      // Neither plain_string.h nor plain_counter.h; only slower.
+  bool no_shortcuts = false;      // None of plain_string.h and its like; only slower.
 };
 
 class Replica {
@@ -174,6 +174,8 @@ class Replica {
   // The slot is locked.
   void read_inline(const InlineRecord& row, int db, std::string_view name, KeyRecord* record,
                    SharedCounter* counter = nullptr);
+  // The deadline of the key that has this row; -1: none. The slot is locked.
+  [[nodiscard]] int64_t inline_deadline_ms(const InlineRecord& row, int db, std::string_view name);
   [[nodiscard]] ActorNumbers& actor_numbers() { return actor_numbers_; }
   [[nodiscard]] Counts& counts() { return counts_; }
 

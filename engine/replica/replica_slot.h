@@ -116,6 +116,11 @@ class ReplicaSlot {
   }
 
   [[nodiscard]] uint64_t find(uint64_t key_hash) const { return keys_.find(key_hash); }
+  // Null unless the key has a brief record.
+  [[nodiscard]] BriefRecord* find_brief(uint64_t key_hash) const {
+    const uint64_t word = find(key_hash);
+    return is_brief(word) ? brief(word) : nullptr;
+  }
   // The notes are 0 unless the word is inline.
   [[nodiscard]] InlineRecord find_with_notes(uint64_t key_hash) const {
     InlineRecord found;

@@ -12,6 +12,7 @@
 #include "engine/base/short_word.h"
 #include "engine/memory/memory.h"
 #include "engine/replica/delta/delta_kinds.h"
+#include "engine/replica/record/brief_layout.h"
 #include "engine/replica/record/counter_bytes.h"
 #include "engine/replica/record/few_stamps.h"
 #include "engine/replica/record/stamp_code.h"
@@ -19,47 +20,8 @@
 namespace dyno {
 namespace {
 
-// Bits of the head.
-constexpr uint32_t kDbMask = 15;
-constexpr unsigned kTypeShift = 4;
-constexpr uint32_t kTypeMask = 7;
-static_assert(kTypeLimit <= kTypeMask + 1);
-constexpr unsigned kCodesShift = 7;
-constexpr size_t kStampCount = 5;
-constexpr uint32_t kHasDeadline = 1U << 17;
-constexpr uint32_t kHasFieldDeadlines = 1U << 18;
-constexpr unsigned kStampsShift = 19;
-constexpr unsigned kListShift = 21;
-constexpr uint32_t kHasCounters = 1U << 23;
-
-// The notes, in the head as head() returns it.
-constexpr unsigned kNotesShift = 24;
-constexpr uint32_t kAwaits = 1U << kNotesShift;
-constexpr uint32_t kIsGone = 1U << 26;
-constexpr uint32_t kMore = 1U << 27;
-constexpr unsigned kDeadShift = 28;
-constexpr unsigned kDyingShift = 30;
-constexpr uint32_t kEvictionsMax = 3;  // Of each generation; also their mask.
-
-// How a part is kept. kInNotes, as the form of the list, means that the record awaits collection.
-enum Form : uint32_t { kNone, kSmall, kObject, kInNotes };
-constexpr uint32_t kFormMask = 3;
-// Parts that may have allocations of their own. A string's one counter never has.
-constexpr uint32_t kParts =
-    kHasFieldDeadlines | kHasCounters | kFormMask << kStampsShift | kFormMask << kListShift;
-
-constexpr size_t kBitsBytes = 3;
-constexpr size_t kHeadBytes = kBitsBytes + sizeof(Stamp);
-constexpr size_t kNameBytesMax = 255;
-constexpr size_t kAddressBytes = 6;  // As in table.h.
-constexpr size_t kWaitingBytesMax =
-    2 + kNameBytesMax + 2 * kEvictionsMax * kVarintBytesMax + FewDeadlines::kBytesMax;
 // Repair looks at the full record to tell whether a key has too many to compare.
 constexpr size_t kWaitingCountersMax = 64;
-constexpr size_t kRecordBytesMax = kHeadBytes + kWaitingBytesMax +
-                                   (kStampCount + 2) * kVarintBytesMax + sizeof(Digest) + 2 +
-                                   4 * kAddressBytes + FewStamps::kBytesMax +
-                                   std::max(CounterBytes::kBytesMax, FewCounters::kBytesMax);
 
 std::array<Stamp*, kStampCount> stamp_fields(KeyRecord& record) {
   return {&record.base, &record.type_stamp, &record.clear, &record.deadline_stamp,
@@ -70,18 +32,6 @@ StampCode counter_stamps(const KeyRecord& record) {
   return {record.latest, record.clear != 0 ? record.clear : record.deadline_stamp};
 }
 
-bool is_string(uint32_t head) {
-  return static_cast<Type>(head >> kTypeShift & kTypeMask) == Type::kString;
-}
-bool is_of_gone(uint32_t head) {
-  return (head & kIsGone) != 0;
-}
-bool has_few_deadlines(uint32_t head) {
-  return (head & (kIsGone | kMore)) == kMore;
-}
-uint32_t eviction_count(uint32_t head) {
-  return (head >> kDeadShift & kEvictionsMax) + (head >> kDyingShift);
-}
 bool has_unlisted(const KeyRecord& record, uint32_t head) {
   return record.base != 0 && !is_string(head);
 }
@@ -92,41 +42,6 @@ bool owns_parts(uint32_t head) {
   return (head & (is_string(head) ? kParts & ~kHasCounters : kParts)) != 0;
 }
 
-template <class T>
-uint8_t* put(uint8_t* at, const T& value) {
-  std::memcpy(at, &value, sizeof(value));
-  return at + sizeof(value);
-}
-
-template <class T>
-T take(const uint8_t** at) {
-  T value;
-  std::memcpy(&value, *at, sizeof(value));
-  *at += sizeof(value);
-  return value;
-}
-
-// The inverse of BriefRecord::head().
-void put_head(uint8_t* bytes, uint32_t head) {
-  if ((head & kAwaits) != 0) {
-    const uint32_t list = head >> kListShift & kFormMask;
-    bytes[kHeadBytes] = static_cast<uint8_t>((head >> kNotesShift & ~kFormMask) | list);
-    head |= kInNotes << kListShift;
-  }
-  std::memcpy(bytes, &head, kBitsBytes);
-}
-
-uint8_t* put_address(uint8_t* at, const void* object) {
-  std::memcpy(at, static_cast<const void*>(&object), kAddressBytes);
-  return at + kAddressBytes;
-}
-
-template <class T>
-T* take_address(const uint8_t** at) {
-  const uint8_t* const address = std::exchange(*at, *at + kAddressBytes);
-  return reinterpret_cast<T*>(load_short_word<kAddressBytes>(address));
-}
-
 Form stamps_form(const StampMap& stamps) {
   if (stamps.empty()) return kNone;
   return stamps.is_one_block() ? kSmall : kObject;
@@ -135,20 +50,6 @@ Form stamps_form(const StampMap& stamps) {
 Form list_form(const ListRecord* list) {
   if (list == nullptr) return kNone;
   return list->ids.is_one_chunk() && list->changed.empty() ? kSmall : kObject;
-}
-
-// Modulo 2^63, since a deadline may be earlier than its stamp, but is never negative.
-constexpr uint64_t kDeadlineMask = static_cast<uint64_t>(INT64_MAX);
-
-uint64_t deadline_code(Stamp stamp, int64_t deadline_ms) {
-  const uint64_t distance_ms =
-      (static_cast<uint64_t>(deadline_ms) - static_cast<uint64_t>(stamp_ms(stamp))) & kDeadlineMask;
-  return distance_ms % 1000 == 0 ? distance_ms / 1000 * 2 + 1 : distance_ms * 2;
-}
-int64_t coded_deadline_ms(Stamp stamp, uint64_t code) {
-  const uint64_t distance_ms = (code & 1) != 0 ? code / 2 * 1000 : code / 2;
-  return static_cast<int64_t>((distance_ms + static_cast<uint64_t>(stamp_ms(stamp))) &
-                              kDeadlineMask);
 }
 
 uint8_t* write_counters(uint8_t* at, KeyRecord& record) {
@@ -373,16 +274,39 @@ BriefRecord* BriefRecord::write(KeyRecord& record, const SharedCounter* counter,
     head |= kHasCounters;
     at = CounterBytes::write(at, *counter, counter_stamps(record));
   }
-  put_head(bytes.data(), head);
+  return store({bytes.data(), at}, head, old);
+}
 
-  const auto size = static_cast<size_t>(at - bytes.data());
-  const size_t room = memory::rounded_tight_bytes(room_for(size, head));
+BriefRecord* BriefRecord::store(std::span<uint8_t> bytes, uint32_t head, BriefRecord* old) {
+  put_head(bytes.data(), head);
+  const size_t room = memory::rounded_tight_bytes(room_for(bytes.size(), head));
   if (old == nullptr || memory::usable_bytes(old) != room) {
-    release(old);
+    memory::release(old);
     old = static_cast<BriefRecord*>(memory::allocate_tight(room));
   }
-  std::memcpy(static_cast<void*>(old), bytes.data(), size);
+  std::memcpy(static_cast<void*>(old), bytes.data(), bytes.size());
   return old;
+}
+
+const uint8_t* BriefRecord::stamps_begin(uint32_t head) const {
+  const uint8_t* at = bytes() + kHeadBytes;
+  if ((head & kAwaits) != 0) at = read_evictions(at, head, 0, [](Stamp, bool) {});
+  return has_few_deadlines(head) ? at + FewDeadlines::bytes_of(at) : at;
+}
+
+const uint8_t* BriefRecord::parts_begin(uint32_t head) const {
+  const uint8_t* at = stamps_begin(head);
+  const uint32_t codes = head >> kCodesShift;
+  Stamp unused;
+  for (size_t i = 0; i < kStampCount; ++i) {
+    at = StampCode{}.read(at, codes >> i * StampCode::kBits, &unused);
+  }
+  if ((head & kHasDeadline) != 0) at = read_varint(at, &unused);
+  if (is_string(head)) return at;
+  const uint8_t contents = *at++;
+  if ((contents & 1) != 0) at += sizeof(Digest);
+  at = FewStamps::skip(at, contents >> 1, type_in(head));
+  return (codes & StampCode::kMask) != StampCode::kNone ? at + 1 : at;
 }
 
 const uint8_t* BriefRecord::read_numbers(KeyRecord* record) const {
@@ -393,9 +317,7 @@ const uint8_t* BriefRecord::read_numbers(KeyRecord* record) const {
   record->lapsed = is_of_gone(head) && (head & kMore) != 0;
   record->awaits_collection = (head & kAwaits) != 0;
   record->latest = latest();
-  const uint8_t* at = bytes() + kHeadBytes;
-  if (record->awaits_collection) at = read_evictions(at, head, record->latest, [](Stamp, bool) {});
-  if (has_few_deadlines(head)) at += FewDeadlines::bytes_of(at);
+  const uint8_t* at = stamps_begin(head);
   StampCode code{record->latest, 0};
   unsigned shift = kCodesShift;
   for (Stamp* stamp : stamp_fields(*record)) {
@@ -454,16 +376,17 @@ RecordTables BriefRecord::prefetch_stamps() const {
   const bool may_point_to_counters = (head & kHasCounters) != 0 && !is_string(head) &&
                                      (head >> kListShift & kFormMask) == kNone &&
                                      memory::usable_bytes(this) <= kShortBytes;
-  if (stamps == kNone && !may_point_to_counters) return {};
-  KeyRecord numbers;
-  const uint8_t* at = read_numbers(&numbers);
-  RecordTables tables{.type = numbers.type};
+  const bool has_chunk = (head >> kListShift & kFormMask) == kSmall;
+  if (stamps == kNone && !may_point_to_counters && !has_chunk) return {};
+  const uint8_t* at = parts_begin(head);
+  RecordTables tables{.type = type_in(head)};
   if (stamps == kSmall) prefetch_lines(take_address<void>(&at), 2);
   if (stamps == kObject) {
     tables.stamps = take_address<StampMap>(&at);
     prefetch_bytes(tables.stamps, sizeof(StampMap));
   }
   if ((head & kHasFieldDeadlines) != 0) at += kAddressBytes;
+  if (has_chunk) prefetch_lines(take_address<void>(&at), 3);
   if (may_point_to_counters && *at++ == 0) tables.counters = take_address<CounterMap>(&at);
   return tables;
 }
@@ -483,8 +406,7 @@ BriefRecord* BriefRecord::leave_thin_spans(BriefRecord* brief) {
   const uint32_t stamps = head >> kStampsShift & kFormMask;
   const uint32_t list = head >> kListShift & kFormMask;
   if (stamps != kSmall && list != kSmall) return brief;
-  KeyRecord unused;
-  auto* at = const_cast<uint8_t*>(brief->read_numbers(&unused));
+  auto* at = const_cast<uint8_t*>(brief->parts_begin(head));
   if (stamps == kSmall) leave_thin_span(at);
   if (stamps != kNone) at += kAddressBytes;
   if ((head & kHasFieldDeadlines) != 0) at += kAddressBytes;
@@ -495,8 +417,7 @@ BriefRecord* BriefRecord::leave_thin_spans(BriefRecord* brief) {
 RecordParts BriefRecord::large_parts() const {
   const uint32_t head = this->head();
   if (!owns_parts(head)) return {};
-  KeyRecord unused;
-  const uint8_t* at = read_numbers(&unused);
+  const uint8_t* at = parts_begin(head);
   RecordParts parts;
   const uint32_t stamps = head >> kStampsShift & kFormMask;
   if (stamps == kSmall) at += kAddressBytes;

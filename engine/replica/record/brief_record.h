@@ -33,6 +33,7 @@
 #pragma once
 
 #include <cstdint>
+#include <span>
 #include <string_view>
 
 #include "engine/replica/record/key_record.h"
@@ -93,6 +94,16 @@ class BriefRecord {
   [[nodiscard]] int64_t shelved_bytes() const;
 
  private:
+  friend class BriefEdit;
+
+  // Completes `bytes` with the head, and copies them to `old` or to a new allocation. `old` may be
+  // null; its parts are not released.
+  [[nodiscard]] static BriefRecord* store(std::span<uint8_t> bytes, uint32_t head,
+                                          BriefRecord* old);
+  // Where the optional stamps begin.
+  [[nodiscard]] const uint8_t* stamps_begin(uint32_t head) const;
+  // Where the parts that it owns begin. REQUIRES: !is_gone().
+  [[nodiscard]] const uint8_t* parts_begin(uint32_t head) const;
   // Reads everything except the parts that it owns and the counter. Returns where those begin.
   [[nodiscard]] const uint8_t* read_numbers(KeyRecord* record) const;
   // Null if it has none.

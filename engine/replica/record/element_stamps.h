@@ -31,8 +31,9 @@ class ElementStamps {
 
   // REQUIRES: the element does not exist.
   void add(uint64_t hash, Stamp stamp);
-  // REQUIRES: it exists.
+  // Means nothing unless it exists.
   [[nodiscard]] Stamp get(uint64_t hash) const;
+  // REQUIRES, for these two: it exists.
   void change(uint64_t hash, Stamp stamp);
   void erase(uint64_t hash);
   void clear();

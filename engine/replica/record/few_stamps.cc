@@ -1,11 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "engine/replica/record/few_stamps.h"
 
+#include <array>
 #include <cstring>
 #include <optional>
+#include <span>
 
 #include "engine/base/short_word.h"
-#include "engine/replica/record/stamp_code.h"
 
 namespace dyno {
 namespace {
@@ -31,21 +32,30 @@ uint8_t shape_of_items(const ListRecord& list) {
   return are_pushed ? static_cast<uint8_t>(list.ids.size()) : 0;
 }
 
+uint8_t* write_item_id(uint8_t* at, const StampCode& code, const ItemId& id) {
+  const uint64_t place = uint64_t{id.index} << kIndexShift | (id.head ? kIsAtHead : 0);
+  return code.write(write_varint(at, place | code.of(id.stamp)), id.stamp);
+}
+
+const uint8_t* read_item_id(const uint8_t* at, const StampCode& code, ItemId* id) {
+  uint64_t head;
+  at = read_varint(at, &head);
+  *id = {(head & kIsAtHead) != 0, static_cast<uint32_t>(head >> kIndexShift)};
+  return code.read(at, static_cast<uint32_t>(head), &id->stamp);
+}
+
 uint8_t* write_items(uint8_t* at, const ItemIds& ids, const StampCode& code) {
-  for (size_t i = 0; i < ids.size(); ++i) {
-    const ItemId id = ids.at(i);
-    const uint64_t place = uint64_t{id.index} << kIndexShift | (id.head ? kIsAtHead : 0);
-    at = code.write(write_varint(at, place | code.of(id.stamp)), id.stamp);
-  }
+  ids.for_each_run(0, ids.size(), [&](ItemId id, uint32_t count) {
+    for (; count > 0; --count, id.head ? --id.index : ++id.index) at = write_item_id(at, code, id);
+  });
   return at;
 }
 
-const uint8_t* read_item_ids(const uint8_t* at, const StampCode& code, ItemIds* ids) {
-  uint64_t head;
-  at = read_varint(at, &head);
-  ItemId id{(head & kIsAtHead) != 0, static_cast<uint32_t>(head >> kIndexShift)};
-  at = code.read(at, static_cast<uint32_t>(head), &id.stamp);
-  (void)ids->insert(id);
+const uint8_t* read_items(const uint8_t* at, uint8_t shape, const StampCode& code, ItemIds* ids) {
+  std::array<ItemId, FewStamps::kItemsMax> room;
+  const std::span<ItemId> items = std::span(room).first(shape & kStampCountMask);
+  for (ItemId& id : items) at = read_item_id(at, code, &id);
+  *ids = ItemIds(items);
   return at;
 }
 
@@ -116,10 +126,46 @@ uint8_t* FewStamps::write(uint8_t* at, uint8_t shape, KeyRecord& record) {
 const uint8_t* FewStamps::read(const uint8_t* at, uint8_t shape, KeyRecord* record) {
   const StampCode code{record->latest, record->deadline_stamp};
   if (record->type != Type::kList) return read_elements(at, shape, code, &record->stamps);
+  return shape == 0 ? at : read_items(at, shape, code, &record->make_list().ids);
+}
+
+const uint8_t* FewStamps::skip(const uint8_t* at, uint8_t shape, Type type) {
   for (int left = shape & kStampCountMask; left > 0; --left) {
-    at = read_item_ids(at, code, &record->make_list().ids);
+    if (type == Type::kList) {
+      ItemId unused;
+      at = read_item_id(at, {}, &unused);
+    } else {
+      uint64_t unused;
+      at = read_key(at, (shape & kHasWideStamps) != 0, &unused);
+      if (left > 1 || (shape & kHasLatest) == 0) at = StampCode::skip_distance(at);
+    }
   }
   return at;
+}
+
+void FewStamps::Copy::elements() {
+  const bool is_wide = (shape & kHasWideStamps) != 0;
+  const bool had_latest = (shape & kHasLatest) != 0;
+  if (latest != before.latest) shape &= ~kHasLatest;
+  for (int left = shape & kStampCountMask; left > 0; --left) {
+    uint64_t key;
+    Stamp stamp = before.latest;
+    from = read_key(from, is_wide, &key);
+    if (left > 1 || !had_latest) from = before.read_distance(from, &stamp);
+    to = write_key(to, key, is_wide);
+    if (left > 1 || (shape & kHasLatest) == 0) to = StampCode{latest}.write_distance(to, stamp);
+  }
+}
+
+void FewStamps::Copy::items_and(const ItemId& pushed) {
+  const StampCode code{latest, before.near};
+  if (pushed.head) to = write_item_id(to, code, pushed);
+  for (int left = shape++; left > 0; --left) {
+    ItemId id;
+    from = read_item_id(from, before, &id);
+    to = write_item_id(to, code, id);
+  }
+  if (!pushed.head) to = write_item_id(to, code, pushed);
 }
 
 }  // namespace dyno

@@ -17,12 +17,13 @@
 
 #include "engine/replica/delta/delta_kinds.h"
 #include "engine/replica/record/key_record.h"
+#include "engine/replica/record/stamp_code.h"
 
 namespace dyno {
 
 struct FewStamps {
   // Each write to a list reads all of them. For more, a chunk takes less than nine bytes each.
-  static constexpr size_t kItemsMax = 8;
+  static constexpr size_t kItemsMax = ItemIds::kFewMax;
   static_assert(ListedStamps::kFewMax <= kItemsMax);
   static constexpr size_t kBytesMax = kItemsMax * (2 * kVarintBytesMax + 1);
 
@@ -33,6 +34,21 @@ struct FewStamps {
   [[nodiscard]] static uint8_t* write(uint8_t* at, uint8_t shape, KeyRecord& record);
   // REQUIRES: the record has its type and the stamps of the key as a whole. Returns the end.
   [[nodiscard]] static const uint8_t* read(const uint8_t* at, uint8_t shape, KeyRecord* record);
+  // Returns the end.
+  [[nodiscard]] static const uint8_t* skip(const uint8_t* at, uint8_t shape, Type type);
+
+  // Copies the encoding for a key whose latest stamp rises.
+  struct Copy {
+    const uint8_t* from;  // These three are advanced, or updated.
+    uint8_t* to;
+    uint8_t shape;
+    StampCode before;  // The key's latest stamp, and that of its deadline.
+    Stamp latest;
+
+    void elements();
+    // With a further item at its end of the list. REQUIRES: fewer than kItemsMax.
+    void items_and(const ItemId& pushed);
+  };
 };
 
 }  // namespace dyno

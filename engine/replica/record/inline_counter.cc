@@ -120,6 +120,41 @@ std::optional<Stamps> stamps_of(const KeyRecord& record, const Total& total) {
   return stamps;
 }
 
+struct CounterNotes {
+  uint64_t actor;
+  uint64_t total;
+  uint64_t base;
+};
+
+// `form` is not early yet.
+InlineRecord row_of(uint64_t word, uint64_t form, const Stamps& stamps, CounterNotes numbers) {
+  const Distance first = distance(stamps[kFirst], stamps[kLatest]);
+  Distance middle{};
+  if (const Stamp stamp = stamps[kMiddle]; stamp != 0) {
+    middle = distance(stamp, stamps[kLatest]);
+    if (middle.ms > first.ms / 2) {
+      form |= kInlineIsEarly;
+      middle = distance(stamps[kFirst], stamp);
+    }
+  }
+  return {word,
+          {shape_of(form), first.ms, first.rest, numbers.actor, middle.ms, middle.rest,
+           numbers.total, numbers.base}};
+}
+
+CounterNotes numbers_in(const InlineRecord& row) {
+  return {row.notes[3], row.notes[6], row.notes[7]};
+}
+
+// The middle one is the latest if no place names it.
+Stamps stamps_in(const InlineRecord& row, uint64_t form) {
+  const Stamp first = stamp_at(row.latest(), -1, {row.notes[1], row.notes[2]});
+  const Distance middle{row.notes[4], row.notes[5]};
+  const bool is_early = (form & kInlineIsEarly) != 0;
+  return {first, row.latest(),
+          is_early ? stamp_at(first, 1, middle) : stamp_at(row.latest(), -1, middle), 0};
+}
+
 }  // namespace
 
 InlineRecord InlineCounter::of(const KeyRecord& record, const SharedCounter& counter,
@@ -138,33 +173,19 @@ InlineRecord InlineCounter::of(const KeyRecord& record, const SharedCounter& cou
     if (stamp == 0) return kUnset;
     return static_cast<Place>(std::ranges::find(*stamps, stamp) - stamps->begin());
   };
-  uint64_t form =
+  const uint64_t form =
       places(place(total.stamp), place(total.generation), place(record.deadline_stamp)) |
       (record.clear != 0 ? kIsCleared : 0) | (base.stamp != 0 ? kHasBase : 0) |
       (base.exists ? kInlineExists : 0);
-  const Distance first = distance((*stamps)[kFirst], record.latest);
-  Distance middle{};
-  if (const Stamp stamp = (*stamps)[kMiddle]; stamp != 0) {
-    middle = distance(stamp, record.latest);
-    if (middle.ms > first.ms / 2) {
-      form |= kInlineIsEarly;
-      middle = distance((*stamps)[kFirst], stamp);
-    }
-  }
-  return {InlineRecord::word_of(record),
-          {shape_of(form), first.ms, first.rest, *actor, middle.ms, middle.rest, *total_note,
-           *base_note}};
+  return row_of(InlineRecord::word_of(record), form, *stamps, {*actor, *total_note, *base_note});
 }
 
 void InlineCounter::read(const InlineRecord& row, const ActorNumbers& actors, KeyRecord* record,
                          SharedCounter* counter) {
-  const auto [shape, first_ms, first_rest, actor, middle_ms, middle_rest, total, base] = row.notes;
-  const uint64_t form = form_of(shape);
-  const Stamp first = stamp_at(row.latest(), -1, {first_ms, first_rest});
-  const Stamp middle = (form & kInlineIsEarly) != 0
-                           ? stamp_at(first, 1, {middle_ms, middle_rest})
-                           : stamp_at(row.latest(), -1, {middle_ms, middle_rest});
-  const Stamps stamps{first, row.latest(), middle, 0};
+  const auto [actor, total, base] = numbers_in(row);
+  const uint64_t form = form_of(row.notes[0]);
+  const Stamps stamps = stamps_in(row, form);
+  const Stamp first = stamps[kFirst];
   record->is_live = true;
   record->type = Type::kString;
   record->latest = row.latest();
@@ -182,6 +203,36 @@ void InlineCounter::read(const InlineRecord& row, const ActorNumbers& actors, Ke
                             .generation = stamps[form >> kInlineGenerationShift & kPlaceMask],
                             .stamp = record->type_stamp,
                             .sum = {.whole = unzigzag(total)}});
+}
+
+std::optional<RunningTotal> RunningTotal::of(const InlineRecord& row, const ActorNumbers& actors) {
+  const uint64_t form = form_of(row.notes[0]);
+  const uint64_t generation = form >> kInlineGenerationShift & kPlaceMask;
+  if ((form & kPlaceMask) != kLatest || generation == kLatest ||
+      (form >> kDeadlineShift & kPlaceMask) == kLatest ||
+      (form & (kHasBase | kInlineExists)) == kInlineExists) {
+    return std::nullopt;
+  }
+  const auto [actor, total, base] = numbers_in(row);
+  const Stamps stamps = stamps_in(row, form);
+  return RunningTotal{.actor = actors.actor(static_cast<uint32_t>(actor)),
+                      .first = stamps[kFirst],
+                      .generation = stamps[generation],
+                      .sum = unzigzag(total),
+                      .base = unzigzag(base)};
+}
+
+InlineRecord RunningTotal::advanced(const InlineRecord& row, Stamp stamp, __int128 sum) {
+  const std::optional<uint64_t> total = note_of(sum);
+  if (!total || !InlineRecord::fits(stamp)) return {};
+  const uint64_t form = form_of(row.notes[0]);
+  Stamps stamps = stamps_in(row, form);
+  if (stamps[kMiddle] == stamps[kLatest]) stamps[kMiddle] = 0;
+  stamps[kLatest] = stamp;
+  CounterNotes numbers = numbers_in(row);
+  numbers.total = *total;
+  return row_of(stamp | (row.word & InlineRecord::kTimedMark), form & ~kInlineIsEarly, stamps,
+                numbers);
 }
 
 }  // namespace dyno

@@ -19,6 +19,9 @@
 // that the notes of the usual counter are small or 0, since a row takes only the bits they need.
 #pragma once
 
+#include <cstdint>
+#include <optional>
+
 #include "engine/replica/record/actor_numbers.h"
 #include "engine/replica/record/inline_record.h"
 #include "engine/replica/record/key_record.h"
@@ -34,6 +37,22 @@ struct InlineCounter {
   // As InlineRecord::read(). REQUIRES: row.is_counter(). The memory of `counter` is used again.
   static void read(const InlineRecord& row, const ActorNumbers& actors, KeyRecord* record,
                    SharedCounter* counter);
+};
+
+// What an inline counter says if its last write was an increment that continued a total. The next
+// one of that actor changes only a few notes.
+struct RunningTotal {
+  // Nothing for any other. REQUIRES: row.is_counter().
+  [[nodiscard]] static std::optional<RunningTotal> of(const InlineRecord& row,
+                                                      const ActorNumbers& actors);
+  // Such a row with a later total of its actor and generation; without a word if none can tell it.
+  [[nodiscard]] static InlineRecord advanced(const InlineRecord& row, Stamp stamp, __int128 sum);
+
+  Actor actor = 0;
+  Stamp first = 0;  // No stamp of the key is earlier.
+  Stamp generation = 0;
+  int64_t sum = 0;
+  int64_t base = 0;  // 0 if it has none.
 };
 
 }  // namespace dyno

@@ -46,6 +46,23 @@ ItemIds::ItemIds(void* chunk, size_t size) : size_(size) {
   chunks_.insert(0, {Rows(chunk), size});
 }
 
+ItemIds::ItemIds(std::span<const ItemId> few) : size_(few.size()) {
+  DYNO_CHECK(!few.empty() && few.size() <= kFewMax);
+  std::array<Rows::Row, kFewMax> rows;
+  size_t count = 0;
+  Run run = Run::of(few.front(), 1);
+  for (const ItemId& id : few.subspan(1)) {
+    if (run.is_followed_by(id)) {
+      ++run.count;
+    } else {
+      rows[count++] = Chunk::row_of(std::exchange(run, Run::of(id, 1)));
+    }
+  }
+  rows[count++] = Chunk::row_of(run);
+  chunks_.insert(0, {Rows(), size_});
+  chunks_[0].rows.assign(std::span(rows).first(count), Rows::kEarlyBits);
+}
+
 void* ItemIds::release_chunk() {
   void* chunk = chunks_[0].rows.release();
   clear();
@@ -244,12 +261,9 @@ size_t ItemIds::count_of(const ItemId& first, uint32_t count) const {
 bool ItemIds::extend(const Place& place, const Run& run) {
   Chunk& chunk = chunks_[place.chunk];
   if (place.offset != 0) return false;
-  auto follows = [](const Run& before, const Run& after) {
-    return before.inserted == 0 && before.id(before.count) == after.id(0);
-  };
   if (place.run > 0) {
     Run before = chunk.run(place.run - 1);
-    if (follows(before, run)) {
+    if (before.is_followed_by(run.id(0))) {
       before.count += run.count;
       chunk.set(place.run - 1, before);
       return true;
@@ -257,7 +271,7 @@ bool ItemIds::extend(const Place& place, const Run& run) {
   }
   if (place.run < chunk.rows.size()) {
     Run after = chunk.run(place.run);
-    if (follows(run, after)) {
+    if (run.is_followed_by(after.id(0))) {
       after.index = run.index;
       after.count += run.count;
       chunk.set(place.run, after);
@@ -288,7 +302,35 @@ void ItemIds::split(size_t chunk, size_t added) {
   if (chunk < last_chunk_) ++last_chunk_;
 }
 
+bool ItemIds::is_beyond_end(const ItemId& id) const {
+  if (empty() || !id.is_pushed()) return false;
+  const Rows& rows = (id.head ? chunks_[0] : chunks_.back()).rows;
+  const Run end = Chunk::run_of(rows.usual_at(id.head ? 0 : rows.size() - 1));
+  return end.head != id.head || end.stamp < id.stamp;
+}
+
+void ItemIds::push(const ItemId& id) {
+  const size_t index = id.head ? 0 : chunks_.size() - 1;
+  Chunk& chunk = chunks_[index];
+  const size_t run = id.head ? 0 : chunk.rows.size();
+  if (index < last_chunk_) ++before_last_;
+  ++size_;
+  ++chunk.size;
+  chunk.insert(run, Run::of(id, 1));
+  if (chunk.rows.size() > kChunkRuns) split(index, run);
+}
+
+void* ItemIds::push_to_chunk(void* chunk, const ItemId& id) {
+  Rows rows(chunk);
+  rows.insert(id.head ? 0 : rows.size(), Chunk::row_of(Run::of(id, 1)));
+  return rows.release();
+}
+
 size_t ItemIds::insert(const ItemId& first, uint32_t count) {
+  if (count == 1 && is_beyond_end(first)) {
+    push(first);
+    return first.head ? 0 : size_ - 1;
+  }
   Run rest = Run::of(first, count);
   if (rest.head) rest.index += count - 1;
   std::optional<size_t> foremost;
@@ -309,6 +351,7 @@ size_t ItemIds::insert(const ItemId& first, uint32_t count) {
 }
 
 ItemIds::Inserted ItemIds::find_or_insert(const ItemId& id) {
+  if (is_beyond_end(id)) return {insert(id), true};
   const Place place = lower_place(id);
   if (const std::optional<size_t> position = find_at(place, id)) return {*position, false};
   return {insert_at(place, Run::of(id, 1)), true};

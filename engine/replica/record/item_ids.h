@@ -19,6 +19,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <optional>
+#include <span>
 #include <utility>
 #include <vector>
 
@@ -31,7 +32,12 @@ namespace dyno {
 // Not thread-safe.
 class ItemIds {
  public:
+  static constexpr size_t kChunkRuns = 128;
+
   ItemIds() = default;
+  // REQUIRES: from 1 to kFewMax identities, in the order of the list.
+  static constexpr size_t kFewMax = 8;
+  explicit ItemIds(std::span<const ItemId> few);
   // Takes over what release_chunk() returned, with the size that the list had.
   ItemIds(void* chunk, size_t size);
   // One chunk can be handed over as one word; release_chunk() leaves this object empty.
@@ -73,6 +79,11 @@ class ItemIds {
   [[nodiscard]] size_t count_of(const ItemId& first, uint32_t count) const;
   // Inserts them; none is here yet. Returns the position of the foremost.
   size_t insert(const ItemId& first, uint32_t count = 1);
+  // Inserts a pushed one at its end of the list. REQUIRES: !empty(); it is later than all of
+  // that side.
+  void push(const ItemId& id);
+  // The same for what release_chunk() returned, of fewer than kChunkRuns elements. It may move.
+  [[nodiscard]] static void* push_to_chunk(void* chunk, const ItemId& id);
   // The position of the identity, after inserting it if it was not here.
   struct Inserted {
     size_t position = 0;
@@ -107,8 +118,6 @@ class ItemIds {
   uint32_t leave_thin_spans(uint32_t first);
 
  private:
-  static constexpr size_t kChunkRuns = 128;
-
   struct Run {
     Stamp stamp;
     uint32_t index;  // That of the run's first element in list order.
@@ -122,6 +131,9 @@ class ItemIds {
     }
     [[nodiscard]] ItemId id(uint32_t nth) const {
       return {head, head ? index - nth : index + nth, stamp, offset, inserted};
+    }
+    [[nodiscard]] bool is_followed_by(const ItemId& next) const {
+      return inserted == 0 && id(count) == next;
     }
     // How many of its elements come before an identity that is not before the first.
     [[nodiscard]] uint32_t count_before(const ItemId& id) const;
@@ -182,6 +194,8 @@ class ItemIds {
   // Where such items of one command lie, together with those that were inserted between them.
   [[nodiscard]] Range span(const ItemId& first, uint32_t count) const;
   [[nodiscard]] std::vector<Range> pushed_in(Range range) const;
+  // Whether a push() may insert it.
+  [[nodiscard]] bool is_beyond_end(const ItemId& id) const;
   size_t insert_at(Place place, const Run& added);
   bool extend(const Place& place, const Run& run);
   void split(size_t chunk, size_t added);

@@ -1,4 +1,5 @@
 engine_sources += files(
+  'brief_edit.cc',
   'brief_record.cc',
   'counter_bytes.cc',
   'counter_map.cc',

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The shortcuts for plain strings and counters against the general rules: two pairs of replicas go
+// The shortcuts for plain strings, counters, fields and lists against the general rules: two pairs of replicas go
 // through the same history, one pair without them.
 #include <doctest/doctest.h>
 
@@ -47,6 +47,40 @@ const Commands kSetting = {
     {"APPEND", "", "more"},
     {"INCR", ""},
     {"SADD", "", "member"},
+    {"DEL", ""},
+};
+const Commands kCountingFields = {
+    {"HINCRBY", "", "field:1", "1"},
+    {"HINCRBY", "", "field:2", "-300"},
+    {"HINCRBY", "", "field:2", "0"},
+    {"HINCRBY", "", "other", "4000000000000000000"},
+    {"HINCRBY", "", std::string(230, 'l'), "7"},
+    {"HINCRBY", "", std::string(235, 'm'), "70000"},
+    {"HINCRBYFLOAT", "", "field:1", "0.5"},
+    {"HSET", "", "field:1", "5"},
+    {"HSET", "", "a", "text"},
+    {"HSET", "", "b", "1", "c", "2"},
+    {"HSET", "", "d", "1", "e", "2", "f", "3", "g", "4", "h", "5", "i", "6", "j", "7"},
+    {"HDEL", "", "field:2"},
+    {"HPEXPIRE", "", "9", "FIELDS", "1", "field:1"},
+    {"PEXPIRE", "", "9"},
+    {"PEXPIRE", "", "5000"},
+    {"SET", "", "7"},
+    {"DEL", ""},
+};
+const Commands kPushing = {
+    {"LPUSH", "", "a"},
+    {"LPUSH", "", "b"},
+    {"RPUSH", "", "c"},
+    {"RPUSH", "", "d"},
+    {"LPUSH", "", "e", "f"},
+    {"LINSERT", "", "AFTER", "c", "g"},
+    {"LSET", "", "0", "h"},
+    {"RPOP", ""},
+    {"RPOPLPUSH", "", "{t}a"},
+    {"PEXPIRE", "", "9"},
+    {"PEXPIRE", "", "5000"},
+    {"SET", "", "7"},
     {"DEL", ""},
 };
 
@@ -96,16 +130,52 @@ struct Pair {
 };
 
 TEST_CASE("the shortcut gives the frames, states, versions and conflicts of the general rules") {
-  for (uint32_t seed = 0; seed < seeds_of(100); ++seed) {
+  for (uint32_t seed = 0; seed < seeds_of(200); ++seed) {
     Pair fast(true);
     Pair general(false);
     fast.random = general.random = std::mt19937(seed);
-    const Commands& commands = seed % 2 == 0 ? kSetting : kCounting;
+    const Commands& commands =
+        *std::array{&kSetting, &kCounting, &kCountingFields, &kPushing}[seed % 4];
     for (int step = 0; step < 400; ++step) {
       CAPTURE(seed);
       CAPTURE(step);
       REQUIRE(fast.step(commands) == general.step(commands));
     }
+  }
+}
+
+TEST_CASE("with one writer, the shortcut takes a key through all forms of its record") {
+  const Commands firsts{{"INCR", ""}, {"SET", "", "7"}, {"SET", "", "7", "EX", "9000"}};
+  const Commands increments{{"INCR", ""}, {"DECRBY", "", "300"}, {"INCRBY", "", "0"}};
+  const Commands large{{"INCRBY", "", "1000000000000000"}};
+  const Commands pushes(kPushing.begin(), kPushing.begin() + 4);
+  const Commands fields(kCountingFields.begin(), kCountingFields.begin() + 3);
+  for (uint32_t seed = 0; seed < 24; ++seed) {
+    const Commands& commands = *std::array{&increments, &large, &pushes, &fields}[seed % 4];
+    const auto history = [&](bool has_shortcut) {
+      Pair pair(has_shortcut);
+      pair.random.seed(seed);
+      auto& [origin, replica] = pair.nodes;
+      std::vector<std::string> seen;
+      for (uint32_t step = 0; step < 200; ++step) {
+        for (ReplicaNode& each : pair.nodes) each.client.now_ms += step * step % 1000;
+        std::vector<std::string> words = commands[pair.random() % commands.size()];
+        if (step == 0 && seed % 4 < 2) words = firsts[seed % firsts.size()];
+        if (step == seed && seed >= 12) words = {"EXPIRE", "", "9000"};
+        words[1] = kKeys[0];
+        origin.run(words);
+        replica.receive(origin.written.back().frame);
+        REQUIRE(replica.damaged_slot() == -1);
+        REQUIRE(origin.version(kKeys[0]) == replica.version(kKeys[0]));
+        REQUIRE(origin.run({"DUMP", kKeys[0]}) == replica.run({"DUMP", kKeys[0]}));
+        FrameWriter state;
+        replica.read_key(0, kKeys[0], &state);
+        seen.push_back(origin.written.back().frame + std::string(state.finish()));
+      }
+      return seen;
+    };
+    CAPTURE(seed);
+    REQUIRE(history(true) == history(false));
   }
 }
 
@@ -121,10 +191,11 @@ TEST_CASE("a fraction that a large sum has rounded away shows again on all repli
 }
 
 TEST_CASE("a write of another replica is a use of its key, which eviction respects") {
-  for (const char* command : {"SET key value", "HSET key field value", "INCR key"}) {
+  for (const char* command : {"SET key value", "HSET key field value", "INCR key",
+                              "HINCRBY key field 1", "LPUSH key item"}) {
     Pair pair(true);
     auto& [origin, replica] = pair.nodes;
-    for (int i = 0; i < 2; ++i) {
+    for (int i = 0; i < 3; ++i) {
       for (ReplicaNode& each : pair.nodes) each.client.now_ms += 100'000;
       origin(command);
       replica.receive(origin.written.back().frame);
