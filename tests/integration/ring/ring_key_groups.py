@@ -48,6 +48,7 @@ class KeyGroupsTest(unittest.TestCase):
         with DiskRing(racks=2, options=durable + [GROUPS]) as ring:
             other, node = ring.nodes
             ring.kill(node)
+            ring.await_true("the death", lambda: ring.ring_info(other)["ring_nodes_up"] == "1")
             ring.options = durable + ["--ring-key-groups=rq:"]
             ring.start(node)
             self.assertEqual(node.process.wait(PATIENCE), 1)
