@@ -150,10 +150,10 @@ def streams_survive_a_crash(options):
 
 
 def streams_leave_memory(mode):
-    """Many short streams go as a whole, and a long one in pages."""
+    """Many short streams go as a whole, and one that is larger than memory in pages."""
     with Node("everysec", ["--maxmemory", "24mb"], mode=mode) as node, node.client() as client:
         value = b"v" * 1000
-        client.pipeline([["XADD", "long", n, "f", value] for n in range(1, 12_001)])
+        client.pipeline([["XADD", "long", n, "f", value] for n in range(1, 30_001)])
         client.must("XGROUP", "CREATE", "long", "g", 0)
         for n in range(300):
             fill(client, "s%d" % n, 100, [value])
@@ -161,11 +161,11 @@ def streams_leave_memory(mode):
         expected = stream_replies.described(client.must("XINFO", "STREAM", "s299"))
         for n in range(0, 300, 10):
             same(stream_replies.described(client.must("XINFO", "STREAM", "s%d" % n)), expected)
-        for first in range(1, 12_001, 1000):
+        for first in range(1, 30_001, 1000):
             read = client.must(*"XREADGROUP GROUP g c COUNT 1000 STREAMS long >".split())
             entries = [[b"%d-0" % n, [b"f", value]] for n in range(first, first + 1000)]
             same(read[0][1] == entries, True)
-        same(client.must("XTRIM", "long", "MAXLEN", 10), 11_990)
+        same(client.must("XTRIM", "long", "MAXLEN", 10), 29_990)
         same(resp_client.info(client, "stats")["evicted_keys"], "0")
 
 

@@ -49,7 +49,7 @@ def figure(node, name):
 
 
 def require_bounded(client):
-    time.sleep(0.15)  # INFO may be 0.1 s old.
+    time.sleep(0.4)  # Pages stay for up to 0.2 s after their use, and INFO may be 0.1 s old.
     used = int(resp_client.info(client, "memory")["used_memory"])
     require(used < MEMORY * 1.25 * ALLOWANCE, "memory: %d of %d" % (used, MEMORY))
 
