@@ -42,8 +42,8 @@ struct ElementHash {
 
 class KeyState {
  public:
-  // The version of so many elements takes some tenths of a microsecond to compute. For more, storing
-  // it takes less than a byte each.
+  // The version of so many elements takes some tenths of a microsecond to compute. For more,
+  // storing it takes less than a byte each.
   static constexpr size_t kFewElements = 16;
 
   KeyState(Replica& replica, SlotIndex slot, int db, std::string_view name);

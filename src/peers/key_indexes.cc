@@ -42,7 +42,8 @@ void KeyIndex::build_some(Replica& replica) {
       return std::pair(key.listed_hash, key.key_hash);
     };
     std::ranges::sort(bucket, {}, hashes);
-    bucket.erase(std::ranges::unique(bucket, {}, hashes).begin(), bucket.end());
+    const auto is_same = [&](const auto& a, const auto& b) { return hashes(a) == hashes(b); };
+    bucket.erase(std::unique(bucket.begin(), bucket.end(), is_same), bucket.end());
     if (buckets_.size() > 1) bucket.shrink_to_fit();
     size_ += bucket.size();
   }

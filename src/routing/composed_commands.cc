@@ -83,9 +83,10 @@ class Composer {
   std::string reply_without_keys(Args args) {
     (void)run_on_copies(StepWords{"MULTI"});
     (void)run_on_copies(args);
-    const std::string reply = run_on_copies(StepWords{"EXEC"});
+    std::string reply = run_on_copies(StepWords{"EXEC"});
     std::vector<std::string> replies = replies_of_exec(reply);
-    return replies.empty() ? reply : std::move(replies.front());
+    if (replies.empty()) return reply;
+    return std::move(replies.front());
   }
 
   // As the command of this name, which takes its keys as this one does.

@@ -38,7 +38,7 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size);
 extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   const std::string source(reinterpret_cast<const char*>(data), size);
   const size_t feed = source.find('\f');
-  const dyno::FloridaAnswer answer = dyno::parse_florida_response(source.substr(feed + 1));
+  dyno::FloridaAnswer answer = dyno::parse_florida_response(source.substr(feed + 1));
   const dyno::YamlPool pool = dyno::parse_yaml_pool("file", source.substr(0, feed));
   (void)dyno::translate_dynomite("file", pool, {.ask = [&answer] { return answer; }});
   dyno::fuzz_seeds(answer.seeds);

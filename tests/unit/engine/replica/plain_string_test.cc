@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The shortcuts for plain strings, counters, fields and lists against the general rules: two pairs of replicas go
-// through the same history, one pair without them.
+// The shortcuts for plain strings, counters, fields and lists against the general rules: two pairs
+// of replicas go through the same history, one pair without them.
 #include <doctest/doctest.h>
 
 #include <array>
