@@ -80,6 +80,8 @@ def four_nodes_to_a_rack():
 def memory_of_a_counter_of_both_racks():
     (figures,) = table("^replicas: counter of both", "--keys", "100000").values()
     same([each["goal"] for each in figures], [None, None, 1.0])
+    more = float(figures[0]["dyno"]) - float(figures[0]["redis"])
+    require(more > 32, f"{more} bytes hold no second subtotal")
     names_the_peer(figures[-1])
 
 
