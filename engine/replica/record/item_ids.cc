@@ -351,7 +351,10 @@ size_t ItemIds::insert(const ItemId& first, uint32_t count) {
 }
 
 ItemIds::Inserted ItemIds::find_or_insert(const ItemId& id) {
-  if (is_beyond_end(id)) return {insert(id), true};
+  if (is_beyond_end(id)) {
+    push(id);
+    return {id.head ? 0 : size_ - 1, true};
+  }
   const Place place = lower_place(id);
   if (const std::optional<size_t> position = find_at(place, id)) return {*position, false};
   return {insert_at(place, Run::of(id, 1)), true};
