@@ -62,14 +62,19 @@ class Contestant:
         raise OSError("%s stays busy without clients" % self.process.args[0])
 
 
-def info(port, command="INFO"):
-    """The fields of a server's INFO."""
+def ask_text(port, command):
+    """The reply to a command that gives a bulk string."""
     with socket.create_connection(("127.0.0.1", port), 60) as link, link.makefile("rb") as replies:
         link.sendall(command.encode() + b"\r\n")
         head = replies.readline()
         if not head.startswith(b"$"):
             raise OSError("%s: %r" % (command, head))
-        lines = replies.read(int(head[1:])).decode().splitlines()
+        return replies.read(int(head[1:])).decode()
+
+
+def info(port, command="INFO"):
+    """The fields of a server's INFO."""
+    lines = ask_text(port, command).splitlines()
     return dict(line.split(":", 1) for line in lines if ":" in line)
 
 

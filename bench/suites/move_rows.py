@@ -22,7 +22,7 @@ import time
 from collections.abc import Callable
 from typing import Any
 
-from contestant import Contestant, free_port, start_node
+from contestant import Contestant, ask_text, free_port, start_node
 from ring_rows import start_ring
 
 SMALL_BYTES, LARGE_BYTES = 32, 4096
@@ -31,22 +31,12 @@ CLIENT_RATE = "5k"
 CHANGE_SECONDS_MAX = 600
 
 
-def ask(port: int, request: str) -> str:
-    """For a subcommand of RING, whose reply is a text."""
-    with socket.create_connection(("127.0.0.1", port)) as link, link.makefile("rb") as replies:
-        link.sendall(b"RING %s\r\n" % request.encode())
-        head = replies.readline()
-        if not head.startswith(b"$"):
-            raise OSError("RING %s: %r" % (request, head))
-        return replies.read(int(head[1:])).decode()
-
-
 def await_status(port: int, pattern: str, pause: float = 0.005) -> float:
     """Returns the time at which the node's status has matched."""
     deadline = time.monotonic() + CHANGE_SECONDS_MAX
-    while not re.search(pattern, ask(port, "STATUS")):
+    while not re.search(pattern, ask_text(port, "RING STATUS")):
         if time.monotonic() > deadline:
-            raise OSError("the change does not go on: " + ask(port, "TASKS"))
+            raise OSError("the change does not go on: " + ask_text(port, "RING TASKS"))
         time.sleep(pause)
     return time.monotonic()
 
@@ -101,7 +91,7 @@ class MoveRows:
         subprocess.run(words, stdout=subprocess.DEVNULL, check=True)
 
     def join(self, ring: Contestant, directory: str, *flags: str) -> Contestant:
-        _, dc, rack, contact = ask(ring.ports[0], "STATUS").split()[:4]
+        _, dc, rack, contact = ask_text(ring.ports[0], "RING STATUS").split()[:4]
         place = ["--ring-join", contact, "--ring-dc", dc, "--ring-rack", rack]
         own = ["--peer-listen", "127.0.0.1:%d" % free_port(), "--storage-path", directory]
         node: Contestant = start_node(self.arguments, *place, *own, *flags)
