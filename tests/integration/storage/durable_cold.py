@@ -33,11 +33,10 @@ def fill(client, count, prefix="cold"):
         require(all(reply == b"OK" for reply in replies), set(replies))
 
 
-def require_bounded(node, client):
+def require_bounded(node, client, share=1.25):
     node.info()  # What INFO tells may be 0.1 s old.
     used = int(resp_client.info(client, "memory")["used_memory"])
-    # A writer that outruns the disk fills the quarter that buffers may take beyond the limit.
-    require(used < MEMORY * 1.3 * ALLOWANCE, "memory: %d of %d" % (used, MEMORY))
+    require(used < MEMORY * share * ALLOWANCE, "memory: %d of %d" % (used, MEMORY))
 
 
 def keys_when_eviction_ends(node, client):
@@ -230,7 +229,8 @@ def eviction_takes_keys():
     with Node(fsync="no", options=options) as node:
         with node.client() as client:
             fill(client, 20000)
-            require_bounded(node, client)
+            # It outruns the disk, and fills the quarter that buffers may take beyond the limit.
+            require_bounded(node, client, share=1.3)
             same(int(node.info()["storage_cold_keys"]), 0)
             left = keys_when_eviction_ends(node, client)
             require(len(left) < 12000, "%d keys are left" % len(left))
