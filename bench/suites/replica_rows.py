@@ -114,8 +114,9 @@ class ReplicaRows:
     def row(self, kind, elements, commands):
         count = self.arguments.keys // (10 if "10" in kind else 1)
         alone = self.growth(start_node(self.arguments), count, commands)
-        # At dc_primary, one rack would run the commands of both.
-        racks = start_ring(self.arguments, self.root, RACKS, options=["--plain"])
+        # At the default level, one rack would run the commands of both.
+        anywhere = ["--ring-read-consistency=dc_one", "--ring-write-consistency=dc_one"]
+        racks = start_ring(self.arguments, self.root, RACKS, flags=anywhere)
         ring = self.growth(racks, count, commands)
         peer = self.growth(start_redis(self.arguments), count, commands)
         name, budget = "replicas: " + kind, PER_KEY + PER_ELEMENT * elements

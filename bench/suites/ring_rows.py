@@ -111,5 +111,5 @@ class RingRows:
 
     def plain_ring(self, server, load, level):
         arguments = argparse.Namespace(**vars(self.arguments) | {"server": server})
-        with start_ring(arguments, self.root, nodes=2, options=["--plain"]) as ring:
+        with start_ring(arguments, self.root, nodes=2) as ring:
             return self.cost.measure(ring, ring.ports[0], load, level)

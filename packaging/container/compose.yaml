@@ -16,9 +16,6 @@ x-node: &node
 x-ring: &ring
   DYNO_CLIENT_REQUIREPASS: "${PASSWORD:?expected the password for clients}"
   DYNO_RING_SEEDS: node1:8101:rack1:dc1:0,node2:8101:rack2:dc1:0,node3:8101:rack3:dc1:0
-  DYNO_RING_READ_CONSISTENCY: dc_primary
-  DYNO_RING_WRITE_CONSISTENCY: dc_primary
-  DYNO_RING_SCOPE: ring
 
 services:
   node1:

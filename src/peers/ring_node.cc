@@ -150,7 +150,7 @@ RingNode::RingNode(RingContext context, RingMembership membership, int lanes)
         LogLevel::kNotice,
         "at dc_one each rack decides for itself: clients of different racks may hold "
         "one lock, pop one job or draw one number. For locks and queues, set "
-        "ring.read_consistency and ring.write_consistency to dc_primary");
+        "ring.read_consistency and ring.write_consistency to dc_quorum");
   }
   steward.anti_entropy.wan_bytes_per_second = context_.config.ring.wan_rate.load();
   steward.anti_entropy.move_bytes_per_second = context_.config.ring.move_rate.load();

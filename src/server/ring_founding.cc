@@ -6,7 +6,6 @@
 #include <memory>
 #include <random>
 #include <utility>
-#include <vector>
 
 #include "protocol/check.h"
 #include "src/config/member_record.h"
@@ -14,18 +13,6 @@
 
 namespace dyno {
 namespace {
-
-std::vector<RingSetting> founding_settings(uint64_t hash_seed, const Config& config,
-                                           const ConfigTable& table) {
-  std::vector<RingSetting> settings = {{"ring.hash_seed", std::to_string(hash_seed)}};
-  if (!table.is_given("ring.scope")) settings.push_back({"ring.scope", "ring"});
-  for (const auto& [name, level] :
-       {std::pair("ring.read_consistency", config.ring.levels.read.get()),
-        std::pair("ring.write_consistency", config.ring.levels.write.get())}) {
-    if (!table.is_given(name) && level == Level::kDcOne) settings.push_back({name, "dc_primary"});
-  }
-  return settings;
-}
 
 std::string make_ring_of_one(const FoundingOrder& order, const Config& config,
                              RingMembership* membership) {
@@ -56,11 +43,9 @@ std::string found_ring(const FoundingOrder& order, uint64_t hash_seed, Config& c
                        ConfigTable& table,
                        const std::function<std::optional<std::string>()>& listen,
                        RingMembership* membership) {
-  const std::vector<RingSetting> changed = founding_settings(hash_seed, config, table);
+  const RingSetting seed{"ring.hash_seed", std::to_string(hash_seed)};
   RingMembership made{.settings = ring_settings(table)};
-  for (const RingSetting& each : changed) {
-    *std::ranges::find(made.settings, each.name, &RingSetting::name) = each;
-  }
+  *std::ranges::find(made.settings, seed.name, &RingSetting::name) = seed;
   const std::string former_listen = config.peer.listen.get();
   config.peer.listen.set(order.listen);
   std::string why = make_ring_of_one(order, config, &made);
@@ -75,7 +60,7 @@ std::string found_ring(const FoundingOrder& order, uint64_t hash_seed, Config& c
     config.peer.listen.set(former_listen);
     return why;
   }
-  for (const auto& [name, value] : changed) DYNO_CHECK(table.adopt(name, value));
+  DYNO_CHECK(table.adopt(seed.name, seed.value));
   *membership = std::move(made);
   return "";
 }

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// What RING CREATE makes of a single node's configuration: a ring of one in epoch 1, at dc_primary
-// and with ring.scope = "ring" unless the configuration says otherwise.
+// What RING CREATE makes of a single node's configuration: a ring of one in epoch 1.
 #pragma once
 
 #include <cstdint>

@@ -28,6 +28,9 @@ from waits import Waits
 SERVER = []
 TOKENS = 1 << 32
 FEW_HINTS = ["--ring-hint-limit=1mb", "--ring-hint-disk-limit=512kb"]
+# Any node then runs a command on its own copy, which is how tests look at single replicas.
+EACH_ALONE = ["--ring-read-consistency=dc_one", "--ring-write-consistency=dc_one"]
+EACH_ALONE += ["--ring-scope=node"]
 
 
 class Node:
@@ -55,6 +58,7 @@ class Ring:
 
     `nodes` is their number in each rack, or a function of the numbers of data center and rack.
     `route`, given a node that dials and the one dialed, may start a HeldLink between them, or not.
+    `options` override `base`.
     """
 
     patience = PATIENCE
@@ -67,7 +71,9 @@ class Ring:
         options=(),
         route=lambda *_: None,
         place=lambda *_: None,
+        base=EACH_ALONE,
     ):
+        self.base = list(base)
         self.options = list(options)
         self.directory = tempfile.mkdtemp(prefix="dyno-ring-")
         count = nodes if callable(nodes) else lambda *_: nodes
@@ -138,7 +144,7 @@ class Ring:
         ]
         with open(self.log_path(node), "ab") as log:
             node.process = subprocess.Popen(
-                words + self.options, stdout=log, stderr=log, cwd=self.directory
+                words + self.base + self.options, stdout=log, stderr=log, cwd=self.directory
             )
 
     def peer_port(self, observer, node):

@@ -28,11 +28,6 @@ replicas: 1
 settings:
   # Leave room below the memory limit.
   memory.maxmemory: 1400mb
-  # Clients of all nodes see one order for each key, as locks and queues need it.
-  ring.read_consistency: dc_primary
-  ring.write_consistency: dc_primary
-  # Users, functions, scripts and CONFIG SET hold for all nodes.
-  ring.scope: ring
 
 # ring.shutdown_wait: how long a stopping node waits for a replica that bootstraps from it. Pods get
 # a minute more to stop.

@@ -525,7 +525,7 @@ class CreateTest(Case):
         ring.restart_all()
         self.assertEqual(ring.share(first), 50)
         for node in ring.nodes:
-            self.assertEqual(ring.setting(node, "ring.write_consistency"), "dc_primary")
+            self.assertEqual(ring.setting(node, "ring.write_consistency"), "dc_quorum")
             self.assertEqual(ring.setting(node, "ring.scope"), "ring")
 
     def test_a_single_node_in_memory_becomes_a_ring(self):
@@ -574,7 +574,7 @@ class CreateTest(Case):
                 ring.restart_all()
 
     def test_a_refused_creation_changes_nothing(self):
-        with SingleNode("--ring-write-consistency=dc_quorum", "--ring-scope=node") as ring:
+        with SingleNode("--ring-write-consistency=dc_primary", "--ring-scope=node") as ring:
             first = ring.first
             for address, reason in (
                 ("8101", b"expected host:port"),
@@ -590,11 +590,11 @@ class CreateTest(Case):
             ring.call(first, "SWAPDB", 0, 1)
             self.assertIn(b"alone", ring.call(first, "RING", "STATUS"))
             self.assertEqual(glob.glob(ring.path(first) + "/membership*"), [])
-            self.assertEqual(ring.setting(first, "ring.read_consistency"), "dc_one")
+            self.assertEqual(ring.setting(first, "ring.hash_seed"), "0")
             self.assertEqual(ring.create(), b"OK")
             names = "ring.read_consistency", "ring.write_consistency", "ring.scope"
             found = [ring.setting(first, name) for name in names]
-            self.assertEqual(found, ["dc_primary", "dc_quorum", "node"])
+            self.assertEqual(found, ["dc_quorum", "dc_primary", "node"])
 
 
 if __name__ == "__main__":

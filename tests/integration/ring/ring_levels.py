@@ -22,6 +22,16 @@ def beside_first_rack(dialer, node):
     return HeldLink(node.peer) if {node.rack, dialer.rack} == {"rack1", "rack2"} else None
 
 
+class DefaultsTest(unittest.TestCase):
+    def test_a_ring_that_sets_nothing_is_one_server(self):
+        with Ring(base=()) as ring:
+            first, second, _ = ring.nodes
+            for name in "ring.read_consistency", "ring.write_consistency":
+                self.assertEqual(ring.call(first, "CONFIG", "GET", name)[1], b"dc_quorum")
+            self.assertEqual(ring.call(first, "ACL", "SETUSER", "someone"), b"OK")
+            self.assertIn(b"someone", ring.call(second, "ACL", "USERS"))
+
+
 class FarRacksTest(unittest.TestCase):
     def test_a_write_without_a_lease_takes_few_round_trips(self):
         round_trip = 0.4
