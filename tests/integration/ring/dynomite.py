@@ -87,6 +87,7 @@ def require_clients_find_owners(nodes, hash_tag):
             own = [key for key in keys if owner(shown, key, hash_tag) is node]
             require(own, "each node has some keys")
             with resp_client.Client(node.port) as client:
+                client.must("DYNO_CONFIG:CONN_CONSISTENCY", "dc_one")
                 same(client.pipeline([("SET", key, "v") for key in own]), [b"OK"] * len(own))
                 same(client.pipeline([("GET", key) for key in own]), [b"v"] * len(own))
     same([node.page("/info")["ring_requests_forwarded"] for node in nodes], [0] * len(nodes))
@@ -95,6 +96,7 @@ def require_clients_find_owners(nodes, hash_tag):
     first = nodes[0]
     rack = {token: node for node in nodes if node.rack == first.rack for token in node.tokens}
     with resp_client.Client(first.port) as client:
+        client.must("DYNO_CONFIG:CONN_CONSISTENCY", "dc_one")
         same(client.call("GET", next(k for k in keys if owner(rack, k, hash_tag) != first)), b"v")
     until(lambda: first.page("/info")["ring_requests_forwarded"] == 1, "it is forwarded")
 
