@@ -99,6 +99,7 @@ def start_process(words):
 def start_node(arguments, *flags, under=()):
     """Starts a dyno-server, `under` another program if given, and waits until it serves."""
     words = [*under, arguments.server, "--client-listen", "127.0.0.1:PORT", "--admin-listen", ""]
+    words += ["--storage-mode", "off"]
     return listening(start_process(words + arguments.dyno_flags.split() + list(flags)))
 
 

@@ -48,7 +48,8 @@ def start_ring(arguments, root, racks=RACKS, nodes=1, options=(), flags=()):
     script = os.path.join(root, "scripts", "ring")
     words = [script, "--racks", str(racks), "--nodes", str(nodes), "--server", arguments.server]
     for base in range(23000, 33000, 100):
-        ports = ["--base-port", str(base), *options, "--", *flags] + arguments.dyno_flags.split()
+        ports = ["--base-port", str(base), *options, "--", "--storage-mode=off", *flags]
+        ports += arguments.dyno_flags.split()
         process = subprocess.Popen(words + ports, stdout=subprocess.PIPE, text=True)
         text = ""
         for line in process.stdout:

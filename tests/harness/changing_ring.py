@@ -7,6 +7,7 @@ import subprocess
 import local_ring
 import resp_client
 from local_ring import DiskRing, Node
+from server_process import pure_cache
 
 
 class ChangingRing(DiskRing):
@@ -31,10 +32,11 @@ class ChangingRing(DiskRing):
             "--ring-dc=" + node.dc,
             "--ring-rack=" + node.rack,
             "--storage-path=" + self.path(node),
+            *self.own_options,
         ]
         with open(self.log_path(node), "ab") as log:
             node.process = subprocess.Popen(
-                words + self.own_options, stdout=log, stderr=log, cwd=self.directory
+                words + pure_cache(words), stdout=log, stderr=log, cwd=self.directory
             )
         return None
 

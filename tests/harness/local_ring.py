@@ -21,7 +21,7 @@ import urllib.request
 
 import resp_client
 from durable_node import is_orderly_end
-from server_process import free_port
+from server_process import free_port, pure_cache
 from tally import PATIENCE, Stopwatch, Tally, forget_thread_errors, raise_thread_error
 from waits import Waits
 
@@ -142,9 +142,10 @@ class Ring:
             "--server-threads=2",
             "--log-level=verbose",
         ]
+        words += self.base + self.options
         with open(self.log_path(node), "ab") as log:
             node.process = subprocess.Popen(
-                words + self.base + self.options, stdout=log, stderr=log, cwd=self.directory
+                words + pure_cache(words), stdout=log, stderr=log, cwd=self.directory
             )
 
     def peer_port(self, observer, node):

@@ -15,7 +15,7 @@ import time
 import local_ring
 import resp_client
 from resp_client import Error, info
-from server_process import free_port
+from server_process import free_port, pure_cache
 from tally import PATIENCE
 
 REDIS = os.environ.get("DYNO_TEST_REDIS", "redis-server")
@@ -116,10 +116,17 @@ class Redis(Server):
         return self.must("COMMAND", "INFO", command) != [None]
 
 
-class Dyno(Server):
+class PlainDyno(Server):
     def words(self):
         words = ["--client-listen=127.0.0.1:%d" % self.port, "--admin-listen=", "--dir"]
         return local_ring.SERVER + words + [self.folder, "--server-threads=2"]
+
+
+class Dyno(PlainDyno):
+    """A pure cache, unless its flags say otherwise."""
+
+    def words(self):
+        return super().words() + pure_cache(self.flags)
 
 
 class RingNode(Server):

@@ -60,12 +60,18 @@ def free_port():
         return port
 
 
+def pure_cache(words):
+    """The flag for a server that needs no directory, unless these words say what it keeps."""
+    is_chosen = any("storage-mode" in word or "appendonly" in word for word in words)
+    return [] if is_chosen else ["--storage-mode=off"]
+
+
 class Started:
-    """A server that said on which port it listens."""
+    """A server that said on which port it listens. It is a pure cache, unless it is told more."""
 
     def __init__(self, words, env=None):
         self.process = subprocess.Popen(
-            words,
+            words + pure_cache(words),
             stdout=subprocess.PIPE,
             stderr=subprocess.STDOUT,
             env={**os.environ, **(env or {})},
@@ -151,7 +157,7 @@ class ServerProcess:
             fixed += ["--server-threads", str(os.cpu_count() or 1)]
         for name, value in self.options.items():
             fixed += ["--" + name, str(value)]
-        return self.words + fixed
+        return self.words + fixed + ([] if self.is_redis else pure_cache(self.words + fixed))
 
     def known_flags(self):
         """The table names that --print-config shows, as flags."""

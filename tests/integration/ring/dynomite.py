@@ -61,6 +61,7 @@ class Node:
 
     def launch(self, folder, more, *words, env=None):
         name = self.write(folder, more)
+        words += ("--storage-path", self.port)
         self.process = folder.launch("--config", name, "--server-threads", 1, *words, env=env)
 
     def page(self, path):
@@ -185,7 +186,8 @@ def a_single_node_has_a_map_and_figures(folder):
     require(info["latency_max"] >= info["latency_95th"] > 0 and info["timestamp"] > 0, info)
     same([info["dyn_o_mite"]["client_" + it] for it in ("connections", "write_requests")], [1, 1])
     folder.stop(node.process)
-    done = folder.run(node.write(folder, "  hash_tag: '{}'\n"), "--storage-mode", "durable")
+    name = node.write(folder, "  hash_tag: '{}'\n")
+    done = folder.run(name, "--storage-mode", "durable", "--storage-path", node.port)
     require(done.returncode == 1 and "it is of another node" in done.stderr, done.stderr)
 
 

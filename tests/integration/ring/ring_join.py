@@ -16,7 +16,7 @@ import local_ring
 import resp_client
 from authority import Authority
 from local_ring import Node, Ring
-from server_process import free_port
+from server_process import free_port, pure_cache
 from tally import PATIENCE, heavy
 
 KEYS = ["key:%d" % number for number in range(600)]
@@ -49,10 +49,11 @@ class GrowingRing(Ring):
         words = node.command + local_ring.SERVER + storage + ["--server-threads=2"]
         words += ["--client-listen=127.0.0.1:%d" % node.port]
         words += ["--admin-listen=127.0.0.1:%d" % node.admin]
+        words += self.own_options[node]
+        if not self.storage:
+            words += pure_cache(words)
         with open(self.log_path(node), "ab") as log:
-            node.process = subprocess.Popen(
-                words + self.own_options[node], stdout=log, stderr=log, cwd=self.directory
-            )
+            node.process = subprocess.Popen(words, stdout=log, stderr=log, cwd=self.directory)
 
     def newcomer(self, *options, rack="rack0", dc="dc0", contacts=None):
         """A node that is ready to be started."""

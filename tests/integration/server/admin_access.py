@@ -137,7 +137,7 @@ class AddressTest(unittest.TestCase):
     def test_a_monitoring_port_that_cannot_be_opened_stops_the_start(self):
         self.assertIn("such as 127.0.0.1:9121", self.check("--monitor-listen=9121").stderr)
         with socket.create_server(("127.0.0.1", 0)) as taken:
-            words = ["--client-listen=127.0.0.1:0", "--admin-listen="]
+            words = ["--client-listen=127.0.0.1:0", "--admin-listen=", "--storage-mode=off"]
             words.append("--monitor-listen=%s:%d" % taken.getsockname())
             done = subprocess.run(
                 local_ring.SERVER + words, capture_output=True, timeout=PATIENCE, check=False

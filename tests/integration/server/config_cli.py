@@ -335,7 +335,7 @@ class Cases:
             taken = "127.0.0.1:%d" % server.port
             for name, others in (("client", []), ("admin", LISTEN)):
                 done = subprocess.run(
-                    self.server + ["--%s-listen" % name, taken] + others,
+                    self.server + ["--storage-mode=off", "--%s-listen" % name, taken] + others,
                     capture_output=True,
                     text=True,
                     timeout=PATIENCE,

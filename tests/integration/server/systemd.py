@@ -11,7 +11,7 @@ import tempfile
 
 import resp_client
 import tally
-from server_process import free_port
+from server_process import free_port, pure_cache
 from tally import PATIENCE, require, same
 
 
@@ -29,6 +29,7 @@ class Service(contextlib.ExitStack):
         self.port, self.admin_port = free_port(), free_port()
         words = [server, f"--client-listen=127.0.0.1:{self.port}", "--server-threads=1", *flags]
         words += [f"--admin-listen=127.0.0.1:{self.admin_port}", f"--storage-path={folder}/data"]
+        words += pure_cache(words)
         environment = {**os.environ, "NOTIFY_SOCKET": address}
         self.process = self.enter_context(
             subprocess.Popen(words, env=environment, stderr=subprocess.PIPE, text=True)

@@ -332,6 +332,7 @@ def bad_files(command):
             for mode in ([], ["--check-config"]):
                 done = subprocess.run(
                     [command, "--client-listen=127.0.0.1:0", "--client-tls-listen=127.0.0.1:0"]
+                    + ["--storage-mode=off"]
                     + given
                     + mode,
                     capture_output=True,

@@ -23,7 +23,7 @@ from server_process import Started, free_port
 from slow_disk import preloaded
 from tally import PATIENCE, until
 
-LISTEN = ["--client-listen=127.0.0.1:0", "--admin-listen="]
+LISTEN = ["--client-listen=127.0.0.1:0", "--admin-listen=", "--storage-mode=off"]
 NOISY = "for i = 1, 3000 do redis.log(redis.LOG_WARNING, i .. ('x'):rep(500)) end"
 # Each of these libraries misbehaves while the file exists that the variable SWITCH names.
 HEAD = """
