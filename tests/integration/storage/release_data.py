@@ -17,6 +17,7 @@ import local_ring
 import tally
 from durable_node import Node
 from ring_mixed import words_of
+from server_process import free_port
 from tally import require, same
 
 RELEASES = os.path.join(os.path.dirname(os.path.abspath(__file__)), "releases")
@@ -53,7 +54,7 @@ def require_counts_on(client):
 
 
 def single_node_opens(archive):
-    node = Node()
+    node = Node(options=["--peer-listen=127.0.0.1:%d" % free_port()])
     replies = unpack(archive, node.path)
     with node:
         with node.client() as client:
@@ -93,7 +94,8 @@ def main():
     given = tally.arguments(__doc__).parse_args()
     durable_node.SERVER[:] = local_ring.SERVER[:] = words_of(given.server)
     count = tally.Tally("release_data")
-    for kind, case in ("single", single_node_opens), ("ring", node_fills_its_ring):
+    cases = {"single": single_node_opens, "member": single_node_opens, "ring": node_fills_its_ring}
+    for kind, case in cases.items():
         for archive in sorted(glob.glob("%s/*-%s.tar.xz" % (RELEASES, kind))):
             count.run(os.path.basename(archive), case, archive)
     count.finish()

@@ -4,8 +4,9 @@
 
     tests/run write_release_data NAME --server PROGRAM
 
-adds releases/NAME-single.tar.xz and releases/NAME-ring.tar.xz. Each holds `data`, the directory of
-a node that was killed, and `replies.txt`, what that node answered to reads of all its data.
+adds releases/NAME-KIND.tar.xz for a single node, a node of a listed ring, and a member that has
+stored its membership. Each holds `data`, the directory of a node that was killed, and
+`replies.txt`, what that node answered to reads of all its data.
 """
 
 import glob
@@ -25,6 +26,7 @@ from durable_data import fill_collections, fill_moves, fill_strings
 from durable_node import Node
 from release_data import RELEASES, RING_OPTIONS, ask
 from ring_clock import CLOCK
+from server_process import free_port
 from slow_disk import preloaded
 from tally import require
 
@@ -34,6 +36,7 @@ HOST = "dyno"
 WRITTEN_AT = 1717200000
 FAR_MS = 4102444800000  # 2100-01-01
 DATABASES = (0, 1, 15)
+KINDS = "single", "ring", "member"
 LIBRARY = """#!lua name=%s
 redis.register_function{function_name='%s_length', flags={'no-writes'},
   callback=function(keys) return redis.call('STRLEN', keys[1]) end}
@@ -56,6 +59,9 @@ def fill_sizes(client, prefix, size):
     for number, kind in enumerate(("string", "list", "set", "zset")):
         client.must("PEXPIREAT", prefix + kind, FAR_MS + number)
     client.must("SET", prefix + "deleted", "soon")
+    client.pipeline([("XADD", prefix + "stream", "*", "name", name) for name in names])
+    client.must("XGROUP", "CREATE", prefix + "stream", "group", 0)
+    client.must(*"XREADGROUP GROUP group reader COUNT 3 STREAMS".split(), prefix + "stream", ">")
 
 
 def change_sizes(client, prefix):
@@ -72,6 +78,7 @@ def change_sizes(client, prefix):
     client.must("PFADD", prefix + "hll", "one more")
     client.must("PERSIST", prefix + "list")
     client.must("DEL", prefix + "deleted")
+    client.must("XTRIM", prefix + "stream", "MAXLEN", 4)
 
 
 def fill(clients, stage):
@@ -128,6 +135,8 @@ def reads_of(client, key):
     if kind == b"hash":
         fields = sorted(client.must("HKEYS", key))
         return reads + [("HGETALL", key), ("HPEXPIRETIME", key, "FIELDS", len(fields), *fields)]
+    if kind == b"stream":
+        return reads + [("XRANGE", key, "-", "+"), ("XPENDING", key, "group")]
     whole = {
         b"list": ("LRANGE", key, 0, -1),
         b"set": ("SMEMBERS", key),
@@ -180,8 +189,11 @@ def pack(directory, replies, path):
     print("%s: %d bytes" % (os.path.relpath(path), os.path.getsize(path)))
 
 
-def write_single(path):
+def write_single(path, is_member=False):
     with Node() as node, node.client() as client:
+        if is_member:
+            node.await_read()
+            client.must("RING", "CREATE", "127.0.0.1:%d" % free_port())
         write([client], settle=lambda: None)
         replies = record(client)
         node.kill()
@@ -202,7 +214,7 @@ def main():
     parser = tally.arguments(__doc__)
     parser.add_argument("name", help="of the release")
     given = parser.parse_args()
-    paths = ["%s/%s-%s.tar.xz" % (RELEASES, given.name, kind) for kind in ("single", "ring")]
+    paths = ["%s/%s-%s.tar.xz" % (RELEASES, given.name, kind) for kind in KINDS]
     if any(map(os.path.exists, paths)):
         parser.error("the data of %s is there already; expected a new name" % given.name)
     if socket.gethostname() != HOST:
@@ -216,6 +228,7 @@ def main():
         durable_node.SERVER[:] = local_ring.SERVER[:] = server
         write_single(paths[0])
         write_ring(paths[1])
+        write_single(paths[2], is_member=True)
 
 
 if __name__ == "__main__":
