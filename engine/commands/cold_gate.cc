@@ -12,6 +12,7 @@
 #include "engine/execution/executor.h"
 #include "engine/keyspace/access_clock.h"
 #include "engine/paging/pager.h"
+#include "engine/paging/stored_size.h"
 
 namespace dyno {
 namespace {
@@ -90,6 +91,13 @@ bool ColdGate::refuses_lost(Context& context) {
          });
 }
 
+bool ColdGate::refuses_growth(Context& context, int db) {
+  if (!limit_.is_exceeded_by(context, db)) [[likely]]
+    return false;
+  refuse(context, kTooLargeToStore);
+  return true;
+}
+
 void ColdGate::ask(Context& context, SlotIndex slot, std::string_view name, int db) {
   Session& session = context.session;
   if (context.failed) return;
@@ -148,7 +156,7 @@ bool ColdGate::holds_key(Context& context, std::string_view name, int db) {
 }
 
 bool ColdGate::holds_command(Context& context, int db, bool awaits_pages) {
-  if (refuses_lost(context)) return true;
+  if (refuses_lost(context) || (awaits_pages && refuses_growth(context, db))) return true;
   bool holds = false;
   for_each_key(*context.spec, context.args, [&](size_t index) {
     const std::string_view name = context.args[index];
@@ -172,6 +180,7 @@ bool ColdGate::holds_command(Context& context, int db, bool awaits_pages) {
 }
 
 bool ColdGate::read_now(Context& context) {
+  if (refuses_growth(context, context.db)) return false;
   if (!keyspace_.has_chilled()) return true;
   if (refuses_lost(context)) return false;
   for (bool has_all = false; !has_all && !context.failed;) {

@@ -16,6 +16,7 @@
 #include <string_view>
 #include <vector>
 
+#include "engine/commands/collection_limit.h"
 #include "engine/execution/context.h"
 #include "engine/execution/residency_check.h"
 #include "engine/keyspace/cold_keys.h"
@@ -43,6 +44,8 @@ class ColdGate final : public ResidencyCheck {
   // True after an error reply (lost_keys.h). The second is for all keys of the command.
   [[nodiscard]] bool refuses_lost(Context& context, std::string_view name);
   [[nodiscard]] bool refuses_lost(Context& context);
+  // Likewise, for a collection that would outgrow its record.
+  [[nodiscard]] bool refuses_growth(Context& context, int db);
   [[nodiscard]] bool holds_pages(Context& context, const Reach& reach);
   // As read_now(), for one key. Of a paged value, the pages that the command needs for that
   // argument or, without one, all. Also false if another key has to be read before that is known.
@@ -55,6 +58,7 @@ class ColdGate final : public ResidencyCheck {
 
   Keyspace& keyspace_;
   ColdKeys& cold_;
+  CollectionLimit limit_;
 };
 
 }  // namespace dyno

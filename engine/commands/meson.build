@@ -2,6 +2,7 @@ engine_command_sources = files(
   'bitfield.cc',
   'bitmap.cc',
   'cold_gate.cc',
+  'collection_limit.cc',
   'command_reach.cc',
   'expiry.cc',
   'field_options.cc',

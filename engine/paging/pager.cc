@@ -10,6 +10,7 @@
 #include "engine/keyspace/access_clock.h"
 #include "engine/keyspace/value.h"
 #include "engine/paging/paged_value.h"
+#include "engine/paging/stored_size.h"
 #include "engine/types/list_nodes.h"
 #include "protocol/check.h"
 
@@ -217,14 +218,18 @@ std::string_view Pager::refusal(const Reach& reach, bool is_inner) const {
   // The first estimate is cheap, but knows nothing of elements that were removed.
   const ValueOps& ops = value_ops(paged);
   const uint64_t length = ops.length(paged);
-  const auto seems_to_fit = [&] { return away + value.bytes_of(length) <= limit; };
-  if (seems_to_fit() || away + ops.memory_bytes(paged, kElementSamples) <= limit) return {};
+  const uint64_t overhead = std::min(reach.size() * kStoredElementBytes, kStoredBytesMax);
+  const bool is_stored = executor_.limits().has_names_on_disk != 0;
+  const uint64_t room = is_stored ? std::min(limit, kStoredBytesMax - overhead) : limit;
+  const auto seems_to_fit = [&] { return away + value.bytes_of(length) <= room; };
+  if (seems_to_fit() || away + ops.memory_bytes(paged, kElementSamples) <= room) return {};
   // One long element misleads both, unless most have been measured.
   if (value.measured_count < length / 2) {
     value.measured_bytes = ops.memory_bytes(paged, /*samples=*/0);
     value.measured_count = length;
   }
-  return seems_to_fit() ? "" : kTooLarge;
+  if (seems_to_fit()) return {};
+  return room == limit ? kTooLarge : kTooLargeToStore;
 }
 
 bool Pager::admit(const Reach& reach) {
