@@ -14,6 +14,7 @@
 #include <vector>
 
 #include "engine/base/stats.h"
+#include "engine/commands/swap_keeper.h"
 #include "engine/execution/blocking.h"
 #include "engine/execution/command.h"
 #include "engine/execution/context.h"
@@ -400,8 +401,8 @@ void swap_sides(Context& c, int a, int b) {
 
 void swapdb(Context& c) {
   if (c.keyspace.is_redis_cluster()) return c.error("ERR SWAPDB is not allowed in cluster mode");
-  if (c.records() && c.effects->refuses_swap()) {
-    return c.error("ERR SWAPDB is not possible on a node with replicas or with its data on disk");
+  if (c.records() && c.effects->refuses_swap() && !swap_keeper()) {
+    return c.error("ERR SWAPDB is not possible on a node of a ring");
   }
   auto is_int = [](const std::optional<int64_t>& n) { return n && *n >= INT_MIN && *n <= INT_MAX; };
   auto first = parse_int64(c.args[1]);
@@ -414,6 +415,8 @@ void swapdb(Context& c) {
   auto a = static_cast<int>(*first);
   auto b = static_cast<int>(*second);
   if (a != b) {
+    const std::string error = swap_keeper() ? swap_keeper()(a, b) : "";
+    if (!error.empty()) return c.error(error);
     c.keyspace.swap_dbs(a, b);
     swap_sides(c, c.keyspace.physical_db(a), c.keyspace.physical_db(b));
   }

@@ -36,8 +36,8 @@ bool empties(const Flush& flush, SlotIndex index, const ReplicaSlot& slot) {
 // The slots of which that is known without a look at their entries.
 Keyspace::SlotBits emptied_slots(Replica& replica, const Flush& flush) {
   Keyspace::SlotBits emptied;
-  // Databases keep their numbers, since SWAPDB is refused.
-  if (flush.db >= 0 && !replica.keyspace().is_alone(flush.db)) return emptied;
+  Keyspace& keyspace = replica.keyspace();
+  if (flush.db >= 0 && !keyspace.is_alone(keyspace.client_db(flush.db))) return emptied;
   for (uint32_t i = 0; i < kSlotCount; ++i) {
     const auto index = static_cast<SlotIndex>(i);
     emptied[i] = empties(flush, index, replica.slot(index));
@@ -49,7 +49,7 @@ bool has_most_keys(const Keyspace& keyspace, int db) {
   if (db < 0) return true;
   int64_t all = 0;
   for (int each = 0; each < kDatabaseCount; ++each) all += keyspace.key_count(each);
-  return 2 * keyspace.key_count(db) >= all;
+  return 2 * keyspace.key_count(keyspace.client_db(db)) >= all;
 }
 
 // The keys of the slot that the flush does not remove without a trace; nothing if they are more

@@ -239,6 +239,9 @@ bool Migration::is_target_here() {
   const auto reply = target_.write(question) ? target_.read_status() : std::nullopt;
   if (!reply) fail_io("reading to target instance");
   // Other servers do not know the command.
+  if (reply && reply->starts_with("-NOPERM")) {
+    fail("ERR the target may be a node of the same ring: allow its user RING KNOWS, or use COPY");
+  }
   return reply == "+YES";
 }
 

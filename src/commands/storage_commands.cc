@@ -154,7 +154,7 @@ const CommandSpec kRows[] = {
      "Returns when a snapshot or RDB file was last made; before the first, when the data began.",
      "", lastsave},
     {"SAVE", 1, kPower | kNoMulti, {}, kGroup, "1.0.0", "O(N) with N the size of the files",
-     "Makes a snapshot in durable mode, and writes the RDB file if dbfilename is set.", "", save},
+     "Makes a snapshot in durable mode, and writes the RDB file if that is in use.", "", save},
     {"BGSAVE", -1, kPower, {}, kGroup, "1.0.0", "O(1)",
      "Does what SAVE does, in the background.", "[SCHEDULE]",
      bgsave},

@@ -180,6 +180,9 @@ struct Config {
     ConfigText path;
     std::atomic<StorageFsync> fsync{StorageFsync::kEverysec};
     std::atomic<bool> await_write{false};
+    // No setting: the node was started as Redis is with `appendonly no`, where an RDB file that
+    // someone has put into the directory is the data.
+    std::atomic<bool> prefers_rdb{false};
     std::atomic<bool> salvage{false};
     std::atomic<int64_t> scrub_interval_s{0};  // 0: never
     std::atomic<int64_t> queue_bytes_max{0};
@@ -192,6 +195,9 @@ struct Config {
     ConfigText filename;  // empty: not set
     ConfigText save;      // src/config/transfer_values.h reads it
     std::atomic<RdbFormat> format{RdbFormat::kAuto};
+    std::atomic<bool> stops_writes{true};
+    // No setting: the node was started as Redis is, so its users count on SAVE for the file.
+    std::atomic<bool> is_expected{false};
   } rdb;
 
   struct Import {

@@ -77,6 +77,7 @@ void ConfigTable::load_flags(const CommandLine& line, ConfigLoad& load) {
     load_translation(load.redis.read_flag({place, lower, {values.begin(), values.end()}}), load);
   }
   load_translation(load.redis.end_source(config_, load.places), load);
+  load.redis.note_expectations(config_, load.places);
   load_translation(load.redis.end_all(config_, load.places), load);
   config_.client.users = load.redis.users();
   if (!line.florida_url.empty() && config_.ring.pool.empty() && load.errors.empty()) {
@@ -131,6 +132,12 @@ std::optional<std::string> ConfigTable::rewrite_redis_conf(const std::string& so
       changed.push_back({.name = "save", .words = {""}});
     changed.push_back(std::move(directive));
     changed_rows.push_back(&row);
+  }
+  // Otherwise the file would now describe a pure cache.
+  if (config_.storage.mode == StorageMode::kDurable && config_.storage.prefers_rdb &&
+      config_.rdb.save.empty()) {
+    changed.push_back({.name = "appendonly", .words = {"yes"}});
+    changed_rows.push_back(find("appendonly"));
   }
   if (changed.empty()) return std::nullopt;
   const std::string edited = edit_redis_conf(source, conf, changed, [&](const RedisDirective& old) {

@@ -35,8 +35,6 @@ constexpr IgnoredFlag kIgnoredFlags[] = {
     {"repl-diskless-sync", "", "yes"},
     {"replica-ignore-maxmemory", "slave-ignore-maxmemory", "yes"},
     {"replica-lazy-flush", "slave-lazy-flush", "yes"},
-    // What stops writes is that they cannot be logged, as with Redis' append-only file.
-    {"stop-writes-on-bgsave-error", "", "yes"},
 };
 
 struct IgnoredNumber {
@@ -112,8 +110,9 @@ void add_redis_rows(std::vector<ConfigRow>& rows) {
   const ConfigShape text{.kind = ConfigKind::kText};
   const ConfigShape number = integer(0, kInt64Max);
   constexpr std::string_view kNoDaemon = "whoever starts the process looks after it";
-  fixed("appendonly", flag(), "no", "storage.mode says whether writes are kept on disk").follows =
-      is_on_disk;
+  fixed("appendonly", flag(), "no",
+        "it follows storage.mode, so restart the node with the other value")
+      .follows = is_on_disk;
   fixed("aof-load-truncated", flag(), "yes", "a log whose end a crash has torn is accepted");
   fixed("aof-timestamp-enabled", flag(), "no", "the log can only be read up to its end");
   fixed("replica-serve-stale-data", flag(), "yes", "read_consistency says what reads may miss")

@@ -5,6 +5,7 @@
 #include <chrono>
 #include <utility>
 
+#include "engine/base/replication.h"
 #include "src/config/config_checks.h"
 #include "src/config/config_shapes.h"
 
@@ -332,11 +333,11 @@ void add_storage_rows(std::vector<ConfigRow>& rows, Config& config) {
       rows.end(),
       {{.name = "storage.mode",
         .shape = one_of(kStorageModeNames),
-        .fallback = "off",
+        .fallback = kHasReplication ? "durable" : "off",
         .number = bind(storage.mode),
-        .doc = "off: data is in memory only. spill: values beyond memory.maxmemory move to disk, "
-               "and return when used. durable: all data is on disk and survives a restart; with "
-               "the policy noeviction, it can also exceed memory.maxmemory."},
+        .doc = "durable: all data is on disk and survives a restart; with the policy noeviction, "
+               "it can also exceed memory.maxmemory. off: a pure cache, in memory only. spill: a "
+               "cache whose values beyond memory.maxmemory move to disk, and return when used."},
        {.name = "storage.path",
         .alias = "dir",
         .shape = {.kind = ConfigKind::kText},
@@ -354,11 +355,11 @@ void add_storage_rows(std::vector<ConfigRow>& rows, Config& config) {
                "a crash of the process."},
        {.name = "storage.await_write",
         .shape = flag(),
-        .fallback = "no",
+        .fallback = "yes",
         .number = bind(storage.await_write),
         .doc = "With storage.fsync = everysec, a reply waits until the operating system has the "
-               "write, which then survives a crash of the process, as in Redis. appendonly yes "
-               "turns it on."},
+               "write, which then survives a crash of the process, as in Redis. Otherwise a "
+               "crash loses the last tens of milliseconds."},
        {.name = "storage.salvage",
         .shape = flag(),
         .fallback = "no",

@@ -61,12 +61,20 @@ ConfigRow live_text(std::string_view name, std::string_view alias, ConfigText& t
 void add_rdb_rows(std::vector<ConfigRow>& rows, Config::Rdb& rdb) {
   rows.push_back(live_text("rdb.filename", "dbfilename", rdb.filename, check_rdb_filename,
                            "RDB file in storage.path that SAVE and BGSAVE write, and that a single "
-                           "node without data loads at startup. Empty: dump.rdb is loaded, and is "
-                           "written only if rdb.save has rules or the node's data came from it."));
+                           "node without data loads at startup. Empty: dump.rdb, which a ring or a "
+                           "node with a storage.mode writes only for rdb.save, or to renew it."));
   rows.back().shown_if_empty = kRdbFilenameDefault;
   rows.push_back(live_text("rdb.save", "save", rdb.save, check_save_rules,
                            "Pairs of seconds and changes: the RDB file is written when a pair has "
                            "been reached, and when a single node shuts down. Empty: never."));
+  rows.push_back({.name = "rdb.stop_writes",
+                  .alias = "stop-writes-on-bgsave-error",
+                  .shape = flag(),
+                  .fallback = "yes",
+                  .change = ConfigChange::kLive,
+                  .number = bind(rdb.stops_writes),
+                  .doc = "While rdb.save has rules, a single node refuses writes from a failed "
+                         "background save until the next save that succeeds."});
   rows.push_back({.name = "rdb.format",
                   .alias = "rdb-format",
                   .shape = one_of(kRdbFormatNames),

@@ -57,8 +57,12 @@ std::optional<MemberRecord> parse_member_record(std::string_view file) {
 }  // namespace
 
 std::string member_record_path(const Config& config) {
+  if (config.storage.mode != StorageMode::kDurable) return member_record_path_of_cache(config);
+  return config.storage.path.get() + "/" + std::string(kMemberFile);
+}
+
+std::string member_record_path_of_cache(const Config& config) {
   const std::string folder = config.storage.path.empty() ? "." : config.storage.path.get();
-  if (config.storage.mode == StorageMode::kDurable) return folder + "/" + std::string(kMemberFile);
   std::string name = config.ring.node.get();
   if (name.empty()) {
     // A node that RING CREATE has made a member has no peer address in its configuration.

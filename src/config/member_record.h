@@ -42,6 +42,7 @@ struct MemberRecord {
 // A durable node has its directory to itself. Others may share one, and are told apart by their
 // names or addresses.
 [[nodiscard]] std::string member_record_path(const Config& config);
+[[nodiscard]] std::string member_record_path_of_cache(const Config& config);
 
 // Both return why they have failed. Without a file, there is no failure and no record.
 [[nodiscard]] std::string read_member_record(const std::string& path,

@@ -8,6 +8,7 @@
 #include "protocol/words.h"
 #include "src/config/redis_names.h"
 #include "src/config/text_file.h"
+#include "src/config/transfer_values.h"
 
 namespace dyno {
 namespace {
@@ -123,6 +124,7 @@ bool RedisTranslator::read_persistence(const RedisDirective& directive, Translat
     if (!std::exchange(adds_to_save_rules_, true) || text.empty()) save_rules_.clear();
     save_rules_ += (save_rules_.empty() ? "" : " ") + text;
     out.set(directive.place, "save", save_rules_);
+    save_place_ = directive.place;
   } else if (directive.name == "appendonly") {
     const ParsedConfigValue parsed =
         parse_config_value({.kind = ConfigKind::kBool, .max = 1}, text);
@@ -130,6 +132,7 @@ bool RedisTranslator::read_persistence(const RedisDirective& directive, Translat
       out.refuse(directive.place, directive.name,
                  "expected yes or no; got " + shown_in_quotes(text));
     }
+    names_append_only_ = true;
     append_only_ = parsed.value.number != 0 ? std::optional(directive.place) : std::nullopt;
   } else if (directive.name == "appenddirname" || directive.name == "appendfilename") {
     (directive.name == "appenddirname" ? append_dir_ : append_file_) = text;
@@ -172,6 +175,7 @@ Translation RedisTranslator::end_all(const Config& config, const ConfigPlaces& p
     out.set(path.place, path.name, absolute(redis_dir(config, places) / path.text, unknown_cwd));
   }
   choose_persistence(config, places, out);
+  choose_directory(config, places, out);
   check_files_left_unread(config, places, out);
   if (config.client.listen.empty() && config.client.tls_listen.empty()) {
     out.refuse(places.at("client.listen"), "port",
@@ -194,26 +198,44 @@ Translation RedisTranslator::end_all(const Config& config, const ConfigPlaces& p
 void RedisTranslator::choose_persistence(const Config& config, const ConfigPlaces& places,
                                          Translation& out) const {
   const bool has_mode = places.contains("storage.mode");
-  const bool is_durable = config.storage.mode == StorageMode::kDurable || append_only_;
+  const bool is_durable = config.storage.mode == StorageMode::kDurable;
   if (append_only_ && !has_mode) {
     out.set(*append_only_, "storage.mode", "durable");
-  } else if (append_only_ && config.storage.mode != StorageMode::kDurable) {
+  } else if (append_only_ && !is_durable) {
     out.refuse(*append_only_, "appendonly",
                "expected no, since storage.mode is not durable at " + places.at("storage.mode"));
+  } else if (!has_mode && save_place_ && config.rdb.save.empty()) {
+    out.set(*save_place_, "storage.mode", "off");
   }
-  // Redis writes to its log before it replies, whatever appendfsync says.
-  if (append_only_ && !places.contains("storage.await_write")) {
-    out.set(*append_only_, "storage.await_write", "yes");
-  }
-  // Redis keeps its data over a restart unless it is told not to.
-  if (!file_.empty() && !places.contains("rdb.save") && !is_durable && config.ring.seeds.empty() &&
-      config.ring.join.empty()) {
+  // The backups of Redis are copies of its RDB file, so that stays as fresh as it was.
+  const bool is_single = config.ring.seeds.empty() && config.ring.join.empty();
+  if (!file_.empty() && !places.contains("rdb.save") && !append_only_ &&
+      !(has_mode && is_durable) && is_single) {
     out.set(file_, "save", std::string(kSaveRulesOfRedis));
   }
-  const bool persists_as_redis = !has_mode && (append_only_ || !save_rules_.empty());
-  if ((!file_.empty() || persists_as_redis) && !places.contains("storage.path")) {
+}
+
+// There are two defaults, and a flag that comes or goes must not lead away from the data.
+void RedisTranslator::choose_directory(const Config& config, const ConfigPlaces& places,
+                                       Translation& out) const {
+  if (places.contains("storage.path")) return;
+  const auto has = [](const std::filesystem::path& folder, std::string_view name) {
+    std::error_code unreadable;
+    return exists(folder / name, unreadable);
+  };
+  const bool is_as_redis = !file_.empty() || (!places.contains("storage.mode") &&
+                                              (names_append_only_ || !save_rules_.empty()));
+  const bool is_in_own = has(config.storage.path.get(), "db/CURRENT");
+  // Other programs have folders of that name, too.
+  const bool is_here = has(".", "db/CURRENT") && (is_as_redis || has(".", kKnownRdbFile));
+  if (is_here == is_in_own ? is_as_redis : is_here) {
     out.set(file_.empty() ? "as in Redis" : file_, "storage.path", ".");
   }
+}
+
+void RedisTranslator::note_expectations(Config& config, const ConfigPlaces& places) const {
+  config.rdb.is_expected = names_append_only_ || !places.contains("storage.mode");
+  config.storage.prefers_rdb = config.rdb.is_expected && !append_only_;
 }
 
 // The RDB file beside them would be loaded in their place, and may be much older.
@@ -222,11 +244,6 @@ void RedisTranslator::check_files_left_unread(const Config& config, const Config
   const std::filesystem::path dir = redis_dir(config, places);
   std::error_code unreadable;
   const bool has_store = exists(dir / "db" / "CURRENT", unreadable);
-  if (has_store && !append_only_ && !file_.empty() && !places.contains("storage.mode")) {
-    out.refuse(file_, "appendonly",
-               "expected yes, since " + (dir / "db").string() +
-                   " has data that was written so; or run SAVE with it, and move it away");
-  }
   const bool are_loaded = append_dir_ == "appendonlydir" && append_file_ == "appendonly.aof";
   if (has_store || !append_only_ || are_loaded) return;
   for (const auto& log : {dir / append_dir_ / (append_file_ + ".manifest"), dir / append_file_}) {

@@ -37,6 +37,9 @@ class RedisTranslator {
   // Likewise after the last source.
   [[nodiscard]] Translation end_all(const Config& config, const ConfigPlaces& places) const;
 
+  // Sets what `config` has beside its settings. REQUIRES: end_all() is not applied yet.
+  void note_expectations(Config& config, const ConfigPlaces& places) const;
+
   [[nodiscard]] const std::vector<ConfiguredUser>& users() const { return users_; }
 
  private:
@@ -45,6 +48,7 @@ class RedisTranslator {
   [[nodiscard]] bool read_persistence(const RedisDirective& directive, Translation& out);
   [[nodiscard]] bool read_homonym(const RedisDirective& directive, Translation& out);
   void choose_persistence(const Config& config, const ConfigPlaces& places, Translation& out) const;
+  void choose_directory(const Config& config, const ConfigPlaces& places, Translation& out) const;
   void check_files_left_unread(const Config& config, const ConfigPlaces& places,
                                Translation& out) const;
 
@@ -53,6 +57,8 @@ class RedisTranslator {
   std::string save_rules_;
   bool adds_to_save_rules_ = false;         // Within a source they add up.
   std::optional<std::string> append_only_;  // The place of "appendonly yes".
+  bool names_append_only_ = false;          // With either value.
+  std::optional<std::string> save_place_;   // Of the last "save".
   std::string append_dir_ = "appendonlydir";
   std::string append_file_ = "appendonly.aof";
   std::optional<std::string> cluster_enabled_;  // Likewise a place.

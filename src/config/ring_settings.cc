@@ -39,9 +39,8 @@ constexpr Shared kShared[] = {{"ring.cluster", Bond::kFixed},
                               {"ring.wan_compression", Bond::kDefault},
                               {"ring.wan_rate", Bond::kDefault},
                               {"client.databases", Bond::kDefault},
-                              {"storage.await_write", Bond::kDefault},
                               {"ring.primary_rack", Bond::kOfDc},
-                              {kDurability, Bond::kContext},
+                              {"appendonly", Bond::kContext},
                               {"ring.dc", Bond::kContext}};
 
 std::string setting_in(const ConfigTable& table, std::string_view name) {
@@ -79,11 +78,6 @@ std::vector<RingSetting> ring_settings(const ConfigTable& table) {
     }
   }
   return settings;
-}
-
-bool is_of_durable_node(std::span<const RingSetting> settings) {
-  const auto found = std::ranges::find(settings, kDurability, &RingSetting::name);
-  return found != settings.end() && found->value == "yes";
 }
 
 std::vector<RingSetting> demanded_settings(const ConfigTable& table) {

@@ -14,13 +14,9 @@
 
 namespace dyno {
 
-// "yes" if the node whose settings these are is durable.
-inline constexpr std::string_view kDurability = "appendonly";
-
 // All of them, as this node has them now. Those that CONFIG SET may share are among them, unless
 // they have their default.
 [[nodiscard]] std::vector<RingSetting> ring_settings(const ConfigTable& table);
-[[nodiscard]] bool is_of_durable_node(std::span<const RingSetting> settings);
 // Those that are configured here, and in which a ring that admits this node must not differ.
 [[nodiscard]] std::vector<RingSetting> demanded_settings(const ConfigTable& table);
 

@@ -12,6 +12,8 @@
 namespace dyno {
 
 inline constexpr std::string_view kRdbFilenameDefault = "dump.rdb";
+// In the directory of every durable single node: see src/transfer/known_rdb.h.
+inline constexpr std::string_view kKnownRdbFile = "known-rdb";
 
 struct SaveRule {
   int64_t seconds = 0;

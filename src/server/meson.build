@@ -1,5 +1,6 @@
 dyno_server_sources += files(
   'command_reporter.cc',
+  'data_directory.cc',
   'housekeeping.cc',
   'notifications.cc',
   'page_keeper.cc',

@@ -19,9 +19,9 @@
 #include "src/network/listener.h"
 #include "src/os/systemd.h"
 #include "src/peers/join_request.h"
+#include "src/server/data_directory.h"
 #include "src/stats/log.h"
 #include "src/storage/memory_budget.h"
-#include "src/storage/storage.h"
 
 namespace dyno {
 namespace {
@@ -29,18 +29,17 @@ namespace {
 class RingFinder {
  public:
   RingFinder(Config& config, ConfigTable& table, const Limits& limits)
-      : config_(config),
-        table_(table),
-        limits_(limits),
-        log_(config.log),
-        certificates_(config),
-        path_(member_record_path(config)) {}
+      : config_(config), table_(table), limits_(limits), log_(config.log), certificates_(config) {}
 
   [[nodiscard]] RingStart find(const OpenProbes& open_probes) {
+    if (std::string why = take_data_directory(config_); !why.empty()) return {{}, why, 1};
+    path_ = member_record_path(config_);
     std::optional<MemberRecord> record;
     std::string why = read_membership(config_, &membership_);
-    if (why.empty() && joins() && has_been_durable()) become_durable();
-    if (why.empty() && is_durable() && !membership_.alone) why = take_file_of_snapshot();
+    if (why.empty() && is_durable()) why = take_file(member_record_path_of_cache(config_));
+    if (why.empty() && is_durable() && !membership_.alone) {
+      why = take_file(std::filesystem::path(path_).replace_filename(kMemberFileOfSnapshot));
+    }
     if (why.empty()) why = read_member_record(path_, &record);
     if (why.empty() && record) why = drop_if_outdated(&record);
     if (why.empty() && record) {
@@ -64,30 +63,8 @@ class RingFinder {
   [[nodiscard]] std::string data_path() const { return config_.storage.path.get() + "/db"; }
   [[nodiscard]] bool is_durable() const { return config_.storage.mode == StorageMode::kDurable; }
 
-  // A node without a storage.mode is durable if its contact was. Else keys that the ring has on
-  // disk would be moved into its memory, and be lost with it.
-  [[nodiscard]] bool may_become_durable() const {
-    return !table_.is_given("storage.mode") && !is_durable() && !config_.storage.path.empty();
-  }
-
-  [[nodiscard]] bool has_been_durable() const {
-    const std::filesystem::path folder = config_.storage.path.get();
-    std::error_code unknown;
-    return may_become_durable() && !std::filesystem::exists(path_, unknown) &&
-           (std::filesystem::exists(folder / kMemberFile, unknown) ||
-            std::filesystem::exists(folder / kMemberFileOfSnapshot, unknown)) &&
-           claim_folder(folder);
-  }
-
-  void become_durable() {
-    config_.storage.mode.store(StorageMode::kDurable);
-    path_ = member_record_path(config_);
-    log_.write(LogLevel::kNotice, "storage.mode is durable, as in the ring",
-               {{"path", config_.storage.path.get()}});
-  }
-
-  [[nodiscard]] std::string take_file_of_snapshot() const {
-    const auto copy = std::filesystem::path(path_).replace_filename(kMemberFileOfSnapshot);
+  // A membership under another name becomes the node's own, unless it has one.
+  [[nodiscard]] std::string take_file(const std::filesystem::path& copy) const {
     std::error_code error;
     if (!std::filesystem::exists(copy, error) || std::filesystem::exists(path_, error)) return "";
     std::filesystem::rename(copy, path_, error);
@@ -147,17 +124,11 @@ class RingFinder {
     log_.write(LogLevel::kNotice, why);
     std::error_code error;
     if (is_durable()) {
-      if (!claim_folder(config_.storage.path.get())) return in_use();
       std::filesystem::remove_all(data_path(), error);
       if (!error) error = sync_name(data_path());
     }
     if (!error) std::filesystem::remove(path_, error);
     return error ? "storage.path: cannot empty it: " + error.message() : "";
-  }
-
-  [[nodiscard]] std::string in_use() const {
-    return "storage: " + config_.storage.path.get() +
-           ": another process has it: expected a storage.path for each node";
   }
 
   // A node that the ring has admitted, and that then fails to start, would hold up its changes.
@@ -168,7 +139,6 @@ class RingFinder {
     if (error)
       return "storage.path: cannot store the node's membership in " + folder + ": " +
              error.message();
-    if (config_.storage.mode != StorageMode::kOff && !claim_folder(folder)) return in_use();
     std::optional<std::string> why = certificates_.read_for_peers();
     Listener trial(config_, log_, certificates_, {});
     if (!why) why = trial.listen_to_peers(config_.peer.listen.get());
@@ -188,7 +158,6 @@ class RingFinder {
                       .wants_ranges = config_.ring.tokens.get() == "auto",
                       .limit_bytes = data_limit_bytes(config_, limits_)};
     join.settings = demanded_settings(table_);
-    if (may_become_durable()) join.settings.push_back({std::string(kDurability), "no"});
     std::error_code unknown;
     join.has_data = is_durable() && std::filesystem::exists(data_path() + "/CURRENT", unknown);
     log_.write(LogLevel::kNotice, "asking to join the ring",
@@ -205,13 +174,6 @@ class RingFinder {
   [[nodiscard]] std::string apply(const OpenProbes& open_probes, JoinOutcome* outcome) {
     std::string why = prepare();
     if (why.empty()) why = open_probes().value_or("");
-    if (!why.empty()) return why;
-    *outcome = ask();
-    const bool is_refused = outcome->answer.result == JoinAnswer::Result::kRefused;
-    if (!is_refused || !may_become_durable() || !is_of_durable_node(outcome->answer.settings))
-      return "";
-    become_durable();
-    why = prepare();
     if (why.empty()) *outcome = ask();
     return why;
   }

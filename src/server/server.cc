@@ -82,6 +82,7 @@ Server::Server(Config& config, ConfigTable& config_table, Limits& limits, Comman
               .keyspace = keyspace_,
               .evictor = evictor_,
               .memory = memory_,
+              .refusals = refusals_,
               .stopping = stopping_,
               .make_room = [this] { return housekeeping_.make_room(); },
               .disk_moved = [this] { threads_.disk_moved(); },
@@ -128,9 +129,10 @@ int Server::run(ServerCompanion& companion) {
   systemd_.await([] { return "opening the data"; });
   auto error = judge_clock(!membership_.alone || config_.storage.mode == StorageMode::kDurable);
   if (!error) error = join_ring();
-  transfers_ = std::make_unique<Transfers>(
-      TransferContext{config_, log_, executor_, threads_, clients_, pause_, replica_mode_, ring()},
-      config_table_);
+  transfers_ =
+      std::make_unique<Transfers>(TransferContext{config_, log_, executor_, threads_, clients_,
+                                                  pause_, replica_mode_, refusals_, ring()},
+                                  config_table_);
   if (!error) error = transfers_->startup_load().prepare();
   // Opening a large directory takes long, and meanwhile the process should be seen to live.
   const bool reads_first = ring_ != nullptr && config_.storage.mode == StorageMode::kDurable;

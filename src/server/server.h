@@ -166,6 +166,7 @@ class Server final : public CommandObserver {
   Executor executor_;
   Evictor evictor_;
   MemoryBudget memory_;
+  WriteRefusals refusals_{executor_};
   CommandReporter reporter_;
   ClientRegistry clients_;
   ClientLog client_log_;

@@ -23,6 +23,13 @@ size_t members_of(const Topology& topology) {
       std::ranges::count(topology.document().members, false, &RingDocument::Member::is_gone));
 }
 
+void await_briefly(const std::function<bool()>& is_done) {
+  const int64_t ends_us = monotonic_us() + 5000 * kMicrosPerMs;
+  while (!is_done() && monotonic_us() < ends_us) {
+    std::this_thread::sleep_for(std::chrono::milliseconds(2));
+  }
+}
+
 }  // namespace
 
 void Server::follow_ring(const Topology& topology, NodeIndex self) {
@@ -80,6 +87,10 @@ std::string Server::refusal_to_found() {
   if (replica_mode_.get() != ReplicaMode::State::kOff || !config_.import.source.empty()) {
     return "an import is running: end it with REPLICAOF NO ONE first";
   }
+  if (disks_.storage() == nullptr && !config_.rdb.save.empty()) {
+    return "a node of a ring loads no RDB file, so a restart would lose the data: restart with "
+           "storage.mode = durable first, or for a pure cache send CONFIG SET save \"\"";
+  }
   for (int db = 0; db < kDatabaseCount; ++db) {
     if (keyspace_.physical_db(db) == db) continue;
     return "SWAPDB has moved database " + std::to_string(db) +
@@ -89,6 +100,8 @@ std::string Server::refusal_to_found() {
 }
 
 std::string Server::found_ring_of_one(const FoundingOrder& order) {
+  // Even an empty directory takes a moment, and scripts send this as soon as the node answers.
+  await_briefly([this] { return !disks_.is_reading(); });
   std::string why;
   const bool was_still = threads_.while_still([&] {
     const auto listen = [&] { return listener_.listen_to_peers(order.listen); };
@@ -113,10 +126,7 @@ std::string Server::found_ring_of_one(const FoundingOrder& order) {
   if (!why.empty()) return why;
   wake_ring();
   // Until then clients would be told LOADING.
-  const int64_t ends_us = monotonic_us() + 5000 * kMicrosPerMs;
-  while (!ring_->is_ready() && monotonic_us() < ends_us) {
-    std::this_thread::sleep_for(std::chrono::milliseconds(2));
-  }
+  await_briefly([this] { return ring_->is_ready(); });
   for (const auto& thread : threads_.all()) thread->release_clients();
   return "";
 }

@@ -2,7 +2,6 @@
 #include "src/storage/disk_tier.h"
 
 #include <algorithm>
-#include <filesystem>
 #include <utility>
 
 #include "engine/base/replication.h"
@@ -21,17 +20,7 @@ DiskTier::~DiskTier() {
 std::optional<std::string> DiskTier::open(RingListener* ring, int64_t started_ms) {
   context_.ring.set(ring);
   const StorageMode mode = context_.config.storage.mode.load();
-  const std::string path = context_.config.storage.path.get();
-  std::error_code ignored;
-  if (mode != StorageMode::kDurable && std::filesystem::exists(path + "/db/CURRENT", ignored)) {
-    context_.log.write(
-        LogLevel::kWarning,
-        "data of storage.mode = durable is neither read nor changed: a later start in that "
-        "mode brings it back as it is",
-        {{"path", path + "/db"}});
-  }
   if (mode == StorageMode::kOff) return std::nullopt;
-  if (!claim_folder(path)) return "storage: " + path + ": another process has it";
   std::string why = mode == StorageMode::kSpill ? open_scratch() : open_durable(started_ms);
   return why.empty() ? std::nullopt : std::optional(std::move(why));
 }

@@ -18,6 +18,7 @@ dyno_server_sources += files(
   'storage.cc',
   'storage_damage.cc',
   'storage_ring.cc',
+  'swapped_databases.cc',
   'sync_waiters.cc',
   'value_store.cc',
   'warm_up.cc',

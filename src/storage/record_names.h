@@ -41,6 +41,12 @@ inline constexpr std::string_view kFounder = "founder";
 inline constexpr std::string_view kReplicas = "replicas";
 // From epoch 1 on: "ring_id node epoch", and the ranges of which it has all keys then.
 inline constexpr std::string_view kMember = "member";
+// See ring/membership/ring_identity.h.
+inline constexpr std::string_view kRing = "ring";
+// Not empty: the data was a ring's, and storage.salvage has let a single node write to it.
+inline constexpr std::string_view kDetached = "detached";
+// See swapped_databases.h.
+inline constexpr std::string_view kSwaps = "swaps";
 // Not empty from a salvage of data files, or a restore that lacks ranges, until a ring has repaired
 // what that has lost.
 inline constexpr std::string_view kHoles = "holes";
@@ -51,9 +57,9 @@ inline constexpr std::string_view kHoles = "holes";
 }
 
 [[nodiscard]] inline std::vector<std::string> all() {
-  const auto fixed = {kIdentity, kFunctions, kHeat,     kSaved, kClock,   kKnown,
-                      kBorn,     kDropped,   kWasStale, kGaps,  kFounder, kReplicas,
-                      kHoles,    kScripts,   kCatalog,  kMember};
+  const auto fixed = {kIdentity, kFunctions, kHeat, kSaved,    kClock,    kKnown, kBorn,
+                      kDropped,  kWasStale,  kGaps, kFounder,  kReplicas, kHoles, kScripts,
+                      kCatalog,  kMember,    kRing, kDetached, kSwaps};
   std::vector<std::string> names(fixed.begin(), fixed.end());
   for (int db = 0; db < kDatabaseCount; ++db) names.push_back(flushes_of(db));
   return names;

@@ -1,18 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "src/storage/storage.h"
 
-#include <fcntl.h>
-#include <sys/file.h>
-#include <unistd.h>
-
 #include <algorithm>
-#include <cerrno>
 #include <chrono>
 #include <utility>
 
 #include "engine/base/system_clock.h"
 #include "engine/commands/function_dump.h"
-#include "engine/disk/folder.h"
+#include "engine/commands/swap_keeper.h"
 #include "engine/memory/memory.h"
 #include "src/clients/client.h"
 #include "src/clients/key_slots.h"
@@ -21,6 +16,7 @@
 #include "src/os/process_memory.h"
 #include "src/storage/record_names.h"
 #include "src/storage/spill.h"
+#include "src/storage/swapped_databases.h"
 
 namespace dyno {
 namespace {
@@ -98,16 +94,6 @@ size_t share_of_memory(const StorageContext& context, int64_t configured, int64_
   return static_cast<size_t>(std::max(bytes, kShareBytesMin));
 }
 
-bool claim_folder(const std::string& path) {
-  static std::string claimed;  // A node that joins has done so before it asked.
-  if (claimed == path) return true;
-  (void)make_folder(path);  // The store says what is wrong.
-  const int fd = ::open(path.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-  if (fd >= 0 && ::flock(fd, LOCK_EX | LOCK_NB) != 0 && errno == EWOULDBLOCK) return false;
-  claimed = path;
-  return true;
-}
-
 RocksStore::Options store_options(const StorageContext& context, std::string_view folder) {
   const Config::Storage& config = context.config.storage;
   RocksStore::Options options;
@@ -156,6 +142,7 @@ std::string Storage::open(int64_t started_ms) {
   snapshots_ = std::make_unique<Snapshots>(context_.config.storage.path.get(), store_, *log_,
                                            *scrubber_, refusal, context_.log);
   why = snapshots_->open(started_ms);
+  if (why.empty()) why = keep_swaps(*this, context_.keyspace, /*is_of_ring=*/!is_alone());
   if (why.empty()) why = open_ring_records();
   if (why.empty()) why = keep_functions(store_, *log_);
   return why.empty() ? why : "storage: " + options.path + ": " + why;
@@ -282,6 +269,7 @@ void Storage::stop() {
   if (log_) log_->stop();
   if (replica_ != nullptr) replica_->set_log(nullptr);
   function_registry().set_save({});
+  swap_keeper() = {};
   store_.close();
 }
 

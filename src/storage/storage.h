@@ -43,9 +43,6 @@ class Spill;
 // The configured size of something besides the data, limited to 1/`part` of memory.maxmemory.
 [[nodiscard]] size_t share_of_memory(const StorageContext& context, int64_t configured,
                                      int64_t part);
-// Locks the folder for as long as this process lives. False if another one has done so; all else
-// that may be wrong with the folder shows when it is used.
-[[nodiscard]] bool claim_folder(const std::string& path);
 // The options for opening the files in that folder of storage.path.
 [[nodiscard]] RocksStore::Options store_options(const StorageContext& context,
                                                 std::string_view folder);
@@ -129,6 +126,8 @@ class Storage {
     bool has_holes = false;     // See Steward::note_holes().
     Stamp early_flush = 0;      // See Steward::note_early_flush().
     WriteLog::Known known;
+    std::string ring;  // See RingIdentity::begin(), also for the next.
+    int64_t flushed_ms = 0;
   };
   [[nodiscard]] const Kept& kept() const { return kept_; }
   // Soon removes deleted data from the files, which compaction would otherwise do in time.
@@ -167,6 +166,8 @@ class Storage {
   // Sets `lacks_ranges` if the data is from before the node gained some.
   [[nodiscard]] std::string check_member(bool was_in_ring, bool* lacks_ranges);
   void add_epoch(const Topology& topology, NodeIndex self, RocksStore::Batch* batch);
+  // For a single node with the data of a ring's node.
+  [[nodiscard]] std::string guard_data_of_ring(RocksStore::Batch* batch);
   [[nodiscard]] std::string read_known();
   [[nodiscard]] std::string follow_list(RocksStore::Batch* batch);
   [[nodiscard]] std::string read_heat();

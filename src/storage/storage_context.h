@@ -16,6 +16,7 @@
 #include "src/stats/log.h"
 #include "src/storage/memory_budget.h"
 #include "src/storage/ring_listener.h"
+#include "src/storage/write_refusals.h"
 
 namespace dyno {
 
@@ -26,6 +27,7 @@ struct StorageContext {
   Keyspace& keyspace;
   Evictor& evictor;
   const MemoryBudget& memory;
+  WriteRefusals& refusals;
   // Set when the process is about to end.
   const std::atomic<bool>& stopping;
   // These may be called by any thread.
@@ -44,7 +46,7 @@ struct StorageContext {
   // Makes commands that write fail, because the disk cannot store data for the reason `why`. If
   // `why` is empty, writes succeed again.
   void refuse_writes(const std::string& why) const {
-    executor.set_write_refusal(
+    refusals.set_for_disk(
         why.empty() ? why
                     : "MISCONF Errors writing to disk: " + why +
                           ". Commands that write are refused until the disk takes them again.",

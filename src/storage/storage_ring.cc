@@ -7,6 +7,7 @@
 #include <sstream>
 #include <string>
 
+#include "engine/commands/swap_keeper.h"
 #include "protocol/number.h"
 #include "ring/repair/former_replicas.h"
 #include "ring/repair/prehistory.h"
@@ -45,8 +46,18 @@ std::string Storage::open_ring_records() {
   if (std::string why = follow_list(&batch); !why.empty()) return why;
   std::string holes;
   if (std::string why = store_.get(record_names::kHoles, &holes); !why.empty()) return why;
-  if (!is_alone()) {
+  if (is_alone()) {
+    if (std::string why = guard_data_of_ring(&batch); !why.empty()) return why;
+  } else {
+    batch.erase(record_names::kDetached);
     RingListener& ring = *context_.ring;
+    if (!context_.config.storage.salvage) {
+      if (std::string why = store_.get(record_names::kRing, &kept_.ring); !why.empty()) return why;
+      // The flushes of a single node are judged as early ones.
+      const Stamp flushed = last_flush(replica_->flushes());
+      if (flushed != 0 && kept_.known.complete != kBeforeAnyRing)
+        kept_.flushed_ms = stamp_ms(flushed);
+    }
     if (lacks_ranges) batch.put(record_names::kHoles, holes = "1");
     if (ring.topology()->epoch() != 0) add_epoch(*ring.topology(), ring.self(), &batch);
     if (!kept_.has_data) kept_.known.lineage.born = ring.view()->born;
@@ -65,14 +76,25 @@ std::string Storage::open_ring_records() {
   return store_.write(batch, true);
 }
 
+// A node whose ring.seeds were forgotten would take writes that the ring never gets, or undoes.
+std::string Storage::guard_data_of_ring(RocksStore::Batch* batch) {
+  std::string detached;
+  if (std::string why = store_.get(record_names::kDetached, &detached); !why.empty()) return why;
+  if (context_.config.storage.salvage) batch->put(record_names::kDetached, detached = "1");
+  if (!detached.empty()) return {};
+  const std::string why =
+      "the data is that of a node of a ring, so this single node only serves reads: start it with "
+      "its ring.seeds or ring.join, or once with storage.salvage to part it from the ring";
+  context_.log.write(LogLevel::kWarning, why);
+  context_.refusals.set_for_role("READONLY " + why);
+  return {};
+}
+
 std::string Storage::check_member(bool was_in_ring, bool* lacks_ranges) {
   std::string text;
   if (std::string why = store_.get(record_names::kMember, &text); !why.empty()) return why;
   if (is_alone()) {
-    if (text.empty()) return {};
-    log_->leave_identity();
-    context_.log.write(LogLevel::kWarning,
-                       "the data is that of a node of a ring, and is now served without that ring");
+    if (!text.empty()) log_->leave_identity();
     return {};
   }
   const SharedTopology topology = context_.ring->topology();
@@ -138,8 +160,11 @@ std::string Storage::keep_epoch(const Topology& topology, NodeIndex self, bool h
 void Storage::found_ring() {
   RingListener& ring = *context_.ring;
   ring.replica().set_directory(ring.incarnation());
+  swap_keeper() = {};
+  context_.refusals.set_for_role("");
   RocksStore::Batch batch;
-  for (const auto name : {record_names::kHoles, record_names::kDropped, record_names::kWasStale}) {
+  for (const auto name : {record_names::kHoles, record_names::kDropped, record_names::kWasStale,
+                          record_names::kRing}) {
     batch.erase(name);
   }
   batch.put(record_names::kFounder, std::to_string(ring.incarnation()));

@@ -4,8 +4,10 @@
 #include <algorithm>
 #include <numeric>
 #include <optional>
+#include <utility>
 
 #include "engine/disk/folder.h"
+#include "protocol/number.h"
 #include "protocol/words.h"
 #include "src/transfer/command_reader.h"
 
@@ -14,6 +16,16 @@ namespace {
 
 std::string at_offset(uint64_t offset, const std::string& error) {
   return "at offset " + std::to_string(offset) + ": " + error;
+}
+
+// An array of a few words, or the annotation of a time.
+bool begins_with_command(FileSource& file) {
+  constexpr size_t kHeadBytes = 16;
+  static_cast<void>(file.fill_to(kHeadBytes));
+  const std::string_view head = file.unread().substr(0, kHeadBytes);
+  const size_t end = head.find("\r\n$");
+  return head.starts_with("#TS:") ||
+         (head.starts_with('*') && end != head.npos && parse_uint64(head.substr(1, end - 1)));
 }
 
 std::string list_manifest(const std::filesystem::path& path, std::vector<std::string>* files) {
@@ -65,6 +77,11 @@ std::string FileImport::check(Omissions& omissions, const Progress& progress) {
   return read_all({record, command, progress});
 }
 
+uint64_t FileImport::drop_torn_end() {
+  if (torn_bytes_ != 0) parts_.back().size -= torn_bytes_;
+  return std::exchange(torn_bytes_, 0);
+}
+
 std::string FileImport::run(Importer& importer, const Progress& progress) {
   const auto record = [&](const RdbRecord& each) {
     return importer.add(each) ? "" : importer.failure().why;
@@ -77,7 +94,7 @@ std::string FileImport::run(Importer& importer, const Progress& progress) {
   return error;
 }
 
-std::string FileImport::read_all(const Visitor& visitor) const {
+std::string FileImport::read_all(const Visitor& visitor) {
   uint64_t before = 0;
   for (const Part& part : parts_) {
     FileSource file(part.path, part.size);
@@ -105,7 +122,7 @@ std::string FileImport::read_part(FileSource& file, uint64_t before, const Visit
   }
   if (!reader.error().empty()) return reader.error();
   // redis-cli leaves an end mark in a pipe, and the end of a longer file that it has overwritten.
-  return is_preamble ? read_commands(file, before, visitor) : "";
+  return is_preamble || begins_with_command(file) ? read_commands(file, before, visitor) : "";
 }
 
 std::string FileImport::read_commands(FileSource& file, uint64_t before, const Visitor& visitor) {
@@ -123,6 +140,7 @@ std::string FileImport::read_commands(FileSource& file, uint64_t before, const V
     if (!reader.error().empty()) return at_offset(file.offset(), reader.error());
   } while (file.fill());
   if (file.unread().empty() && !is_in_transaction) return "";
+  if (before + file.size() == size() && file.error().empty()) torn_bytes_ = file.size() - complete;
   return at_offset(complete,
                    "the last command or transaction is truncated; redis-check-aof --fix drops it");
 }

@@ -27,6 +27,10 @@ class FileImport {
   // REQUIRES: check() has succeeded, and the importer has begun.
   [[nodiscard]] std::string run(Importer& importer, const Progress& progress);
 
+  // After a check() that has failed: if only the last command or transaction of the last file is
+  // incomplete, as a crash leaves it, forgets that part. Returns its bytes; 0 if it is not so.
+  [[nodiscard]] uint64_t drop_torn_end();
+
   [[nodiscard]] uint64_t size() const;
   // After check().
   [[nodiscard]] int64_t command_count() const { return command_count_; }
@@ -43,14 +47,14 @@ class FileImport {
     const Progress& progress;
   };
 
-  [[nodiscard]] std::string read_all(const Visitor& visitor) const;
-  [[nodiscard]] static std::string read_part(FileSource& file, uint64_t before,
-                                             const Visitor& visitor);
-  [[nodiscard]] static std::string read_commands(FileSource& file, uint64_t before,
-                                                 const Visitor& visitor);
+  [[nodiscard]] std::string read_all(const Visitor& visitor);
+  [[nodiscard]] std::string read_part(FileSource& file, uint64_t before, const Visitor& visitor);
+  [[nodiscard]] std::string read_commands(FileSource& file, uint64_t before,
+                                          const Visitor& visitor);
 
   std::vector<Part> parts_;
   int64_t command_count_ = 0;
+  uint64_t torn_bytes_ = 0;  // At the end of the last part.
 };
 
 }  // namespace dyno

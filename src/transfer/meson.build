@@ -7,6 +7,7 @@ dyno_server_sources += files(
   'follower.cc',
   'importer.cc',
   'key_ledger.cc',
+  'known_rdb.cc',
   'ledger_files.cc',
   'live_import.cc',
   'node_requests.cc',

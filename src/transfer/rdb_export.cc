@@ -60,7 +60,10 @@ class RdbExport {
     if (!node_.must({"CLIENT", "CONSISTENCY", "READ", "dc_quorum"})) return false;
     const std::optional<std::string_view> reply = node_.call({"DBSIZE"});
     if (reply && is_error_reply(*reply)) {
-      warn_("the RDB file may lack the latest writes of other racks: " + reply_line(*reply));
+      return node_.fail(
+          "the file could lack writes of other racks; ask a node that reaches most of them, or "
+          "take a RING SNAPSHOT of this one: " +
+          reply_line(*reply));
     }
     return node_.must({"CLIENT", "CONSISTENCY", "READ", "dc_one"}).has_value();
   }

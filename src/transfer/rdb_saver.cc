@@ -10,6 +10,7 @@
 #include "engine/disk/folder.h"
 #include "src/config/transfer_values.h"
 #include "src/os/named_thread.h"
+#include "src/transfer/known_rdb.h"
 #include "src/transfer/rdb_export.h"
 
 namespace dyno {
@@ -46,12 +47,6 @@ std::string set_rdb_aside(const Log& log, const std::filesystem::path& path) {
 
 }  // namespace
 
-std::filesystem::path rdb_path_of(const Config& config) {
-  const std::string name = config.rdb.filename.get();
-  return std::filesystem::path(config.storage.path.get()) /
-         (name.empty() ? kRdbFilenameDefault : name);
-}
-
 RdbSaver::RdbSaver(const TransferContext& context, std::function<std::string()> refusal)
     : context_(context), refusal_(std::move(refusal)) {}
 
@@ -77,8 +72,23 @@ void RdbSaver::stop() {
 
 void RdbSaver::follow_rules() {
   const std::lock_guard lock(mutex_);
+  judge_writes();
   if (!is_started_ || is_stopping_ || context_.config.rdb.save.empty() || has_thread()) return;
   context_.warn("rdb.save has no effect: the system refuses a thread");
+}
+
+// As in Redis, the writes of a source go on.
+void RdbSaver::judge_writes() const {
+  const Config& config = context_.config;
+  const bool refuses = has_failed_unseen_ && config.rdb.stops_writes && !config.rdb.save.empty() &&
+                       context_.ring == nullptr && config.import.source.empty();
+  context_.refusals.set_for_rdb(
+      refuses ? "MISCONF Redis is configured to save RDB snapshots, but it's currently unable to "
+                "persist to disk. Commands that may modify the data set are disabled, because this "
+                "instance is configured to report errors during writes if RDB snapshotting fails "
+                "(stop-writes-on-bgsave-error option). Please check the Redis logs for details "
+                "about the RDB error."
+              : "");
 }
 
 bool RdbSaver::has_thread() {
@@ -88,8 +98,12 @@ bool RdbSaver::has_thread() {
 
 bool RdbSaver::is_in_use() const {
   const Config::Rdb& rdb = context_.config.rdb;
-  return !rdb.filename.empty() || !rdb.save.empty() ||
-         (is_from_file_.load() && !context_.is_durable());
+  if (!rdb.filename.empty() || !rdb.save.empty()) return true;
+  if (rdb.is_expected && context_.ring == nullptr) return true;
+  if (!context_.is_durable()) return is_from_file_.load();
+  // Whoever copies the file after a SAVE takes it for fresh.
+  std::error_code unknown;
+  return std::filesystem::exists(rdb_path_of(context_.config), unknown);
 }
 
 std::string RdbSaver::save(Writers writers, WhenDone then) {
@@ -140,6 +154,9 @@ void RdbSaver::run() {
     state_.is_running = next_.has_value();
     state_.took_ms = (monotonic_us() - state_.began_us) / 1000;
     state_.failure = error;
+    const bool is_unseen = job.writers == Writers::kGoOn && !is_cancelled_.load();
+    has_failed_unseen_ = !error.empty() && (has_failed_unseen_ || is_unseen);
+    judge_writes();
     if (error.empty()) {
       saved_us_ = monotonic_us();
       state_.saved_ms = unix_time_ms();
@@ -192,6 +209,9 @@ std::string RdbSaver::write_file() {
   if (result.error.empty() && may_be_only_copy(path)) {
     result.error = file.flush() ? set_rdb_aside(context_.log, path) : file.error();
     if (result.error.empty()) keeps_old_file_.store(false);
+  }
+  if (result.error.empty() && context_.is_durable()) {
+    result.error = file.flush() ? KnownRdb(context_.config).note(fresh) : file.error();
   }
   if (result.error.empty() && !file.replace(path)) result.error = file.error();
   std::error_code ignored;

@@ -20,8 +20,6 @@
 
 namespace dyno {
 
-[[nodiscard]] std::filesystem::path rdb_path_of(const Config& config);
-
 class RdbSaver {
  public:
   enum class Writers : uint8_t {
@@ -37,7 +35,7 @@ class RdbSaver {
   // The node serves, and its data is as the file has it, if `is_from_file`.
   void start(bool is_from_file);
   void stop();
-  // rdb.save has changed.
+  // rdb.save or rdb.stop_writes has changed, or the node has founded a ring.
   void follow_rules();
   // The node has lost data that the file may have, so the next save renames that first.
   void keep_old_file() { keeps_old_file_.store(true); }
@@ -60,6 +58,7 @@ class RdbSaver {
   // These REQUIRE the mutex.
   [[nodiscard]] bool has_thread();
   [[nodiscard]] bool is_due() const;
+  void judge_writes() const;
 
   void run();
   [[nodiscard]] std::string run_job(Writers writers);
@@ -78,6 +77,7 @@ class RdbSaver {
   std::thread thread_;  // Guarded by mutex_, as is what follows. Started when it is first needed.
   bool is_started_ = false;
   bool is_stopping_ = false;
+  bool has_failed_unseen_ = false;  // In the background, and none has succeeded since.
   std::optional<Job> next_;
   Snapshots::State state_;
   int64_t saved_us_ = 0;  // Monotonic: the last success, or the start.

@@ -7,13 +7,16 @@
 #include "engine/maintenance/evictor.h"
 #include "src/os/named_thread.h"
 #include "src/transfer/file_import.h"
+#include "src/transfer/known_rdb.h"
 #include "src/transfer/parallel_load.h"
-#include "src/transfer/rdb_saver.h"
 
 namespace dyno {
 namespace {
 
 constexpr std::string_view kAppendOnlyNames[] = {"appendonlydir", "appendonly.aof"};
+
+// The store while an RDB file is being loaded in its place.
+constexpr std::string_view kFormerStore = "db.former";
 
 bool path_exists(const std::filesystem::path& path) {
   std::error_code error;
@@ -22,28 +25,80 @@ bool path_exists(const std::filesystem::path& path) {
 
 }  // namespace
 
+std::filesystem::path StartupLoad::folder() const {
+  return context_.config.storage.path.get();
+}
+
 std::filesystem::path StartupLoad::mark_path() const {
-  return std::filesystem::path(context_.config.storage.path.get()) / "LOADING";
+  return folder() / "LOADING";
+}
+
+std::string StartupLoad::begin_restore() {
+  std::error_code error;
+  std::filesystem::rename(folder() / "db", folder() / kFormerStore, error);
+  path_ = rdb_path_of(context_.config);
+  return error ? "cannot rename " + (folder() / "db").string() + ": " + error.message() : "";
+}
+
+std::string StartupLoad::undo_restore() const {
+  if (!path_exists(folder() / kFormerStore)) return "";
+  std::error_code error;
+  std::filesystem::remove_all(folder() / "db", error);
+  if (!error) std::filesystem::remove(mark_path(), error);
+  if (!error) error = sync_name(mark_path());
+  if (!error) std::filesystem::rename(folder() / kFormerStore, folder() / "db", error);
+  return error ? "cannot put " + (folder() / kFormerStore).string() + " back: " + error.message()
+               : "";
+}
+
+std::string StartupLoad::end_restore() const {
+  if (!path_exists(folder() / kFormerStore)) return "";
+  const std::filesystem::path kept =
+      folder() / ("before-restore-" + std::to_string(unix_time_ms()));
+  std::error_code error = make_folder(kept);
+  if (!error) std::filesystem::rename(folder() / kFormerStore, kept / "db", error);
+  if (!error) error = sync_name(kept);
+  if (error) return "cannot make " + kept.string() + ": " + error.message();
+  context_.log.write(LogLevel::kWarning,
+                     "the RDB file has replaced the node's data, which is kept until you delete it",
+                     {{"file", path_}, {"kept", kept}});
+  return "";
+}
+
+void StartupLoad::choose_file() {
+  const std::filesystem::path rdb = rdb_path_of(context_.config);
+  const bool takes_log =
+      context_.is_durable() && !(context_.config.storage.prefers_rdb && path_exists(rdb));
+  for (const std::string_view name : kAppendOnlyNames) {
+    if (path_.empty() && takes_log && path_exists(folder() / name)) path_ = folder() / name;
+  }
+  if (path_.empty() && path_exists(rdb)) path_ = rdb;
+  began_empty_ = path_.empty();
+  name_unused_files(path_.empty() ? "rdb.filename does not name it"
+                                  : path_.filename().string() + " is loaded instead");
 }
 
 std::optional<std::string> StartupLoad::prepare() {
-  const std::filesystem::path folder = context_.config.storage.path.get();
-  has_remains_ = context_.ring == nullptr && context_.is_durable() && path_exists(mark_path());
   if (context_.ring != nullptr) {
     name_unused_files("a node of a ring loads no file");
-  } else if (context_.is_durable() && !has_remains_ && !files_in(folder / "db").files.empty()) {
-    name_unused_files("the node has data of its own");
-  } else {
-    for (const std::string_view name : kAppendOnlyNames) {
-      if (path_.empty() && context_.is_durable() && path_exists(folder / name))
-        path_ = folder / name;
-    }
-    if (path_.empty() && path_exists(rdb_path_of(context_.config))) {
-      path_ = rdb_path_of(context_.config);
-    }
-    name_unused_files(path_.empty() ? "rdb.filename does not name it"
-                                    : path_.filename().string() + " is loaded instead");
+    return std::nullopt;
   }
+  const bool is_durable = context_.is_durable();
+  if (std::string why = is_durable ? undo_restore() : ""; !why.empty()) return why;
+  has_remains_ = is_durable && path_exists(mark_path());
+  const KnownRdb known(context_.config);
+  if (!is_durable || has_remains_ || files_in(folder() / "db").files.empty()) {
+    choose_file();
+  } else if (known.is_to_be_restored()) {
+    if (std::string why = begin_restore(); !why.empty()) return why;
+  } else {
+    // The rules keep an RDB file there.
+    if (context_.config.rdb.save.empty() || !context_.config.storage.prefers_rdb) {
+      name_unused_files("the node has data of its own");
+    }
+    if (const std::string why = known.note(); !why.empty()) context_.warn(why);
+  }
+  if (is_durable && began_empty_) static_cast<void>(known.note());  // The store says what is wrong.
   if (!is_needed()) return std::nullopt;
   context_.mode.set(ReplicaMode::State::kLoading);
   if (!context_.is_durable()) return std::nullopt;
@@ -107,6 +162,9 @@ std::string StartupLoad::load() {
     if (evicted != 0) context_.warn(eviction_warning(evicted));
   }
   if (context_.is_durable()) {
+    std::string why = end_restore();
+    if (why.empty()) why = KnownRdb(context_.config).note();
+    if (!why.empty()) return why;
     std::error_code error;
     std::filesystem::remove(mark_path(), error);
     if (!error) error = sync_name(mark_path());
@@ -128,7 +186,14 @@ std::string StartupLoad::load_as_client(Omissions& omissions) {
   std::string error = path_.empty() ? "" : files.open(path_);
   total_bytes_.store(files.size());
   if (error.empty()) error = files.check(unheard, [this](uint64_t) { return note_progress(0); });
-  if (!error.empty()) return error;
+  if (const uint64_t torn = files.drop_torn_end(); torn != 0) {
+    context_.log.write(LogLevel::kWarning,
+                       "the append-only file ends within a command or transaction, which is left "
+                       "out as aof-load-truncated says",
+                       {{"file", path_}, {"bytes", std::to_string(torn)}});
+  } else if (!error.empty()) {
+    return error;
+  }
   ServerLink node([this] { return !is_interrupted_.load(); });
   node.adopt(context_.connect());
   Importer importer(node, context_.executor.commands(),

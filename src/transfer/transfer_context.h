@@ -12,6 +12,7 @@
 #include "src/config/config.h"
 #include "src/os/late_pointer.h"
 #include "src/stats/log.h"
+#include "src/storage/write_refusals.h"
 
 namespace dyno {
 
@@ -31,6 +32,7 @@ struct TransferContext {
   ClientRegistry& clients;
   ClientPause& pause;
   ReplicaMode& mode;
+  WriteRefusals& refusals;
   LatePointer<RingNode> ring = {};  // Null on a single node.
 };
 

@@ -7,9 +7,12 @@ Transfers::Transfers(const TransferContext& context, ConfigTable& config_table)
     : context_(context) {
   config_table.after_change("import.source", [this] {
     if (follower_.status().is_partial) saver_.keep_old_file();
+    saver_.follow_rules();
     follower_.follow_setting();
   });
-  config_table.after_change("rdb.save", [this] { saver_.follow_rules(); });
+  for (const std::string_view name : {"rdb.save", "rdb.stop_writes"}) {
+    config_table.after_change(name, [this] { saver_.follow_rules(); });
+  }
 }
 
 void Transfers::start() {

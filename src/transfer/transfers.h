@@ -20,7 +20,10 @@ class Transfers {
   // When the node serves, after its startup load.
   void start();
   // The single node has founded a ring. REQUIRES: no import runs.
-  void join_ring(RingNode& ring) { context_.ring.set(&ring); }
+  void join_ring(RingNode& ring) {
+    context_.ring.set(&ring);
+    saver_.follow_rules();
+  }
   // While the network threads still run.
   void stop();
 

@@ -49,6 +49,7 @@ foreach name : [
   'installed',
   'interleavings',
   'job_queues',
+  'keeps_data',
   'key_specs',
   'live_import',
   'long_absence',

@@ -352,7 +352,7 @@ class DurableTest(Case):
             self.assertEqual(ring.share(second), 50)
             self.assertEqual(ring.call(second, "DBSIZE"), len(KEYS) - 1)
 
-    def test_a_node_without_a_storage_mode_is_as_durable_as_its_contact(self):
+    def test_a_node_without_a_storage_mode_is_durable(self):
         own_path = ["--storage-fsync=everysec"]  # Any option gives each node a directory.
         with GrowingRing(racks=1, storage=own_path, options=DURABLE) as ring:
             first = ring.nodes[0]

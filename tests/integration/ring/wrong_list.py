@@ -51,7 +51,13 @@ class WrongListTest(unittest.TestCase):
             if is_new:
                 ring.await_horizon(other)
                 ring.empty(apart)
+            if not is_new:
+                ring.restart(apart, [])
+                ring.await_true("it reads", lambda: ring.call(apart, "PING") == b"PONG")
+                self.assertRegex(ring.call(apart, "SET", 0, 0), b"^READONLY .*ring.seeds")
+            ring.options.append("--storage-salvage=yes")
             ring.restart(apart, [])
+            ring.options.pop()
             ring.await_true("it flushes", lambda: ring.call(apart, "FLUSHALL") == b"OK")
             ring.restart(apart, ring.nodes)
             self.assertEqual(apart.process.wait(PATIENCE), 1)

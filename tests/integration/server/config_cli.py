@@ -277,7 +277,7 @@ class Cases:
         same(
             self.read(),
             '# mine\n[client]\nlisten = "127.0.0.1:0"  # free\nmaxclients = 60\n\n'
-            '[memory]\nmaxmemory = "1gb"\n',
+            '[storage]\nmode = "off"\n\n[memory]\nmaxmemory = "1gb"\n',
         )
         with Started(self.server + ["--config", self.path]) as server:
             same(server.get("maxmemory"), str(1 << 30))

@@ -375,6 +375,9 @@ def from_a_ring(options, target):
             for node in ring.nodes:
                 reply = migrate(here, node.port, "k", 0, 60000, "REPLACE")
                 same(reply, Error(b"ERR the target is a node of the same ring"), "in the ring")
+            elsewhere.must("ACL", "SETUSER", "mover", "on", ">p", "~*", "+@all", "-ring")
+            reply = migrate(here, other.port, "k", 0, 60000, "REPLACE", "AUTH2", "mover", "p")
+            require(b"may be a node of the same ring" in reply, reply)
             same(migrate(here, target.port, "k", 0, 60000), b"OK", "at an owner")
             ring.assert_equal(["k"])
             same((here.must("EXISTS", "k"), elsewhere.must("EXISTS", "k")), (0, 0))

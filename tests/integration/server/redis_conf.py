@@ -63,7 +63,7 @@ def debians_file_starts_a_daemon(folder):
     second = folder.run(*words, "--pidfile", "redis.pid")
     same(second.returncode, 1)
     require("see " + folder.path("lib/redis.log") in second.stderr, second.stderr)
-    require("Address already in use" in folder.read("lib/redis.log"), "the log has the cause")
+    require("another process has it" in folder.read("lib/redis.log"), "the log has the cause")
     same(int(folder.read("lib/redis.pid")), pid)
 
     os.rename(folder.path("lib/redis.log"), folder.path("lib/redis.log.1"))
@@ -85,9 +85,6 @@ def appendonly_survives_a_kill(folder):
     start(folder, port, *words)
     same(call(port, "GET", "kept"), b"300")
     same(call(port, "CONFIG", "GET", "appendonly")[1], b"yes")
-    folder.write("redis.conf", "bind 127.0.0.1\nappendonly no\n")
-    done = folder.run("redis.conf", "--check-config")
-    require(done.returncode == 2 and "appendonly: expected yes" in done.stderr, done.stderr)
 
 
 def a_file_without_save_keeps_its_data_as_in_redis(folder):

@@ -229,13 +229,13 @@ class SaveTest(FileTest):
 
     def test_a_ring_saves_all_its_data_or_nothing(self):
         self.write(rdb(string_key(b"k", b"v")))
-        with DiskRing(2, 2, options=RING + ["--dbfilename=ring.rdb", *FORMAT]) as ring:
+        with DiskRing(3, 2, options=RING + ["--dbfilename=ring.rdb", *FORMAT]) as ring:
             node = RingNode(ring.nodes[0])
             with node.client() as client:
                 client.pipeline([["SET", "k%d" % i, i] for i in range(3000)])
             ring.await_settled()
             ring.kill(ring.nodes[1])
-            ring.await_nodes_up(ring.nodes[0], 3)
+            ring.await_nodes_up(ring.nodes[0], 5)
             self.assertEqual(node.must("BGSAVE"), b"Background saving started")
             await_true("saved", lambda: node.info()["rdb_bgsave_in_progress"] == "0")
             path = os.path.join(ring.path(ring.nodes[0]), "ring.rdb")
@@ -243,7 +243,8 @@ class SaveTest(FileTest):
                 self.assertEqual(redis.must("DBSIZE"), 3000)
             saved = read(path)
             ring.kill(ring.nodes[3])
-            ring.await_nodes_up(ring.nodes[0], 2)
+            ring.kill(ring.nodes[5])
+            ring.await_nodes_up(ring.nodes[0], 3)
             self.assertRegex(node.call("SAVE"), b"^ERR .*CLUSTERDOWN")
             self.assertEqual(read(path), saved)
             self.assertNotEqual(download(node, self.dump).returncode, 0)

@@ -92,9 +92,10 @@ TEST_CASE("what is kept on disk follows appendonly and save") {
   CHECK(Loaded(file, {"--save", "--hz", "5"}).get("save") == "");
   CHECK(Loaded(file, {"--save", "5 6"}).get("save") == "5 6");
   CHECK(Loaded(file + "appendonly yes\n", {}).get("storage.mode") == "durable");
-  CHECK(Loaded(file + "appendonly yes\n", {"--appendonly", "no"}).get("storage.mode") == "off");
+  CHECK(Loaded(file + "appendonly yes\n", {"--appendonly", "no"}).get("storage.mode") == "durable");
+  CHECK(Loaded(file, {"--appendonly", "no", "--save", ""}).get("storage.mode") == "off");
   CHECK(Loaded(file + "appendonly yes\n", {}).get("storage.await_write") == "yes");
-  CHECK(Loaded({"--storage-mode", "durable"}).get("storage.await_write") == "no");
+  CHECK(Loaded({"--storage-mode", "durable"}).get("storage.await_write") == "yes");
   CHECK(Loaded({"--appendonly", "yes", "--storage-mode", "spill"}).result.exit_code == 2);
   // These were accepted before they meant anything.
   CHECK(Loaded({"--storage-mode", "durable", "--appendonly", "yes", "--save", ""}).get("dir") ==

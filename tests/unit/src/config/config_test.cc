@@ -88,7 +88,7 @@ TEST_CASE("defaults are Redis'") {
   CHECK(f.get("latency-tracking-info-percentiles") == "50 99 99.9");
   CHECK(f.get("slowlog-log-slower-than") == "10000");
   CHECK(f.get("save") == "");
-  CHECK(f.get("appendonly") == "no");
+  CHECK(f.get("appendonly") == "yes");
   CHECK(f.get("port") == "6379");
   CHECK(f.get("bind") == "127.0.0.1");
   CHECK(f.limits.policy() == EvictionPolicy::kNoEviction);
@@ -250,7 +250,7 @@ TEST_CASE("output buffer limits are set class by class") {
 
 TEST_CASE("settings with one value take that value only, and say why") {
   Fixture f;
-  CHECK(f.set({{"save", ""}, {"appendonly", "no"}}) == "OK");
+  CHECK(f.set({{"save", ""}, {"appendonly", "yes"}}) == "OK");
   CHECK(f.set({{"min-slaves-to-write", "1"}}) ==
         "CONFIG SET failed (possibly related to argument 'min-slaves-to-write') - only '0' is "
         "possible: write_consistency says how many racks have a write");
@@ -272,6 +272,7 @@ TEST_CASE("the settings of RDB files and of the import have the names and forms 
 
 TEST_CASE("appendonly says whether writes are kept") {
   Fixture f;
+  REQUIRE(f.load({"--storage-mode", "off"}).serve);
   CHECK(f.set({{"appendonly", "yes"}}) != "OK");
   REQUIRE(f.load({"--storage-mode", "durable"}).serve);
   CHECK(f.get("appendonly") == "yes");
@@ -404,7 +405,7 @@ TEST_CASE("files and folders that have to be there are named") {
   CHECK(error({"--storage-mode", "durable", "--storage-path", ""}) ==
         "storage.path: expected a directory, since storage.mode is not off; got \"\"\n");
   CHECK(error({"--storage-mode", "spill", "--storage-path", ""}).starts_with("storage.path: "));
-  CHECK(error({"--storage-path", ""}).empty());
+  CHECK(error({"--storage-mode", "off", "--storage-path", ""}).empty());
   CHECK(error({"--client-acl-file", "/nonexistent/users.acl"}) ==
         "client.acl_file: cannot read /nonexistent/users.acl: No such file or directory\n");
 }
