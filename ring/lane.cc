@@ -58,6 +58,7 @@ void Lane::dialed(Now now, NodeIndex node) {
   link.state = LinkState::kGreeting;
   wake_at(link, now.mono_us + options_.handshake_us);
   link.decoder = std::make_unique<PeerDecoder>();
+  make_extensions();
   Hello hello = own_hello(number_, 0);
   std::string extensions = extensions_;
   if (std::exchange(link.is_behind, false)) {

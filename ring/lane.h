@@ -65,6 +65,7 @@
 
 namespace dyno {
 
+class RingIdentity;
 class Steward;
 
 // Who this node is, and what must be equal on both sides of a link.
@@ -77,6 +78,7 @@ struct Identity {
   uint16_t lanes = 1;
   PlaceClaim claim;
   bool keeps_catalog = false;
+  RingIdentity* ring = nullptr;  // Must outlive the lanes. Null: rings are told apart by name only.
 };
 
 struct LaneOptions {

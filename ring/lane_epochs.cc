@@ -10,6 +10,7 @@
 #include "protocol/check.h"
 #include "protocol/peer_codec.h"
 #include "ring/lane.h"
+#include "ring/membership/ring_identity.h"
 #include "ring/steward.h"
 
 namespace dyno {
@@ -76,8 +77,11 @@ std::string Lane::check_epoch(const Hello& hello, NodeIndex* node) const {
   const RingDocument& document = topology_.document();
   MemberOf said;
   if (!read_extension(hello.extensions, kMemberTag, &said)) return "a broken epoch";
-  if (said.epoch == 0 && document.epoch == 0) return check_list(hello, node);
   const std::string other(kOtherTopology);
+  if (identity_.ring != nullptr && identity_.ring->is_stranger(hello.extensions)) {
+    return other + ": a node of another ring, as by a storage.path from a trial";
+  }
+  if (said.epoch == 0 && document.epoch == 0) return check_list(hello, node);
   if (said.epoch == 0 && (hello.features & kChangesMembers) == 0) {
     return other + ": the ring has changed its members, and needs a newer version";
   }

@@ -13,6 +13,7 @@
 
 #include "protocol/contains.h"
 #include "ring/lane.h"
+#include "ring/membership/ring_identity.h"
 #include "ring/steward.h"
 
 namespace dyno {
@@ -98,6 +99,7 @@ void Lane::make_extensions() {
   MemberOf member{document.ring_id, document.founding, document.epoch, topology_.hash(),
                   identity_.self};
   if (document.epoch != 0) append_extension(kMemberTag, member, &extensions_);
+  if (identity_.ring != nullptr) identity_.ring->append_to(&extensions_);
 }
 
 Hello Lane::own_hello(uint16_t lane, uint64_t next) const {
@@ -143,7 +145,11 @@ std::string Lane::check_hello(const Hello& hello, std::string_view from, NodeInd
   if (std::string why = check_epoch(hello, node); !why.empty()) return why;
   if (hello.lanes == 0 || hello.lanes > kLanesMax) return "a number of lanes that cannot be";
   if (std::string why = read_claim(hello, from, claim); !why.empty()) return why;
-  return check_place(*node, {hello.incarnation, claim->draw}, *claim);
+  std::string why = check_place(*node, {hello.incarnation, claim->draw}, *claim);
+  if (!why.empty() || identity_.ring == nullptr) return why;
+  const bool is_ours =
+      identity_.ring->meet(stamp_ms(store_.clock()), topology_, *node, hello.extensions);
+  return is_ours ? "" : "a node of another ring";
 }
 
 // Checks that both lists have the node at the other end, and all other nodes that they share, under
@@ -296,6 +302,7 @@ std::string Lane::handle_hello(LinkId id, AcceptedLink& link, const PeerMessage&
   link.lane = hello.lane;
   link.can_restore = options_.compresses_wan && is_far(node) && (hello.features & kRestores) != 0;
   link.decoder->allow_compressed();
+  make_extensions();
   Hello welcome = own_hello(hello.lane, inbound.stream.next());
   write_message(MessageKind::kWelcome, message.id, welcome, &outbox_.to_links[id]);
   // It is up, so the long pause is pointless.

@@ -13,4 +13,5 @@ ring_sources += files(
   'own_state.cc',
   'peer_reports.cc',
   'primacy.cc',
+  'ring_identity.cc',
 )

@@ -105,6 +105,14 @@ void create_ring(Context& c) {
                            reply_later(c));
 }
 
+void recall(Context& c) {
+  if (!parse_listen_address(c.args[2]) || !parse_listen_address(c.args[3])) {
+    return c.error("ERR expected two peer addresses as host:port");
+  }
+  const std::string why = server_of(c).recall(c.args[2], c.args[3]);
+  why.empty() ? c.reply.ok() : c.error("ERR " + why);
+}
+
 void repair(Context& c) {
   RingNode* node = ring_of(c);
   if (node == nullptr) return;
@@ -255,6 +263,9 @@ const CommandSpec kRows[] = {
     {"RING|CREATE", 3, kAdmin | kDangerous | kNoScript | kNoMulti, {}, kGroup, "7.2.0", "O(1)",
      "Makes this single node a ring that others can join, with this peer address.", "host:port",
      create_ring},
+    {"RING|RECALL", 4, kAdmin | kDangerous | kNoScript | kNoMulti, {}, kGroup, "7.2.0", "O(1)",
+     "Sent by members of a ring to stop its founder, if that has started anew as a single node.",
+     "contact address", recall},
     {"RING|DESCRIBE", 2, kAny, {}, kGroup, "7.2.0", "O(N) with N the number of nodes",
      "Shows every range of tokens with its owner in each rack.", "", describe_ring},
     {"RING|OWNERS", 3, kAny, {}, kGroup, "7.2.0", "O(N) with N the number of racks",

@@ -102,6 +102,12 @@ FloridaAnswer ask_florida(const std::string& url, std::chrono::seconds patience)
   const auto deadline = std::chrono::steady_clock::now() + patience;
   while (true) {
     FloridaAnswer answer = ask_florida_once(*address, request);
+    // A sidecar that has just started knows no nodes yet, and each would serve as a ring of one.
+    if (answer.error.empty() && answer.seeds.empty()) {
+      answer.error =
+          "expected the nodes of the ring, but the list is empty; a node that is "
+          "meant to be alone needs dyn_seed_provider: simple_provider";
+    }
     if (answer.error.empty() || std::chrono::steady_clock::now() >= deadline) return answer;
     std::this_thread::sleep_for(kFloridaPause);
   }

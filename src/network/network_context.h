@@ -10,6 +10,7 @@
 #include "src/clients/client_pause.h"
 #include "src/clients/client_registry.h"
 #include "src/clients/replica_mode.h"
+#include "src/clients/resume_fence.h"
 #include "src/config/config.h"
 #include "src/stats/log.h"
 
@@ -52,6 +53,7 @@ struct NetworkContext {
   Tracking& tracking;
   Chores& chores;
   const ReplicaMode& replica_mode;
+  ResumeFence& fence;
 };
 
 }  // namespace dyno

@@ -313,7 +313,7 @@ void NetworkThread::run_request(Request request) {
       [[unlikely]]
     return;
   if (has_disk_or_ring_ && !args.empty()) [[unlikely]] {
-    if (holds_clients_) return pause(client);
+    if (holds_clients_ || (is_of_ring() && context_.fence.holds())) return pause(client);
     if (is_dormant_) {
       if (dormancy_takes(request, args)) return;
     } else {

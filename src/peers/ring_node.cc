@@ -18,6 +18,7 @@
 #include "src/peers/epoch_log.h"
 #include "src/peers/steward_store.h"
 #include "src/storage/disk_tier.h"
+#include "src/storage/record_names.h"
 #include "src/storage/storage.h"
 
 namespace dyno {
@@ -96,6 +97,13 @@ RingNode::RingNode(RingContext context, RingMembership membership, int lanes)
     : context_(std::move(context)),
       membership_(std::move(membership)),
       identity_(make_identity(context_.config, membership_, lanes)),
+      ring_identity_(membership_.self, identity_.claim.draw,
+                     [this](const std::string& bytes) {
+                       // A failure is that of the disk, which the log reports.
+                       Storage* storage = context_.disks.storage();
+                       if (storage != nullptr)
+                         (void)storage->write_record(record_names::kRing, bytes);
+                     }),
       encryption_(context_.certificates, context_.config, membership_.topology.node(self())),
       conflict_log_(context_.log, context_.config.ring.log_conflicts),
       clock_guard_(membership_.self, context_.log),
@@ -112,6 +120,7 @@ RingNode::RingNode(RingContext context, RingMembership membership, int lanes)
       held_watches_(context_.executor, identity_.claim.draw),
       loading_(monotonic_us(), /*has_peers=*/membership_.topology.nodes().size() > 1),
       was_being_filled_(kNodesMax) {
+  identity_.ring = &ring_identity_;
   const Topology& topology = membership_.topology;
   const Topology::Node& own = topology.node(self());
   replica_.clock().advance_to(first_stamp_of(unix_time_ms()));
@@ -198,6 +207,7 @@ LaneOptions RingNode::lane_options(HintDisk& disk, LogDisk* log) const {
 }
 
 void RingNode::begin_with(const Storage::Kept& kept) {
+  ring_identity_.begin(kept.ring, kept.flushed_ms);
   steward_->expect_readers();
   if (kept.lacks_writes) steward_->await_all_donors();
   if (!kept.has_data) return;
@@ -300,7 +310,8 @@ void RingNode::note_changes(const SharedView& changed) {
     context_.fail(
         "the nodes that have the data list other racks or tokens. Correct ring.seeds, ring.dc, "
         "ring.rack or ring.tokens, and restart no other node with this list: data would be lost. "
-        "New nodes start with ring.join",
+        "New nodes start with ring.join. If they call this a node of another ring, start it on an "
+        "empty storage.path; or once with storage.salvage, to bring in its data and its flushes",
         kExitBadConfig);
   }
   if (now.would_flush_others && !before->would_flush_others) {

@@ -21,6 +21,7 @@
 #include "engine/replica/origin.h"
 #include "engine/replica/replica.h"
 #include "ring/lane.h"
+#include "ring/membership/ring_identity.h"
 #include "ring/steward.h"
 #include "src/config/ring_membership.h"
 #include "src/os/resolver.h"
@@ -168,6 +169,7 @@ class RingNode final : public RingListener, public RingState {
   const RingContext context_;
   const RingMembership membership_;  // As of the start.
   Identity identity_;
+  RingIdentity ring_identity_;
   LinkEncryption encryption_;
   ConflictLog conflict_log_;
   ClockGuard clock_guard_;

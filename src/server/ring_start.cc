@@ -20,6 +20,7 @@
 #include "src/os/systemd.h"
 #include "src/peers/join_request.h"
 #include "src/server/data_directory.h"
+#include "src/server/founder_recall.h"
 #include "src/stats/log.h"
 #include "src/storage/memory_budget.h"
 
@@ -36,6 +37,7 @@ class RingFinder {
     path_ = member_record_path(config_);
     std::optional<MemberRecord> record;
     std::string why = read_membership(config_, &membership_);
+    if (why.empty() && membership_.alone) why = recall_in_directory(config_);
     if (why.empty() && is_durable()) why = take_file(member_record_path_of_cache(config_));
     if (why.empty() && is_durable() && !membership_.alone) {
       why = take_file(std::filesystem::path(path_).replace_filename(kMemberFileOfSnapshot));

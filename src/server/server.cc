@@ -13,7 +13,9 @@
 #include "src/acl/secrets.h"
 #include "src/network/loop_drivers.h"
 #include "src/peers/ring_node.h"
+#include "src/server/founder_recall.h"
 #include "src/server/page_keeper.h"
+#include "src/server/resume_watch.h"
 #include "src/server/shared_state.h"
 #include "src/storage/storage.h"
 #include "src/transfer/transfers.h"
@@ -89,7 +91,7 @@ Server::Server(Config& config, ConfigTable& config_table, Limits& limits, Comman
               .fail = [this](std::string_view why) { fail(why); }}),
       threads_({config, log_, executor_, acl_, clients_, client_log_, pause_, channels_,
                 reporter_.monitors(), reporter_.stats(), reporter_.slow_log(), tracking_,
-                housekeeping_, replica_mode_}),
+                housekeeping_, replica_mode_, fence_}),
       listener_(config, log_, certificates_,
                 [this](AcceptedSocket socket) { accept_client(std::move(socket)); }),
       systemd_([this](const std::string& why) {
@@ -226,6 +228,9 @@ Server::Stay Server::stay_for_replicas() {
 }
 
 void Server::wake_ring() {
+  resume_watch_ =
+      std::make_unique<ResumeWatch>(fence_, *ring_, [this] { threads_.resume_paused(); });
+  founder_recall_ = std::make_unique<FounderRecall>(config_, log_, *ring_);
   for (const auto& thread : threads_.all()) thread->wake();
   listener_.accept_peers(
       [this](AcceptedSocket socket) { ring_->accept(socket.fd, std::move(socket.address)); });
@@ -292,6 +297,8 @@ int Server::serve(ServerCompanion& companion) {
     listener_.yield_interrupt();
     if (ring_ != nullptr) ring_->drain(/*hurries=*/stay == Stay::kHurried);
   }
+  founder_recall_.reset();
+  resume_watch_.reset();
   if (ring_ != nullptr) ring_->stop();
   if (shared_ != nullptr) ring_->catalog()->stop();
   companion.close();

@@ -25,6 +25,7 @@
 #include "src/clients/client_log.h"
 #include "src/clients/client_pause.h"
 #include "src/clients/client_registry.h"
+#include "src/clients/resume_fence.h"
 #include "src/clients/tracking.h"
 #include "src/config/certificates.h"
 #include "src/config/config.h"
@@ -43,6 +44,8 @@
 
 namespace dyno {
 
+class FounderRecall;
+class ResumeWatch;
 class RingNode;
 class SharedState;
 class Transfers;
@@ -100,6 +103,8 @@ class Server final : public CommandObserver {
   [[nodiscard]] RingNode* ring() { return ring_; }
   // RING CREATE. The main thread calls `done` with the error, which is empty after a success.
   void create_ring(FoundingOrder order, std::function<void(const std::string&)> done);
+  // RING RECALL: see founder_recall.h. Returns why the node goes on.
+  [[nodiscard]] std::string recall(std::string_view contact, std::string_view peer_address);
   [[nodiscard]] const DiskTier& disks() const { return disks_; }
   [[nodiscard]] Transfers& transfers() { return *transfers_; }
   [[nodiscard]] const ReplicaMode& replica_mode() const { return replica_mode_; }
@@ -172,6 +177,7 @@ class Server final : public CommandObserver {
   ClientLog client_log_;
   ClientPause pause_;
   ReplicaMode replica_mode_;
+  ResumeFence fence_;
   Channels channels_;
   Notifications notifications_;
   Tracking tracking_;
@@ -184,6 +190,8 @@ class Server final : public CommandObserver {
   Systemd systemd_;
   std::unique_ptr<SharedState> shared_;  // Null unless ring.scope is "ring".
   std::unique_ptr<Transfers> transfers_;
+  std::unique_ptr<ResumeWatch> resume_watch_;  // Null without a ring, as is the next.
+  std::unique_ptr<FounderRecall> founder_recall_;
   // Set while clients have to wait. For the main thread.
   std::optional<std::vector<AcceptedSocket>> early_clients_;
 };

@@ -11,6 +11,7 @@
 #include "engine/script/script_library.h"
 #include "src/network/network_thread.h"
 #include "src/peers/ring_node.h"
+#include "src/server/founder_recall.h"
 #include "src/server/server.h"
 #include "src/server/shared_state.h"
 #include "src/transfer/transfers.h"
@@ -78,6 +79,13 @@ void Server::create_ring(FoundingOrder order, std::function<void(const std::stri
     const std::string why = found_ring_of_one(order);
     done(why.empty() ? "" : "ERR " + why);
   });
+}
+
+std::string Server::recall(std::string_view contact, std::string_view peer_address) {
+  if (ring_ != nullptr) return "this node is of a ring already";
+  if (!transfers_->startup_load().began_empty()) return "this node has started with data";
+  fail(keep_recall(config_, contact, peer_address), kExitBadConfig);
+  return "";
 }
 
 std::string Server::refusal_to_found() {

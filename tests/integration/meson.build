@@ -73,6 +73,7 @@ foreach name : [
   'ring_faults',
   'ring_fill',
   'ring_gather',
+  'ring_identity',
   'ring_join',
   'ring_key_groups',
   'ring_levels',

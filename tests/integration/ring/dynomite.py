@@ -165,6 +165,9 @@ def seeds_from_florida_and_a_hash_tag(folder):
         done = folder.run("-t", "-c", name, "--florida-url", wrong)
         same(done.returncode, 1)
         require(wrong in done.stderr and why in done.stderr, done.stderr)
+    florida.seeds = ""
+    done = folder.run("-t", "-c", name, "--florida-url", url + SEEDS_PATH)
+    require(done.returncode == 1 and "the list is empty" in done.stderr, done.stderr)
 
 
 def a_single_node_has_a_map_and_figures(folder):

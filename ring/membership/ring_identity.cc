@@ -1,0 +1,82 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "ring/membership/ring_identity.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "protocol/contains.h"
+#include "protocol/peer_codec.h"
+#include "protocol/peer_message.h"
+
+namespace dyno {
+namespace {
+
+// The first nodes alone have marks, so that the greetings of a large ring stay small.
+constexpr size_t kMarkedNodes = 8;
+
+bool are_of_different_rings(const RingMarks& one, const RingMarks& other) {
+  const auto is_shared = [&](uint64_t mark) { return mark != 0 && contains(other.marks, mark); };
+  if (std::ranges::any_of(one.marks, is_shared)) return false;
+  const auto keeps_out = [](const RingMarks& ring, const RingMarks& node) {
+    return ring.sealed_ms != 0 && (node.sealed_ms != 0 || node.flushed_ms > ring.sealed_ms);
+  };
+  return keeps_out(one, other) || keeps_out(other, one);
+}
+
+}  // namespace
+
+RingIdentity::RingIdentity(NodeIndex self, uint64_t draw, Keep keep)
+    : self_(self), keep_(std::move(keep)) {
+  own_.marks.resize(kMarkedNodes);
+  if (self < kMarkedNodes) own_.marks[self] = draw;
+}
+
+void RingIdentity::begin(std::string_view bytes, int64_t flushed_ms) {
+  const std::lock_guard lock(mutex_);
+  RingMarks stored;
+  if (read_body(bytes, &stored) && stored.marks.size() == kMarkedNodes) own_ = std::move(stored);
+  if (own_.sealed_ms == 0) own_.flushed_ms = static_cast<uint64_t>(flushed_ms);
+}
+
+void RingIdentity::append_to(std::string* extensions) const {
+  const std::lock_guard lock(mutex_);
+  RingMarks told = own_;
+  append_extension(kRingMarksTag, told, extensions);
+}
+
+bool RingIdentity::is_stranger(std::string_view extensions) const {
+  RingMarks said;
+  const std::lock_guard lock(mutex_);
+  return !read_extension(extensions, kRingMarksTag, &said) || are_of_different_rings(own_, said);
+}
+
+bool RingIdentity::meet(int64_t unix_ms, const Topology& topology, NodeIndex node,
+                        std::string_view extensions) {
+  RingMarks said;
+  const std::lock_guard lock(mutex_);
+  if (!read_extension(extensions, kRingMarksTag, &said) || are_of_different_rings(own_, said)) {
+    return false;
+  }
+  if (own_.sealed_ms != 0 || said.marks.size() != kMarkedNodes) return true;
+  const RingMarks before = own_;
+  if (said.sealed_ms != 0) {
+    own_ = std::move(said);
+  } else {
+    for (size_t i = 0; i < kMarkedNodes; ++i) {
+      if (own_.marks[i] == 0) own_.marks[i] = said.marks[i];
+    }
+    // This node is about to get that flush, and would pass it on.
+    own_.flushed_ms = std::max(own_.flushed_ms, said.flushed_ms);
+    met_.insert(node);
+    bool has_met_all = std::ranges::any_of(own_.marks, [](uint64_t mark) { return mark != 0; });
+    for (NodeIndex each = 0; each < topology.nodes().size(); ++each) {
+      has_met_all &= each == self_ || met_.contains(each) || topology.is_gone(each) ||
+                     topology.is_retired(each);
+    }
+    if (has_met_all) own_.sealed_ms = static_cast<uint64_t>(unix_ms);
+  }
+  if (own_ != before) keep_(body_of(own_));
+  return true;
+}
+
+}  // namespace dyno

@@ -1,0 +1,130 @@
+#!/usr/bin/env python3
+# SPDX-License-Identifier: Apache-2.0
+"""No process serves as a ring that it is not a member of, and no ring takes in another's data."""
+
+import shutil
+import unittest
+
+import local_ring
+import resp_client
+from local_ring import DiskRing
+from moved_data import RingNode, download
+from ring_join import DURABLE, KEYS, GrowingRing, SingleNode
+from tally import PATIENCE
+
+
+class FounderTest(unittest.TestCase):
+    def test_a_founder_with_a_new_disk_does_not_go_on_alone(self):
+        with SingleNode(storage=DURABLE) as ring:
+            founder = ring.first
+            self.assertEqual(ring.create(), b"OK")
+            member = ring.join()
+            ring.write(founder, "kept")
+            ring.stop(founder)
+            ring.stop(member)
+            ring.start(member)
+            shutil.rmtree(ring.path(founder))
+            remedy = ["--ring-join", "127.0.0.1:%d" % member.peer]
+            remedy += ["--peer-listen", "127.0.0.1:%d" % founder.peer]
+            self.assertIn(" ".join(remedy), ring.refusal(founder))
+            self.assertEqual(ring.refusal(founder).count("ready to accept"), 2)
+            shutil.rmtree(ring.path(founder))
+            ring.own_options[founder] = remedy
+            ring.start(founder)
+            ring.await_stable()
+            self.assertEqual(ring.share(founder), 50)
+
+    def test_a_node_with_data_is_not_recalled(self):
+        with SingleNode(storage=DURABLE) as ring:
+            ring.stop(ring.first)
+            ring.__enter__()
+            reply = ring.call(ring.first, "RING", "RECALL", "127.0.0.1:1", "127.0.0.1:2")
+            self.assertIn(b"has started with data", reply)
+
+    def test_the_only_seed_finds_its_ring_again(self):
+        with GrowingRing(racks=1, storage=DURABLE) as ring:
+            founder = ring.nodes[0]
+            member = ring.join()
+            ring.write(founder, "kept")
+            kept = [key for key in KEYS[:40] if member in ring.holders(key)]
+            ring.kill(founder)
+            shutil.rmtree(ring.path(founder))
+            ring.start(founder)
+            ring.await_stable()
+            self.assertEqual(set(ring.call(founder, "MGET", *kept)), {b"kept"})
+
+
+class TrialTest(unittest.TestCase):
+    def require_kept_out(self, ring, trial):
+        """The trial is flushed later than the ring is written."""
+        node = ring.nodes[0]
+        ring.call(node, "SET", "real", 1)
+        ring.await_settled()
+        trial.call(trial.nodes[0], "FLUSHALL")
+        trial.call(trial.nodes[0], "SET", "tried", 1)
+        trial.call(trial.nodes[0], "WAITAOF", 1, 0, 0)
+        trial.kill(trial.nodes[0])
+        ring.empty(node)
+        shutil.copytree(trial.path(trial.nodes[0]), ring.path(node))
+        ring.start(node)
+
+        def has_ended():
+            self.assertEqual(ring.call(ring.nodes[1], "KEYS", "*"), [b"real"])
+            return node.process.poll() is not None
+
+        ring.await_true("it gives up", has_ended)
+        self.assertEqual(node.process.returncode, 2)
+        self.assertIn("a node of another ring, as by", ring.log(node))
+        ring.empty(node)
+        ring.start(node)
+        ring.await_normal(ring.nodes)
+        self.assertEqual(ring.call(node, "KEYS", "*"), [b"real"])
+
+    def test_the_directory_of_a_trial_is_refused(self):
+        with DiskRing(options=DURABLE) as trial, DiskRing(options=DURABLE) as ring:
+            self.require_kept_out(ring, trial)
+
+    def test_so_is_that_of_a_node_that_was_tried_alone(self):
+        trial = DiskRing(options=DURABLE)
+        self.addCleanup(trial.__exit__, None)
+        first = trial.nodes[0]
+        trial.start(first)
+        with DiskRing(options=DURABLE) as ring:
+            trial.await_true("it serves", lambda: trial.call(first, "PING") == b"PONG")
+            self.require_kept_out(ring, trial)
+
+
+class AbsenceTest(unittest.TestCase):
+    def test_a_removed_node_acknowledges_nothing_when_it_resumes(self):
+        with GrowingRing(racks=3, storage=DURABLE) as ring:
+            first, node = ring.nodes[0], ring.join()
+            keys = ring.keys_of(node, 8)
+            clients = [self.enterContext(ring.client(node)) for _ in keys]
+            for client in clients:
+                client.must("CLIENT", "CONSISTENCY", "WRITE", "dc_one")
+            ring.pause(node)
+            ring.await_nodes_up(first, 3)
+            with ring.client(first) as client:
+                plan = client.must("RING", "PLAN", "REMOVE", "127.0.0.1:%d" % node.peer)
+                client.must("RING", "COMMIT", plan.split()[-1])
+            ring.await_true("it is gone", lambda: ring.ring_info(first)["ring_nodes"] == "3")
+            for client, key in zip(clients, keys):
+                client.send("SET", key, 1)
+            ring.resume(node)
+            self.assertEqual(node.process.wait(PATIENCE), 2)
+            node.process = None
+            for client in clients:
+                self.assertRaises((resp_client.Closed, OSError), client.read)
+
+    def test_a_node_that_is_cut_off_exports_nothing(self):
+        with DiskRing() as ring:
+            first, *others = ring.nodes
+            ring.pause(*others)
+            ring.await_nodes_up(first, 1)
+            done = download(RingNode(first), ring.directory + "/part.rdb")
+            self.assertNotEqual(done.returncode, 0)
+            self.assertIn("could lack writes of other racks", done.stderr)
+
+
+if __name__ == "__main__":
+    local_ring.main(at_once=3)
