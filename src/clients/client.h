@@ -226,6 +226,7 @@ class Client : public LoopMember, public Session {
   // An import or export: it is neither redirected nor closed for a limit, and scans a whole rack.
   bool is_transfer = false;
   bool wants_only_functions = false;  // From its SYNC.
+  bool is_redis_replica = false;      // It has introduced itself as one.
   // Replies wait until the disk has reached this position (storage/write_log.h); 0: they do not
   // wait.
   uint64_t held_until = 0;

@@ -10,6 +10,7 @@
 #include "src/clients/client_line.h"
 #include "src/clients/monitors.h"
 #include "src/commands/all_commands.h"
+#include "src/commands/sentinel_guard.h"
 #include "src/peers/ring_node.h"
 #include "src/server/server.h"
 
@@ -164,6 +165,7 @@ bool read_kill_filter(Context& c, KillFilter* filter) {
 }
 
 void client_kill(Context& c) {
+  if (refuses_sentinel(c)) return;
   Client& client = client_of(c);
   KillFilter filter;
   bool old_form = c.args.size() == 3;

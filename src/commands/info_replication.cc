@@ -14,9 +14,10 @@ namespace {
 using ImportPhase = ImportStatus::Phase;
 
 // Both in the order of ImportPhase.
-constexpr std::string_view kImportPhaseNames[] = {"none",      "connecting", "snapshot",
-                                                  "streaming", "failed",     "ending"};
-constexpr std::string_view kRoleStates[] = {"", "connect", "sync", "connected", "none", "none"};
+constexpr std::string_view kImportPhaseNames[] = {"none",   "connecting", "snapshot", "streaming",
+                                                  "failed", "ending",     "copied"};
+constexpr std::string_view kRoleStates[] = {"",     "connect", "sync", "connected",
+                                            "none", "none",    "none"};
 
 void add_snapshot_progress(const ImportStatus& status, int64_t silent_s, Section& s) {
   const int64_t total = status.snapshot_bytes;
@@ -51,6 +52,7 @@ void add_source(Server& server, const ImportStatus& status, Section& s) {
   s.add("import_full_syncs", status.full_syncs);
   s.add("import_partial_syncs", status.partial_syncs);
   s.add("import_skipped", status.skipped);
+  s.add("import_missing_users", status.missing_users);
 }
 
 }  // namespace

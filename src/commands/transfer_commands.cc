@@ -11,6 +11,7 @@
 #include "protocol/words.h"
 #include "src/commands/all_commands.h"
 #include "src/commands/later_reply.h"
+#include "src/commands/sentinel_guard.h"
 #include "src/peers/ring_node.h"
 #include "src/server/server.h"
 #include "src/transfer/transfers.h"
@@ -20,6 +21,7 @@ namespace {
 
 void replicaof(Context& c) {
   Server& server = server_of(c);
+  if (refuses_sentinel(c)) return;
   Follower& follower = server.transfers().follower();
   const bool ends = is_word(c.args[1], "NO") && is_word(c.args[2], "ONE");
   const ConfigTable::Pair setting{
@@ -29,7 +31,8 @@ void replicaof(Context& c) {
   const ImportStatus before = follower.status();
   const bool is_same =
       source && parse_source_address(server.config().import.source.get()) == source;
-  if (is_same && before.phase != ImportStatus::Phase::kFailed) {
+  if (is_same && before.phase != ImportStatus::Phase::kFailed &&
+      before.phase != ImportStatus::Phase::kCopied) {
     return c.reply.simple("OK Already connected to specified master");
   }
   if (const auto error = server.config_table().set({&setting, 1})) return c.error("ERR " + *error);
@@ -46,9 +49,9 @@ void replconf(Context& c) {
     const std::string_view option = c.args[i];
     if (is_word(option, "ACK")) return;
     if (is_word(option, "listening-port")) {
-      // The replica would go on with SYNC, and take one snapshot for a live copy.
-      client_of(c).close_after_reply = true;
-      return c.error("ERR Dyno cannot have replicas of Redis: redis-cli --rdb fetches its data");
+      // The link stays: a source in FAILOVER gives up only when its PSYNC is refused.
+      client_of(c).is_redis_replica = true;
+      return c.error(kNoReplicasOfRedis);
     }
     if (is_word(option, "rdb-filter-only") && is_word(c.args[i + 1], "functions")) {
       client_of(c).wants_only_functions = true;
@@ -63,6 +66,8 @@ void replconf(Context& c) {
 void sync_command(Context& c) {
   Transfers& transfers = server_of(c).transfers();
   Client& client = client_of(c);
+  // It would take one snapshot for a live copy.
+  if (client.is_redis_replica) return c.error(kNoReplicasOfRedis);
   std::string error = transfers.refusal_to_save();
   if (error.empty()) error = transfers.downloads().begin(client.id, client.wants_only_functions);
   if (!error.empty()) return c.error(error);

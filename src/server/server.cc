@@ -136,6 +136,7 @@ int Server::run(ServerCompanion& companion) {
                                                   pause_, replica_mode_, refusals_, ring()},
                                   config_table_);
   if (!error) error = transfers_->startup_load().prepare();
+  transfers_->follower().remember();
   // Opening a large directory takes long, and meanwhile the process should be seen to live.
   const bool reads_first = ring_ != nullptr && config_.storage.mode == StorageMode::kDurable;
   if (!error && reads_first) error = companion.open();

@@ -8,6 +8,7 @@
 #include "engine/execution/blocking.h"
 #include "src/clients/client_home.h"
 #include "src/os/named_thread.h"
+#include "src/transfer/import_record.h"
 #include "src/transfer/live_import.h"
 
 namespace dyno {
@@ -15,13 +16,19 @@ namespace {
 
 constexpr std::chrono::seconds kFollowerPause{1};
 
+// Whether the data does: on a disk, at the other nodes, or in the RDB file.
+bool outlives_process(const TransferContext& context) {
+  return context.is_durable() || context.ring != nullptr || !context.config.rdb.save.empty();
+}
+
 // What an import that ends in this state may lack of its source's data, if anything.
 std::string lack_of_import(const ImportStatus& status) {
   using Phase = ImportStatus::Phase;
   const std::string cause = status.error.empty() ? "" : ": " + status.error;
   if (status.is_partial) return "its data is incomplete" + cause;
   if (status.phase == Phase::kNone || status.phase == Phase::kStreaming) return "";
-  if (status.history.empty()) return "nothing was imported" + cause;
+  if (status.copied.empty()) return "nothing was imported" + cause;
+  if (status.history.empty()) return "it lacks any writes of the source since its copy" + cause;
   return "it lacks any writes of the source after offset " + std::to_string(status.offset) + cause;
 }
 
@@ -33,13 +40,41 @@ Follower::~Follower() {
   stop();
 }
 
+void Follower::remember() {
+  using State = ImportRecord::State;
+  Config& config = context_.config;
+  const std::optional<ImportRecord> record = ImportRecord::read(config);
+  if (!record) return;
+  if (record->state == State::kEnded) {
+    if (config.import.source.empty()) return;
+    context_.log.write(LogLevel::kWarning,
+                       "replicaof is ignored, since an import has been cut over: remove it from "
+                       "the configuration. The command REPLICAOF imports anew",
+                       {{"replicaof", config.import.source.get()}});
+    return config.import.source.set("");
+  }
+  if (config.import.source.empty()) {
+    config.import.source.set(record->source.host + " " + std::to_string(record->source.port));
+  }
+  const bool has_data = outlives_process(context_);
+  const bool is_partial = has_data && record->state == State::kPartial;
+  status_.change([&](ImportStatus& status) {
+    status.phase = ImportStatus::Phase::kConnecting;
+    status.source = record->source;
+    status.down_since_us = monotonic_us();
+    status.is_partial = is_partial;
+    if (has_data) status.copied = record->copied;
+  });
+}
+
 void Follower::start() {
   {
     const std::lock_guard lock(mutex_);
     is_started_ = true;
-    is_busy_ = LedgerFiles(context_.config).has_active();
+    is_busy_ = LedgerFiles(context_.config).has_active() ||
+               status_.get().phase != ImportStatus::Phase::kNone;
   }
-  follow_setting();
+  take_up(/*is_ordered=*/false);
 }
 
 void Follower::stop() {
@@ -51,19 +86,28 @@ void Follower::stop() {
 }
 
 void Follower::follow_setting() {
+  take_up(/*is_ordered=*/true);
+}
+
+void Follower::take_up(bool is_ordered) {
   const std::lock_guard lock(mutex_);
   if (!is_started_ || order_.load() == Order::kStop) return;
   wanted_ = parse_source_address(context_.config.import.source.get());
   if (!wanted_ && !is_busy_) return;
+  if (wanted_ && status_.get().phase == ImportStatus::Phase::kNone) {
+    const std::string why = ImportRecord{.source = *wanted_}.write(context_.config);
+    if (!why.empty()) context_.warn(why);
+  }
   if (!thread_.joinable()) thread_ = try_thread("import", [this] { run(); });
   is_busy_ = thread_.joinable();
   order_.store(wanted_ ? Order::kFollow : Order::kEnd);
   wake_.notify_one();
   if (!wanted_) return;
   if (context_.ring == nullptr && context_.mode.get() == ReplicaMode::State::kOff && is_busy_) {
-    context_.mode.set(ReplicaMode::State::kFollowing);
+    context_.mode.set(status_.get().is_partial ? ReplicaMode::State::kLoading
+                                               : ReplicaMode::State::kFollowing);
   }
-  status_.change([this](ImportStatus& status) {
+  status_.change([&](ImportStatus& status) {
     if (status.phase == ImportStatus::Phase::kNone) {
       status = ImportStatus();
       status.down_since_us = monotonic_us();
@@ -71,6 +115,7 @@ void Follower::follow_setting() {
     status.phase = is_busy_ ? ImportStatus::Phase::kConnecting : ImportStatus::Phase::kFailed;
     status.error = is_busy_ ? "" : "the system refuses a thread";
     status.source = *wanted_;
+    status.is_ordered = is_ordered;
   });
 }
 
@@ -132,7 +177,8 @@ bool Follower::follow(const SourceAddress& source) {
   make_import();
   const ImportFailure failure = import_->follow(source);
   const Order order = order_.load();
-  if (failure.why.empty() || order == Order::kFollow || order == Order::kStop) return true;
+  if (failure.why.empty()) return status_.get().phase != ImportStatus::Phase::kCopied;
+  if (order == Order::kFollow || order == Order::kStop) return true;
   bool is_news = false;
   status_.change([&](ImportStatus& status) {
     if (status.phase == ImportStatus::Phase::kStreaming) status.down_since_us = monotonic_us();
@@ -160,6 +206,9 @@ std::string Follower::end() {
     is_ending_ = false;
     status = status_.get();
   }
+  std::string lack = status.phase == ImportStatus::Phase::kCopied && followed_
+                         ? import_->compare_with_copy(*followed_)
+                         : lack_of_import(status);
   status_.change([](ImportStatus& shown) {
     if (shown.phase != ImportStatus::Phase::kNone) shown.phase = ImportStatus::Phase::kEnding;
   });
@@ -168,11 +217,11 @@ std::string Follower::end() {
     import_.reset();
     followed_.reset();
   }
-  std::string lack = lack_of_import(status);
-  if (!failure.why.empty()) {
-    lack += (lack.empty() ? "" : "; and ");
-    lack += "not all its keys can expire yet: " + failure.why;
-  }
+  const auto add = [&lack](const std::string& more) {
+    if (!more.empty()) lack += (lack.empty() ? "" : "; and ") + more;
+  };
+  if (!failure.why.empty()) add("not all its keys can expire yet: " + failure.why);
+  add(store_end(status));
   if (lack.empty()) {
     context_.log.write(LogLevel::kNotice, "the import has ended",
                        {{"offset", std::to_string(status.offset)}});
@@ -181,6 +230,17 @@ std::string Follower::end() {
   std::string error = "the import has ended, but " + lack;
   context_.warn(error);
   return error;
+}
+
+std::string Follower::store_end(const ImportStatus& status) const {
+  if (status.phase == ImportStatus::Phase::kNone) return "";
+  const Config& config = context_.config;
+  // A pure cache has nothing that another import would replace.
+  if (outlives_process(context_)) {
+    return ImportRecord{ImportRecord::State::kEnded, status.source}.write(config);
+  }
+  ImportRecord::remove(config);
+  return "";
 }
 
 // They would take elements that the source still has.

@@ -25,7 +25,10 @@ class Follower {
   explicit Follower(const TransferContext& context);
   ~Follower();
 
-  // Once the node serves. It also ends an import that an earlier process has left unfinished.
+  // Before clients are served: takes up the import of an earlier process, or refuses to repeat one
+  // that has ended (import_record.h).
+  void remember();
+  // Once the node serves.
   void start();
   void stop();
   // import.source has changed, or an import that has failed is to be tried again.
@@ -38,6 +41,9 @@ class Follower {
  private:
   enum class Order : uint8_t { kNone, kFollow, kEnd, kStop };
 
+  void take_up(bool is_ordered);
+  // Returns the error.
+  [[nodiscard]] std::string store_end(const ImportStatus& status) const;
   void run();
   // Returns whether to try again.
   [[nodiscard]] bool follow(const SourceAddress& source);

@@ -7,10 +7,15 @@
 #include <mutex>
 #include <optional>
 #include <string>
+#include <string_view>
 
 #include "src/config/transfer_values.h"
 
 namespace dyno {
+
+// What Dyno answers to a replica, and so how an import knows that its source is Dyno.
+inline constexpr std::string_view kNoReplicasOfRedis =
+    "ERR Dyno cannot have replicas of Redis: redis-cli --rdb fetches its data";
 
 struct ImportStatus {
   enum class Phase : uint8_t {
@@ -20,6 +25,7 @@ struct ImportStatus {
     kStreaming,
     kFailed,  // Until the next REPLICAOF.
     kEnding,  // After REPLICAOF NO ONE.
+    kCopied,  // From a source without PSYNC, whose writes are not followed.
   };
 
   Phase phase = Phase::kNone;
@@ -29,6 +35,12 @@ struct ImportStatus {
   bool is_partial = false;
   // The source's history, and how far it is applied and received. Empty: a snapshot is needed.
   std::string history;
+  // The history that the node's data is a copy of, even if it cannot be continued; or empty.
+  std::string copied;
+  // REPLICAOF was sent since that copy was made, so any snapshot may replace it.
+  bool is_ordered = false;
+  uint64_t scan_digest = 0;   // In kCopied: see source_scan.h.
+  int64_t missing_users = 0;  // Of the source; -1: it does not tell.
   int64_t offset = 0;
   int64_t read_offset = 0;
   int64_t heard_us = 0;  // Monotonic, as is the next.

@@ -19,13 +19,25 @@ LiveImport::LiveImport(const TransferContext& context, SharedImportStatus& statu
 
 ImportFailure LiveImport::follow(const SourceAddress& source) {
   if (ImportFailure failure = open(&source); !failure.why.empty()) return failure;
-  SourceSession session({context_, *importer_, *omissions_, claim_, status_, wish_,
-                         [this] { return primaries_.look(); }},
-                        source);
+  SourceSession session(session_parts(), source);
   session_ = &session;
   ImportFailure failure = session.run();
   session_ = nullptr;
   return failure;
+}
+
+std::string LiveImport::compare_with_copy(const SourceAddress& source) {
+  return SourceSession(session_parts(), source).compare_with_copy();
+}
+
+SourceSession::Parts LiveImport::session_parts() {
+  return {context_,
+          *importer_,
+          *omissions_,
+          claim_,
+          status_,
+          wish_,
+          [this] { return primaries_.look(); }};
 }
 
 ImportFailure LiveImport::end(const SourceAddress* source) {

@@ -22,12 +22,15 @@ class LiveImport {
 
   // One connection: see SourceSession::run().
   [[nodiscard]] ImportFailure follow(const SourceAddress& source);
+  // See SourceSession::compare_with_copy(). REQUIRES: follow() has made the copy.
+  [[nodiscard]] std::string compare_with_copy(const SourceAddress& source);
   // Releases the held deadlines. `source` is null for an import of an earlier process.
   [[nodiscard]] ImportFailure end(const SourceAddress* source);
 
  private:
   // Replaces an importer that has failed.
   [[nodiscard]] ImportFailure open(const SourceAddress* source);
+  [[nodiscard]] SourceSession::Parts session_parts();
   void warn_of_other_keys();
   void keep_alive();
 

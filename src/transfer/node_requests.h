@@ -33,13 +33,16 @@ struct DumpedKey {
 // The keys of the selected database, on all nodes of a rack.
 class KeyScan {
  public:
-  explicit KeyScan(ServerLink& node) : node_(node) {}
+  enum class Of : uint8_t { kDyno, kOtherServer };
+
+  explicit KeyScan(ServerLink& node, Of of = Of::kDyno) : node_(node), of_(of) {}
 
   // False at the end, and when the link has failed. There may be no keys although more follow.
   [[nodiscard]] bool next(std::vector<std::string>* keys);
 
  private:
   ServerLink& node_;
+  const Of of_;
   std::string cursor_;  // Empty before the first call.
 };
 

@@ -8,6 +8,8 @@
 #include "engine/base/system_clock.h"
 #include "protocol/quote.h"
 #include "protocol/words.h"
+#include "src/transfer/import_record.h"
+#include "src/transfer/source_scan.h"
 
 namespace dyno {
 namespace {
@@ -16,6 +18,14 @@ constexpr int64_t kSignOfLifeUs = 1'000'000;
 constexpr int kStreamWaitMs = 50;
 // While the import ends, the source gets no more time than this to answer.
 constexpr int64_t kEndingPatienceUs = 3'000'000;
+
+// Stands for the history of a source that tells none.
+constexpr char kScannedHistory[] = "scan";
+
+// Other errors pass, as while the source loads, or is itself a replica without a link.
+bool refuses_for_good(std::string_view reply) {
+  return reply.starts_with("-ERR") || reply.starts_with("-NOPERM");
+}
 
 int64_t source_patience_ms(const Config& config) {
   return std::min<int64_t>(config.import.timeout_s, INT32_MAX) * 1000;
@@ -49,7 +59,10 @@ ImportFailure SourceSession::run() {
   const ImportStatus before = parts_.status.get();
   history_ = before.history;
   offset_ = before.offset;
-  if (greet(link_) && ask_for_data() && follow_stream()) return {};
+  if (greet(link_) && ask_for_data() &&
+      (psync_refusal_.empty() ? follow_stream() : copy_by_scan())) {
+    return {};
+  }
   is_replica_ = false;
   parts_.importer.drop_transaction();
   if (!parts_.importer.settle()) give_up(parts_.importer.failure());
@@ -71,9 +84,13 @@ bool SourceSession::greet(ServerLink& link) const {
 
 bool SourceSession::ask_for_data() {
   const std::string port = std::to_string(parts_.context.config.client.port.load());
+  if (!link_.must({"PING"}) || !survey_.ask(link_)) return false;
+  const std::optional<std::string_view> greeted = link_.call({"REPLCONF", "listening-port", port});
+  if (!greeted) return false;
+  // It may be this node, or one of its ring, and a copy begins by dropping the data.
+  if (greeted->substr(1).starts_with(kNoReplicasOfRedis)) return link_.fail(reply_line(*greeted));
   // Valkey picks its RDB format by the version, which Redis refuses.
-  if (!link_.must({"PING"}) || !link_.must({"REPLCONF", "listening-port", port}) ||
-      !link_.must({"REPLCONF", "capa", "eof", "capa", "psync2"}) ||
+  if (!link_.call({"REPLCONF", "capa", "eof", "capa", "psync2"}) ||
       !link_.call({"REPLCONF", "version", "9.1.0"})) {
     return false;
   }
@@ -89,6 +106,10 @@ bool SourceSession::ask_for_data() {
     parts_.context.log.write(LogLevel::kNotice, "the import continues where it was interrupted");
     return is_replica_ = true;
   }
+  if (is_new && refuses_for_good(line)) {
+    psync_refusal_ = line.substr(1, 200);
+    return true;
+  }
   const auto offset = words.size() >= 3 ? parse_int64(words[2]) : std::nullopt;
   if (!offset || *offset < 0 || *offset > INT64_MAX / 2 || words[0] != "+FULLRESYNC") {
     return link_.fail("expected Redis or Valkey to accept PSYNC; got " +
@@ -97,6 +118,7 @@ bool SourceSession::ask_for_data() {
   if (parts_.wish() != Wish::kGoOn) {
     return !is_new && give_up({"the source no longer has the writes since the link broke"});
   }
+  if (!may_replace_copy(words[1])) return false;
   if (ImportFailure taken = parts_.claim.claim(words[1]); !taken.why.empty()) {
     return give_up(std::move(taken));
   }
@@ -106,6 +128,102 @@ bool SourceSession::ask_for_data() {
   history_ = words[1];
   offset_ = *offset;
   return true;
+}
+
+bool SourceSession::may_replace_copy(std::string_view history) {
+  const ImportStatus status = parts_.status.get();
+  if (status.copied.empty() || status.is_ordered || status.copied == history) return true;
+  ServerLink node([this] { return parts_.wish() == Wish::kGoOn; });
+  node.adopt(parts_.context.connect());
+  if (survey_.has_all_keys(parts_.context, node)) return true;
+  failure_ = {
+      "the source may have restarted without its data, so this copy is kept: REPLICAOF NO ONE "
+      "makes it final, and REPLICAOF with the address replaces it by the source's data"};
+  return false;
+}
+
+void SourceSession::note_copy(const std::string& history) {
+  parts_.status.change([&](ImportStatus& status) {
+    status.is_partial = history.empty();
+    status.copied = history;
+    status.is_ordered = false;
+  });
+  using State = ImportRecord::State;
+  const ImportRecord record{history.empty() ? State::kPartial : State::kWhole, source_, history};
+  const std::string why = record.write(parts_.context.config);
+  if (!why.empty()) parts_.context.warn(why);
+  if (parts_.context.ring != nullptr) return;
+  parts_.context.mode.set(history.empty() ? ReplicaMode::State::kLoading
+                                          : ReplicaMode::State::kFollowing);
+}
+
+bool SourceSession::begin_copy() {
+  note_copy("");
+  parts_.status.change([](ImportStatus& status) {
+    status.history.clear();
+    ++status.full_syncs;
+  });
+  static_cast<void>(parts_.loss());
+  return parts_.importer.forget_source();
+}
+
+void SourceSession::end_copy() {
+  if (const int64_t evicted = parts_.importer.count_evictions().value_or(0); evicted != 0) {
+    parts_.context.warn(eviction_warning(evicted));
+  }
+  ServerLink node([this] { return parts_.wish() != Wish::kEnd; });
+  node.adopt(parts_.context.connect());
+  const int64_t missing = survey_.tell_missing_users(parts_.context, node);
+  parts_.status.change([missing](ImportStatus& status) { status.missing_users = missing; });
+}
+
+bool SourceSession::copy_by_scan() {
+  if (!may_replace_copy("")) return false;
+  parts_.status.change([](ImportStatus& status) { status.phase = ImportStatus::Phase::kSnapshot; });
+  Importer& importer = parts_.importer;
+  // The old data stays until the source has shown that it can be read.
+  bool has_begun = false;
+  const auto begin = [&] { return std::exchange(has_begun, true) || begin_copy(); };
+  SourceScan scan(link_, [&](const RdbRecord& record) {
+    parts_.status.change(
+        [&](ImportStatus& status) { status.snapshot_keys = importer.key_count(); });
+    return parts_.wish() == Wish::kGoOn ? begin() && importer.add(record)
+                                        : link_.fail(kInterrupted);
+  });
+  if (!scan.run() || !begin() || !importer.settle()) {
+    if (link_.error().empty() || link_.error() == kInterrupted) return false;
+    // Each attempt would drop the data and read it all again.
+    return give_up({"PSYNC is refused (" + psync_refusal_ + "), and so is a copy: " + link_.error(),
+                    /*is_transient=*/!has_begun});
+  }
+  if (std::string loss = parts_.loss(); !loss.empty()) return give_up({std::move(loss), true});
+  end_copy();
+  note_copy(kScannedHistory);
+  const std::string told =
+      "the source refuses PSYNC, so its keys are copied once, and its later writes are not "
+      "followed; REPLICAOF copies them again";
+  parts_.context.log.write(LogLevel::kWarning, told, {{"refusal", psync_refusal_}});
+  parts_.status.change([&](ImportStatus& status) {
+    status.phase = ImportStatus::Phase::kCopied;
+    status.error = told;
+    status.snapshot_keys = importer.key_count();
+    status.skipped = parts_.omissions.count();
+    status.scan_digest = scan.digest();
+  });
+  return true;
+}
+
+std::string SourceSession::compare_with_copy() {
+  if (std::string loss = parts_.loss(); !loss.empty()) return loss;
+  SourceScan scan(link_, [this](const RdbRecord&) {
+    return parts_.wish() == Wish::kGoOn || link_.fail(kInterrupted);
+  });
+  if (!greet(link_) || !scan.run()) {
+    return "it lacks any writes of the source since the copy: " + link_.error();
+  }
+  if (scan.digest() == parts_.status.get().scan_digest) return "";
+  return "keys of the source have changed or expired since they were copied: stop its writers, "
+         "and send REPLICAOF again";
 }
 
 // It comes as "$size" and the file, or as "$EOF:mark", the file and the mark.
@@ -131,9 +249,7 @@ bool SourceSession::load_snapshot() {
   link_.consume(mark.size());
   parts_.context.log.write(LogLevel::kNotice, "the snapshot is imported; its writes follow",
                            {{"keys", std::to_string(parts_.importer.key_count())}});
-  if (const int64_t evicted = parts_.importer.count_evictions().value_or(0); evicted != 0) {
-    parts_.context.warn(eviction_warning(evicted));
-  }
+  end_copy();
   return true;
 }
 
@@ -149,16 +265,7 @@ bool SourceSession::load_records() {
   };
   // The old data stays until the source has shown a format that can be read.
   bool has_record = reader.next(&record);
-  if (reader.error().empty()) {
-    if (parts_.context.ring == nullptr) parts_.context.mode.set(ReplicaMode::State::kLoading);
-    parts_.status.change([](ImportStatus& status) {
-      status.is_partial = true;
-      status.history.clear();
-      ++status.full_syncs;
-    });
-    static_cast<void>(parts_.loss());
-    if (!importer.forget_source()) return false;
-  }
+  if (reader.error().empty() && !begin_copy()) return false;
   for (uint64_t count = 0; has_record; has_record = reader.next(&record)) {
     if (!importer.add(record)) return false;
     if (++count % 256 != 0 && record.body.size() < 4096) continue;
@@ -175,15 +282,14 @@ bool SourceSession::load_records() {
 
 bool SourceSession::follow_stream() {
   stream_origin_ = offset_ - static_cast<int64_t>(link_.offset());
+  note_copy(history_);
   parts_.status.change([this](ImportStatus& status) {
     status.phase = ImportStatus::Phase::kStreaming;
     status.error.clear();
-    status.is_partial = false;
     status.history = history_;
     status.offset = status.read_offset = offset_;
     status.heard_us = link_.heard_us();
   });
-  if (parts_.context.ring == nullptr) parts_.context.mode.set(ReplicaMode::State::kFollowing);
   CommandReader reader(link_);
   // After a diskless snapshot, the source waits for an acknowledgement. It may overlook the first.
   constexpr int64_t kAcknowledgeUs = 100'000;

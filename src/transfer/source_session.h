@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // One connection to a source, as its replica: the handshake, PSYNC, a snapshot unless the source
-// can continue where the last connection ended, and then its stream of writes. Used by one thread.
+// can continue where the last connection ended, and then its stream of writes. A source that
+// refuses PSYNC is copied once (source_scan.h). Used by one thread.
 #pragma once
 
 #include <cstdint>
@@ -13,6 +14,7 @@
 #include "src/transfer/import_status.h"
 #include "src/transfer/importer.h"
 #include "src/transfer/source_claim.h"
+#include "src/transfer/source_survey.h"
 #include "src/transfer/transfer_context.h"
 
 namespace dyno {
@@ -40,12 +42,22 @@ class SourceSession {
   // Until the wish is met, or something fails. After a failure of the link alone, the status has
   // the place from which to continue.
   [[nodiscard]] ImportFailure run();
+  // For an import in kCopied: what it may lack of the source's present data; empty if nothing.
+  [[nodiscard]] std::string compare_with_copy();
   // Call often while the importer waits, so that the source does not drop the link.
   void keep_alive();
 
  private:
   [[nodiscard]] bool greet(ServerLink& link) const;
   [[nodiscard]] bool ask_for_data();
+  // False, with a failure, if data of that history would replace the last copy of other data.
+  [[nodiscard]] bool may_replace_copy(std::string_view history);
+  [[nodiscard]] bool copy_by_scan();
+  // The node drops its old data; it has all of the new.
+  [[nodiscard]] bool begin_copy();
+  void end_copy();
+  // Stores what the node now has: a whole copy of that history, or with an empty one a part.
+  void note_copy(const std::string& history);
   [[nodiscard]] bool load_snapshot();
   [[nodiscard]] bool load_records();
   [[nodiscard]] bool follow_stream();
@@ -60,6 +72,8 @@ class SourceSession {
   const SourceAddress source_;
   ServerLink link_;
   ImportFailure failure_;
+  SourceSurvey survey_;
+  std::string psync_refusal_;  // Not empty: the source accepts no replicas.
   std::string history_;
   int64_t offset_ = 0;         // Up to which all is applied, between two transactions.
   int64_t stream_origin_ = 0;  // The source's offset minus that of the link.

@@ -37,6 +37,7 @@ foreach name : [
   'config_as_typed',
   'console',
   'cross_owner',
+  'cut_over',
   'differential',
   'doc_commands',
   'doc_links',

@@ -203,7 +203,8 @@ class SingleNodeTest(unittest.TestCase):
             await_offset(node, redis)
             node.must("WAITAOF", 1, 0, 0)
             node.kill()
-            node.start()
+            redis.kill()
+            self.assertRegex(node.start().call("REPLICAOF", "NO", "ONE"), b"^ERR .*lacks any")
             await_true("it expires", lambda: node.must("KEYS", "*") == [b"lasting"])
             await_true("the ledger goes", lambda: not os.path.exists(node.path("import")))
 
