@@ -20,7 +20,7 @@ RUN --mount=type=bind,from=build,source=/source/build,target=/packages \
     rm -r /var/lib/apt/lists/* && \
     chmod 755 /etc/dyno
 COPY --chmod=644 packaging/container/dyno.toml /etc/dyno/dyno.toml
-COPY --chmod=755 packaging/container/dyno-ready /usr/local/bin/dyno-ready
+COPY --chmod=755 packaging/container/dyno-ready packaging/container/dyno-start /usr/local/bin/
 
 USER 10001:10001
 WORKDIR /var/lib/dyno
@@ -28,5 +28,5 @@ VOLUME /var/lib/dyno
 # Clients, other nodes, read-only HTTP.
 EXPOSE 6379 8101 9121
 HEALTHCHECK --interval=5s --timeout=5s --start-period=10m CMD ["dyno-ready"]
-ENTRYPOINT ["dyno-server", "--config", "/etc/dyno/dyno.toml"]
+ENTRYPOINT ["dyno-start"]
 CMD []

@@ -35,6 +35,7 @@ WITH_PASSWORD = ["--set", f"auth.password={PASSWORD}"]
 KEYS = [f"key:{number}" for number in range(200)]
 ENTER = """set -e; root=$1 volume=$2 hosts=$3 user=$4; shift 4
 mount --bind -o ro "$root" "$root"; mount -t proc proc "$root/proc"; mount --rbind /dev "$root/dev"
+[ ! -d "$root/data" ] || mount --bind "$volume.data" "$root/data"
 mount --bind "$volume" "$root/var/lib/dyno"; mount --bind "$hosts" "$root/etc/hosts"
 exec chroot --userspec="$user" "$root" env -i -C /var/lib/dyno PATH=/usr/local/bin:/usr/bin "$@"
 """
@@ -175,6 +176,25 @@ def the_image_runs_a_node_that_keeps_its_data(engine):
     same(reply, b"1")
 
 
+def the_image_takes_over_the_volume_of_redis(engine):
+    volume, mount_point = engine.folder / "redis.data", Path(engine.image.root) / "data"
+    volume.mkdir(mode=0o755)
+    (volume / "dump.rdb").write_bytes(b"REDIS0009\x00\x04kept\x011\xff" + bytes(8))
+    os.chown(volume, 999, 999)
+    mount_point.mkdir()
+    engine.callback(mount_point.rmdir)
+    command = [*engine.image.command, "redis-server", "--requirepass", PASSWORD]
+    engine.start("redis", command, {}, engine.image.user)
+    same(engine.processes["redis"].wait(PATIENCE), 1)
+    require("--user 999:999" in engine.log("redis"), engine.log("redis"))
+    engine.start("redis", command, {}, "999:999")
+    engine.await_healthy()
+    with engine.client("redis") as client:
+        same(client.must("GET", "kept"), b"1")
+    engine.stop("redis")
+    require((volume / "db").is_dir(), "the data stays on that volume")
+
+
 def the_compose_file_makes_a_ring(engine):
     words = ["docker-compose", "-f", f"{ROOT}/packaging/container/compose.yaml", "config"]
     require("expected the password" in run(*words).stderr, "a password is asked for")
@@ -197,6 +217,9 @@ def the_chart_makes_a_ring_whose_pods_change_addresses(engine):
         engine.start(name, *pod)
     engine.await_healthy()
     first, *_, last = pods
+    (waiter,) = (m["spec"]["template"]["spec"] for m in manifests if m["kind"] == "Deployment")
+    all_are_ready = waiter["containers"][0]["readinessProbe"]["exec"]["command"]
+    output(*engine.entries[first], *all_are_ready)
     container = manifests[-1]["spec"]["template"]["spec"]["containers"][0]
     ports = {port["name"]: port["containerPort"] for port in container["ports"]}
     for kind in "startupProbe", "livenessProbe", "readinessProbe":
@@ -211,6 +234,7 @@ def the_chart_makes_a_ring_whose_pods_change_addresses(engine):
     for name, pod in pods.items():
         engine.stop(name)
         if name == last:
+            require(run(*engine.entries[first], *all_are_ready).returncode != 0, "one is missing")
             engine.write(first, "second")
             shutil.rmtree(engine.folder / name)
         engine.start(name, *pod)
@@ -296,6 +320,8 @@ def the_chart_checks_its_values(_):
     _, environment, _ = next(iter(pods_of(manifests).values()))
     names = "DYNO_CLIENT_MAXCLIENTS", "DYNO_RING_REDIRECT", "DYNO_CLIENT_TLS_LISTEN"
     same([environment[name] for name in names], ["2000000", "false", "*:6380"])
+    apart = manifests[-1]["spec"]["template"]["spec"]["affinity"]["podAntiAffinity"]
+    same(list(apart), ["requiredDuringSchedulingIgnoredDuringExecution"])
     service = next(m for m in manifests if m["kind"] == "Service")
     same([port["port"] for port in service["spec"]["ports"]], [6379, 6380])
 
@@ -326,8 +352,9 @@ def start_api_server(engine):
     environment = {**os.environ, "KUBECONFIG": str(folder / "config"), "HOME": str(folder)}
     words = ["kubectl", "get", "namespace", "default"]
     until(lambda: run(*words, env=environment).returncode == 0 or time.sleep(1), "the API server")
+    controllers = "statefulset", "serviceaccount", "disruption", "deployment", "replicaset"
     words = ["kube-controller-manager", f"--kubeconfig={folder}/config", "--leader-elect=false"]
-    words += ["--secure-port=0", "--controllers=statefulset,serviceaccount,disruption"]
+    words += ["--secure-port=0", "--controllers=" + ",".join(controllers)]
     process = engine.enter_context(subprocess.Popen(words, stderr=subprocess.DEVNULL))
     engine.callback(process.kill)
     return environment
@@ -342,16 +369,18 @@ class Cluster:
     def kubectl(self, *words):
         return output("kubectl", *words, env=self.environment)
 
-    def pods(self):
-        return json.loads(self.kubectl("get", "pods", "-o", "json"))["items"]
+    def pods(self, name="dyno"):
+        label = "app.kubernetes.io/name=" + name
+        return json.loads(self.kubectl("get", "pods", "-l", label, "-o", "json"))["items"]
 
     def images(self):
         return [pod["spec"]["containers"][0]["image"] for pod in self.pods()]
 
-    def make_ready(self):
+    def make_ready(self, kind="dyno"):
         """Returns how many were not."""
         ready = {"phase": "Running", "conditions": [{"type": "Ready", "status": "True"}]}
-        names = [p["metadata"]["name"] for p in self.pods() if p["status"]["phase"] == "Pending"]
+        waiting = [pod for pod in self.pods(kind) if pod["status"]["phase"] == "Pending"]
+        names = [pod["metadata"]["name"] for pod in waiting]
         for name in names:
             patch = json.dumps({"status": ready})
             self.kubectl("patch", "pod", name, "--subresource=status", "--patch", patch)
@@ -373,7 +402,7 @@ def the_chart_installs_upgrades_and_grows(engine):
     allowed = ["get", "pdb", "shop-dyno", "-o", "jsonpath={.status.disruptionsAllowed}"]
     until(lambda: cluster.kubectl(*allowed) == "1", "one pod may be evicted")
 
-    notes = output(*upgrade, "--set", "antiAffinity=required,image.tag=next", env=environment)
+    notes = output(*upgrade, "--set", "antiAffinity=preferred,image.tag=next", env=environment)
     same(cluster.images(), ["dyno:first"] * 3)
     loop = notes[notes.index("for pod in") :]
     with subprocess.Popen(["sh", "-c", loop], env=environment, stdout=subprocess.DEVNULL) as shell:
@@ -385,8 +414,22 @@ def the_chart_installs_upgrades_and_grows(engine):
     for values in "racks[0].name=a", "datacenter=other":
         done = run(*upgrade, "--set", values, env=environment)
         require(done.returncode != 0 and "cannot be changed" in done.stderr, done.stderr)
-    output(*upgrade, "--set", "replicas=2", env=environment)
-    until(lambda: len(cluster.pods()) == 6, "the new pods are admitted")
+    growing = [*upgrade, "--set", "replicas=2", "--wait"]
+    with subprocess.Popen(growing, env=environment, stdout=subprocess.DEVNULL) as helm:
+        until(lambda: len(cluster.pods()) == 6, "the new pods are admitted")
+        time.sleep(5)  # Helm looks every two seconds.
+        require(helm.poll() is None, "--wait waits")
+        cluster.make_ready()
+        until(lambda: not cluster.make_ready("dyno-wait") and helm.poll() is not None, "it ends")
+    same(helm.returncode, 0)
+    output(*upgrade, "--set", "image.tag=third", env=environment)
+    same(cluster.kubectl("get", "statefulset", "shop-dyno-a", "-o=jsonpath={.spec.replicas}"), "2")
+    done = run(*upgrade, "--set", "replicas=1", env=environment)
+    require(done.returncode != 0 and "RING LEAVE" in done.stderr, done.stderr)
+    left = json.dumps({"status": {"conditions": [{"type": "Ready", "status": "False"}]}})
+    for rack in "abc":
+        cluster.kubectl("patch", "pod", f"shop-dyno-{rack}-1", "--subresource=status", "-p", left)
+    output(*upgrade, "--set", "replicas=1", env=environment)
     output("helm", "install", "other", CHART, *WITH_PASSWORD, "--set=replicas=2", env=environment)
 
 
@@ -408,6 +451,7 @@ def main():
     for case in (
         the_chart_checks_its_values,
         the_image_runs_a_node_that_keeps_its_data,
+        the_image_takes_over_the_volume_of_redis,
         the_compose_file_makes_a_ring,
         the_chart_makes_a_ring_whose_pods_change_addresses,
         replicas_grow_and_shrink_the_ring,

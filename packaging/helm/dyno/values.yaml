@@ -22,7 +22,8 @@ racks:
   - name: c
 # The nodes in each rack, which divide the keys among them. Raise it to grow the ring. Before you
 # lower it, send RING LEAVE to the pods that are to go: see docs/operating/containers.md.
-replicas: 1
+# Empty: as many as the release has now, and at first one.
+replicas: null
 
 # Any other settings of dyno.toml, by their full names.
 settings:
@@ -46,7 +47,8 @@ persistence:
   storageClass: ""
 
 # Whether pods of different racks must be on different machines (required), or should be (preferred).
-antiAffinity: preferred
+# With the latter, one machine may have all copies of a key.
+antiAffinity: required
 tolerations: []
 priorityClassName: ""
 

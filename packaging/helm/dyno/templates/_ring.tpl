@@ -20,6 +20,25 @@ cluster={{ .Values.cluster }} datacenter={{ .Values.datacenter }} racks={{ sortA
 {{- join " " $seeds }}
 {{- end }}
 
+{{/* The nodes in each rack. Kubernetes would remove pods without waiting for their data. */}}
+{{- define "dyno.replicas" -}}
+{{- $replicas := int (.Values.replicas | default 1) }}
+{{- range $rack := .Values.racks }}
+{{- $set := printf "%s-%s" (include "dyno.name" $) $rack.name }}
+{{- $running := int (dig "spec" "replicas" 0 (lookup "apps/v1" "StatefulSet" $.Release.Namespace $set)) }}
+{{- if not $.Values.replicas }}{{ $replicas = int (max $replicas $running) }}{{ end }}
+{{- range $ordinal := untilStep $replicas $running 1 }}
+{{- $pod := printf "%s-%d" $set $ordinal }}
+{{- range dig "status" "conditions" list (lookup "v1" "Pod" $.Release.Namespace $pod) }}
+{{- if and (eq .type "Ready") (eq .status "True") }}
+{{- fail (printf "replicas: %d would remove %s, which still has its keys. Set replicas=%d, or first send RING LEAVE to the pods that are to go" $replicas $pod $running) }}
+{{- end }}
+{{- end }}
+{{- end }}
+{{- end }}
+{{- $replicas }}
+{{- end }}
+
 {{/* Refuses what the schema cannot. */}}
 {{- define "dyno.check" -}}
 {{- $name := include "dyno.name" . }}

@@ -13,7 +13,7 @@ metadata:
   annotations:
     dyno/layout: {{ include "dyno.layout" . | quote }}
 spec:
-  replicas: {{ int .Values.replicas }}
+  replicas: {{ include "dyno.replicas" . }}
   serviceName: {{ $name }}-peers
   # Nodes start in any order, and one that bootstraps must not hold up the rest of its rack.
   podManagementPolicy: Parallel
