@@ -31,8 +31,9 @@ RingIdentity::RingIdentity(NodeIndex self, uint64_t draw, Keep keep)
   if (self < kMarkedNodes) own_.marks[self] = draw;
 }
 
-void RingIdentity::begin(std::string_view bytes, int64_t flushed_ms) {
+void RingIdentity::begin(std::string_view bytes, int64_t flushed_ms, bool has_data_aside) {
   const std::lock_guard lock(mutex_);
+  has_data_aside_ = has_data_aside;
   RingMarks stored;
   if (read_body(bytes, &stored) && stored.marks.size() == kMarkedNodes) own_ = std::move(stored);
   if (own_.sealed_ms == 0) own_.flushed_ms = static_cast<uint64_t>(flushed_ms);
@@ -40,6 +41,7 @@ void RingIdentity::begin(std::string_view bytes, int64_t flushed_ms) {
 
 void RingIdentity::append_to(std::string* extensions) const {
   const std::lock_guard lock(mutex_);
+  if (has_data_aside_ && own_.sealed_ms == 0) return;
   RingMarks told = own_;
   append_extension(kRingMarksTag, told, extensions);
 }
@@ -73,7 +75,7 @@ bool RingIdentity::meet(int64_t unix_ms, const Topology& topology, NodeIndex nod
       has_met_all &= each == self_ || met_.contains(each) || topology.is_gone(each) ||
                      topology.is_retired(each);
     }
-    if (has_met_all) own_.sealed_ms = static_cast<uint64_t>(unix_ms);
+    if (has_met_all && !has_data_aside_) own_.sealed_ms = static_cast<uint64_t>(unix_ms);
   }
   if (own_ != before) keep_(body_of(own_));
   return true;

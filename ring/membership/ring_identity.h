@@ -47,7 +47,9 @@ class RingIdentity {
   RingIdentity(NodeIndex self, uint64_t draw, Keep keep);
 
   // Before any greeting: what `keep` was given last, if anything, and the last flush of the data.
-  void begin(std::string_view bytes, int64_t flushed_ms);
+  // A node that `has_data_aside` may get its former identity back with that data. Until it has a
+  // seal it tells no identity, so that no new one is sealed.
+  void begin(std::string_view bytes, int64_t flushed_ms, bool has_data_aside);
 
   void append_to(std::string* extensions) const;
   // Whether a greeting with these extensions is of another ring.
@@ -61,8 +63,9 @@ class RingIdentity {
   const NodeIndex self_;
   const Keep keep_;
   mutable std::mutex mutex_;
-  RingMarks own_;  // Guarded by mutex_, as is the next.
+  RingMarks own_;  // Guarded by mutex_, as is what follows.
   std::set<NodeIndex> met_;
+  bool has_data_aside_ = false;
 };
 
 }  // namespace dyno

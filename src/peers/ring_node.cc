@@ -207,7 +207,7 @@ LaneOptions RingNode::lane_options(HintDisk& disk, LogDisk* log) const {
 }
 
 void RingNode::begin_with(const Storage::Kept& kept) {
-  ring_identity_.begin(kept.ring, kept.flushed_ms);
+  ring_identity_.begin(kept.ring, kept.flushed_ms, kept.has_data_aside);
   steward_->expect_readers();
   if (kept.lacks_writes) steward_->await_all_donors();
   if (!kept.has_data) return;

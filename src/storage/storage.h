@@ -126,8 +126,9 @@ class Storage {
     bool has_holes = false;     // See Steward::note_holes().
     Stamp early_flush = 0;      // See Steward::note_early_flush().
     WriteLog::Known known;
-    std::string ring;  // See RingIdentity::begin(), also for the next.
+    std::string ring;  // See RingIdentity::begin(), also for what follows.
     int64_t flushed_ms = 0;
+    bool has_data_aside = false;
   };
   [[nodiscard]] const Kept& kept() const { return kept_; }
   // Soon removes deleted data from the files, which compaction would otherwise do in time.

@@ -8,6 +8,7 @@
 #include <string>
 
 #include "engine/commands/swap_keeper.h"
+#include "engine/disk/store_folder.h"
 #include "protocol/number.h"
 #include "ring/repair/former_replicas.h"
 #include "ring/repair/prehistory.h"
@@ -51,6 +52,7 @@ std::string Storage::open_ring_records() {
   } else {
     batch.erase(record_names::kDetached);
     RingListener& ring = *context_.ring;
+    kept_.has_data_aside = StoreFolder(damaged_path() + "/db").has_store();
     if (!context_.config.storage.salvage) {
       if (std::string why = store_.get(record_names::kRing, &kept_.ring); !why.empty()) return why;
       // The flushes of a single node are judged as early ones.
