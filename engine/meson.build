@@ -11,7 +11,7 @@ subdir('replica')
 subdir('disk')
 subdir('commands')
 subdir('maintenance')
-engine_deps = [protocol_dep, threads_dep, xxhash_dep, rocksdb_dep] + lua_deps
+engine_deps = [protocol_dep, threads_dep, xxhash_dep, rocksdb_dep, openssl_dep] + lua_deps
 dyno_families = static_library(
   'dyno_families',
   engine_type_sources + engine_command_sources,

@@ -3,33 +3,31 @@
 
 #include <openssl/crypto.h>
 #include <openssl/evp.h>
-#include <sys/random.h>
+#include <openssl/hmac.h>
+#include <openssl/rand.h>
 
 #include <array>
 #include <span>
 
 #include "protocol/check.h"
+#include "protocol/hex.h"
 
 namespace dyno {
-namespace {
-
-std::string hex_of(std::span<const unsigned char> bytes) {
-  constexpr std::string_view kDigits = "0123456789abcdef";
-  std::string text;
-  for (unsigned char byte : bytes) {
-    text.push_back(kDigits[byte >> 4]);
-    text.push_back(kDigits[byte & 15]);
-  }
-  return text;
-}
-
-}  // namespace
 
 std::string sha256_hex(std::string_view text) {
   std::array<unsigned char, EVP_MAX_MD_SIZE> digest;
   unsigned size = 0;
   DYNO_CHECK(
       ::EVP_Digest(text.data(), text.size(), digest.data(), &size, ::EVP_sha256(), nullptr) == 1);
+  return hex_of(std::span(digest).first(size));
+}
+
+std::string hmac_sha256_hex(std::string_view key, std::string_view text) {
+  std::array<unsigned char, EVP_MAX_MD_SIZE> digest{};
+  unsigned size = 0;
+  DYNO_CHECK(::HMAC(::EVP_sha256(), key.data(), static_cast<int>(key.size()),
+                    reinterpret_cast<const unsigned char*>(text.data()), text.size(), digest.data(),
+                    &size) != nullptr);
   return hex_of(std::span(digest).first(size));
 }
 
@@ -53,7 +51,7 @@ std::string random_hex(size_t digits) {
   std::string text;
   while (text.size() < digits) {
     std::array<unsigned char, 32> bytes;
-    DYNO_CHECK(::getrandom(bytes.data(), bytes.size(), 0) == std::ssize(bytes));
+    DYNO_CHECK(::RAND_bytes(bytes.data(), bytes.size()) == 1);
     text += hex_of(bytes);
   }
   text.resize(digits);

@@ -71,7 +71,7 @@ LIBRARIES = {
     r"<yaml": r"src/config/yaml_pool\.cc",
     r"<rocksdb/": r"(engine/disk|tests)/\w*rocks\w*\.(cc|h)",
     r"<zstd": r"protocol/compression\.cc",
-    r"<openssl/": r"(src/os|bench/load)/tls_stream\.cc|src/acl/secrets\.cc",
+    r"<openssl/": r"(src/os|bench/load)/tls_stream\.cc|(src/acl/secrets|engine/script/sha1)\.cc",
     r"<(lua|lualib|lauxlib)\.h": r"engine/script/lua_\w+\.cc",
 }
 
