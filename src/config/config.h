@@ -153,7 +153,8 @@ struct Config {
     std::atomic<RingHash> hash{RingHash::kXxhash};
     std::atomic<int64_t> hash_seed{0};
     ConfigText hash_tag;
-    ConfigText pool;  // Its name in dynomite.yml; empty without such a file.
+    ConfigText pool;           // Its name in dynomite.yml; empty without such a file.
+    bool lacks_seeds = false;  // Florida has them, and was not asked. Never in a node that serves.
     ConfigText key_groups;
     std::atomic<bool> redis_cluster{false};
     std::atomic<bool> redirect{false};

@@ -19,13 +19,13 @@ namespace dyno {
 namespace {
 
 FloridaService florida_of(ConfigLoad& load) {
-  // It is often a sidecar that starts at the same time.
-  constexpr std::chrono::seconds kPatience{30};
   const CommandLine& line = load.line;
   const std::string url = line.florida_url.empty() ? florida_url_of(load.env) : line.florida_url;
-  const auto patience = line.check_config || line.show_config ? std::chrono::seconds(0) : kPatience;
-  return {url, !line.florida_url.empty(), [&load, url, patience] {
-            FloridaAnswer answer = ask_florida(url, patience);
+  const bool is_demanded = !line.florida_url.empty();
+  if (line.check_config || line.show_config) return {url, is_demanded, nullptr};
+  return {url, is_demanded, [&load, url] {
+            // It is often a sidecar that starts at the same time.
+            FloridaAnswer answer = ask_florida(url, std::chrono::seconds(30));
             load.may_pass = !answer.error.empty();
             return answer;
           }};
@@ -52,7 +52,9 @@ void ConfigTable::load_file(const std::string& path, ConfigLoad& load) {
   } else {
     const YamlPool pool = parse_yaml_pool(path, *source);
     config_.ring.pool.set(pool.name);
-    load_translation(translate_dynomite(path, pool, florida_of(load)), load);
+    const Translation translation = translate_dynomite(path, pool, florida_of(load));
+    config_.ring.lacks_seeds = translation.lacks_seeds;
+    load_translation(translation, load);
   }
   char* const absolute = ::realpath(path.c_str(), nullptr);
   file_path_ = absolute == nullptr ? "" : absolute;

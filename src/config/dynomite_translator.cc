@@ -143,6 +143,12 @@ class PoolTranslator {
     std::vector<std::string> seeds = values("dyn_seeds");
     if (provider == "florida_provider" || florida.is_demanded) {
       if (!out_.errors.empty()) return {};
+      if (!florida.ask) {
+        out_.lacks_seeds = true;
+        out_.notices.push_back("the other nodes are left out, since only a start asks Florida: " +
+                               florida.url);
+        return {};
+      }
       FloridaAnswer answer = florida.ask();
       if (!answer.error.empty()) refuse("dyn_seed_provider", florida.url + ": " + answer.error);
       if (!seeds.empty()) out_.ignored.emplace_back("dyn_seeds");
@@ -202,7 +208,9 @@ class PoolTranslator {
       return node.dc != nodes.front().dc || scope == "all" ||
              (scope == "rack" && node.rack != nodes.front().rack);
     });
-    if (!has_link && (scope == "datacenter" || scope == "rack" || scope == "all")) {
+    if (out_.lacks_seeds && scope != "all") return;
+    if (!has_link && !out_.lacks_seeds &&
+        (scope == "datacenter" || scope == "rack" || scope == "all")) {
       out_.notices.push_back(place("secure_server_option") +
                              ": secure_server_option: this ring has no such link to encrypt");
     } else {

@@ -15,8 +15,8 @@ namespace dyno {
 
 struct FloridaService {
   std::string url;
-  bool is_demanded = false;  // It is asked whatever provider the file names.
-  std::function<FloridaAnswer()> ask;
+  bool is_demanded = false;            // It is asked whatever provider the file names.
+  std::function<FloridaAnswer()> ask;  // Null: no connection may be opened.
 };
 
 [[nodiscard]] Translation translate_dynomite(const std::string& path, const YamlPool& pool,

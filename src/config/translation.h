@@ -33,6 +33,7 @@ struct Translation {
   std::vector<std::string> errors;          // Each begins with its place.
   std::vector<std::string> notices;
   std::vector<std::string> ignored;  // Names of what has no meaning here.
+  bool lacks_seeds = false;          // Florida has them, and was not asked.
 };
 
 }  // namespace dyno
