@@ -45,7 +45,7 @@ void log_in(Client& client, std::shared_ptr<const AclUser> user) {
 Acl::Acl(const CommandTable& commands, Config& config)
     : commands_(commands),
       config_(config),
-      log_(config.client.acl_log_entries_max),
+      log_(config),
       default_(std::make_shared<AclUser>(std::string(kDefaultName), default_rules(), &log_)) {
   users_.emplace(kDefaultName, default_);
 }

@@ -6,6 +6,7 @@
 
 #include "engine/base/system_clock.h"
 #include "protocol/number.h"
+#include "src/acl/command_audit.h"
 #include "src/clients/client_line.h"
 
 namespace dyno {
@@ -21,6 +22,10 @@ constexpr size_t kClientBytesMax = 4096;
 
 void AclLog::add_denial(const Session& session, std::string_view user, const AclDenial& denial,
                         const CommandSpec& spec, Args args, Permissions::When when) {
+  if (std::optional<AuditEvent> event = audit_event_of(session, spec, args, log_.config())) {
+    event->outcome = AuditOutcome::kDenied;
+    AuditLog(log_).write(*event);
+  }
   Entry entry;
   const bool is_of_multi = session.in_multi || when == Permissions::When::kInExec;
   entry.context = when == Permissions::When::kInScript ? "lua" : is_of_multi ? "multi" : "toplevel";
@@ -44,6 +49,10 @@ void AclLog::add_failed_login(const Session& session, std::string_view user) {
   entry.context = "toplevel";
   entry.object = "AUTH";
   entry.user = user.substr(0, kObjectBytesMax);
+  AuditLog(log_).write({.action = "AUTH",
+                        .user = entry.user,
+                        .from = static_cast<const Client&>(session).facts.monitored_as(),
+                        .outcome = AuditOutcome::kDenied});
   add(session, std::move(entry));
 }
 

@@ -14,6 +14,7 @@
 
 #include "engine/execution/permissions.h"
 #include "src/acl/acl_selector.h"
+#include "src/stats/log.h"
 
 namespace dyno {
 
@@ -36,7 +37,9 @@ class AclLog {
     std::atomic<int64_t> channels{0};
   };
 
-  explicit AclLog(const std::atomic<int64_t>& entries_max) : entries_max_(entries_max) {}
+  // The audit log hears of failed logins, and of denials of the commands that it tells of.
+  explicit AclLog(const Config& config)
+      : entries_max_(config.client.acl_log_entries_max), log_(config.log) {}
 
   // REQUIRES: the session is a client's.
   void add_denial(const Session& session, std::string_view user, const AclDenial& denial,
@@ -52,6 +55,7 @@ class AclLog {
   void add(const Session& session, Entry entry);
 
   const std::atomic<int64_t>& entries_max_;
+  const Log log_;
   Counts counts_;
   mutable std::mutex mutex_;
   uint64_t next_id_ = 0;       // Guarded by mutex_, as is the next.

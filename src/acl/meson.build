@@ -5,6 +5,7 @@ dyno_server_sources += files(
   'acl_log.cc',
   'acl_selector.cc',
   'acl_user.cc',
+  'command_audit.cc',
   'command_categories.cc',
   'key_specs.cc',
   'secrets.cc',

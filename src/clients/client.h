@@ -265,7 +265,8 @@ class Client : public LoopMember, public Session {
   // Its last command has changed the catalog, so the reply waits for other nodes. Set by the
   // observer of commands.
   mutable bool has_changed_catalog = false;
-  int64_t broadcast_ms = 0;  // When it last published to other nodes.
+  mutable std::shared_ptr<PendingAudit> pending_audit;  // Of the command that blocks it. Likewise.
+  int64_t broadcast_ms = 0;                             // When it last published to other nodes.
   CloseReason closing = CloseReason::kNone;
   int64_t soft_limit_since_ms = 0;
   int64_t last_use_ms = 0;  // When it last sent a request, or read some of a reply.

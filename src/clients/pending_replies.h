@@ -22,6 +22,7 @@
 namespace dyno {
 
 struct CommandSpec;
+class PendingAudit;
 struct SentCommand;
 
 class ReplyObserver {
@@ -42,6 +43,9 @@ struct SentCommand {
   // if it is not for the slow log.
   std::string text;
   std::vector<std::string> shortened;
+  // Lines of the audit log, each with the position of its command in `queued`. The observer
+  // takes them.
+  mutable std::vector<std::pair<size_t, std::shared_ptr<PendingAudit>>> audits;
 };
 
 class PendingReply {

@@ -27,6 +27,15 @@ void config_set(Context& c) {
   if (c.args.size() % 2 != 0) return c.error(errors::kSyntax);
   std::vector<ConfigTable::Pair> pairs;
   for (size_t i = 2; i < c.args.size(); i += 2) pairs.emplace_back(c.args[i], c.args[i + 1]);
+  Server& server = server_of(c);
+  for (const auto& [name, value] : pairs) {
+    const std::string_view setting = server.config_table().name_in_file(name);
+    if ((setting == "rdb.filename" || setting == "storage.path") &&
+        !has_access(c, server.config().client.enable_protected_configs)) {
+      return c.error("ERR CONFIG SET failed (possibly related to argument '" + name +
+                     "') - can't set protected config");
+    }
+  }
   set_config(c, pairs);
 }
 
@@ -84,6 +93,13 @@ const CommandSpec kRows[] = {
 
 }  // namespace config_table
 }  // namespace
+
+bool has_access(Context& c, GuardedAccess access) {
+  const ClientFacts& facts = client_of(c).facts;
+  const bool is_local =
+      facts.unix_socket || facts.address.starts_with("127.") || facts.address.starts_with("[::1]");
+  return access == GuardedAccess::kYes || (access == GuardedAccess::kLocal && is_local);
+}
 
 void set_config(Context& c, std::span<const ConfigTable::Pair> pairs) {
   Server& server = server_of(c);

@@ -14,4 +14,6 @@ struct Context;
 // Changes all of these settings or none, logs who has changed them, and replies.
 void set_config(Context& c, std::span<const ConfigTable::Pair> pairs);
 
+[[nodiscard]] bool has_access(Context& c, GuardedAccess access);
+
 }  // namespace dyno

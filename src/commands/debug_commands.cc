@@ -9,18 +9,14 @@
 #include "engine/keyspace/value.h"
 #include "protocol/words.h"
 #include "src/commands/all_commands.h"
+#include "src/commands/config_commands.h"
 #include "src/server/server.h"
 
 namespace dyno {
 namespace {
 
 bool allowed(Context& c) {
-  Client& client = client_of(c);
-  DebugAccess access = server_of(c).config().client.enable_debug_command.load();
-  if (access == DebugAccess::kYes) return true;
-  bool local = client.facts.unix_socket || client.facts.address.starts_with("127.") ||
-               client.facts.address.starts_with("[::1]");
-  if (access == DebugAccess::kLocal && local) return true;
+  if (has_access(c, server_of(c).config().client.enable_debug_command)) return true;
   c.error(
       "ERR DEBUG command not allowed. If the enable-debug-command option is set to \"local\", you "
       "can "

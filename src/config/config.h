@@ -64,7 +64,8 @@ inline constexpr int kExitBadConfig = 2;
 inline constexpr int kNetworkThreadsMax = 64;
 
 enum class ClientClass : uint8_t { kNormal, kReplica, kPubsub };
-enum class DebugAccess : uint8_t { kNo, kYes, kLocal };
+// Which clients may do something dangerous: none, all, or those of this machine.
+enum class GuardedAccess : uint8_t { kNo, kYes, kLocal };
 // What makes a key's token, unless ring.redis_cluster does.
 enum class RingHash : uint8_t { kXxhash, kMurmur, kDynomite };
 enum class RingScope : uint8_t { kNode, kRing };
@@ -107,7 +108,9 @@ struct Config {
     std::atomic<int64_t> tcp_keepalive_s{0};  // 0: off
     std::atomic<int64_t> tcp_backlog{0};
     std::atomic<bool> protected_mode{false};
-    std::atomic<DebugAccess> enable_debug_command{DebugAccess::kNo};
+    std::atomic<GuardedAccess> enable_debug_command{GuardedAccess::kNo};
+    std::atomic<GuardedAccess> enable_protected_configs{GuardedAccess::kNo};
+    ConfigText rename_commands;  // NAME=NEW, joined with spaces
     std::atomic<int64_t> query_buffer_bytes_max{0};
     std::atomic<int64_t> memory_max{0};  // of all clients; negative: per cent of maxmemory; 0: none
     std::atomic<int64_t> tracked_keys_max{0};  // 0: no limit
@@ -229,7 +232,9 @@ struct Config {
   struct Log {
     std::atomic<LogLevel> level{LogLevel::kNotice};
     std::atomic<LogFormat> format{LogFormat::kText};
-    ConfigText file;  // empty: standard error
+    ConfigText file;        // empty: standard error
+    ConfigText audit_file;  // empty: where the log goes
+    std::atomic<bool> hide_user_data{false};
   } log;
 
   struct Notify {

@@ -128,6 +128,15 @@ std::optional<ConfigRefusal> check_hash_tag(const std::string&, std::string& tex
   return refusal("argument must be two characters", "two ASCII characters such as \"{}\", or none");
 }
 
+std::optional<ConfigRefusal> check_renamed_commands(const std::string&, std::string& text) {
+  const auto is_pair = [](const std::string& item) {
+    return item.find('=') != item.npos && item.front() != '=';
+  };
+  if (std::ranges::all_of(split_config_list(text), is_pair)) return std::nullopt;
+  return refusal("argument must be a list of NAME=NEWNAME",
+                 "items such as CONFIG=NEWNAME, or FLUSHALL= for a command that is switched off");
+}
+
 std::optional<ConfigRefusal> check_event_letters(const std::string&, std::string& text) {
   const std::optional<uint32_t> classes = read_event_letters(text);
   if (!classes) {

@@ -20,7 +20,7 @@
 namespace dyno {
 namespace {
 
-constexpr std::array<std::string_view, 3> kDebugAccessNames = {"no", "yes", "local"};
+constexpr std::array<std::string_view, 3> kGuardedAccessNames = {"no", "yes", "local"};
 constexpr std::array<std::string_view, 5> kLogLevelNames = {"debug", "verbose", "notice", "warning",
                                                             "nothing"};
 constexpr std::array<std::string_view, 3> kLogFormatNames = {"text", "logfmt", "json"};
@@ -152,10 +152,24 @@ void add_client_buffer_rows(std::vector<ConfigRow>& rows, Config::Client& client
         .number = bind(limits.bulk_bytes_max),
         .doc = "Maximum length of a string that a client sends or a command creates."},
        {.name = "client.enable_debug_command",
-        .shape = one_of(kDebugAccessNames),
+        .shape = one_of(kGuardedAccessNames),
         .fallback = "no",
         .number = bind(client.enable_debug_command),
-        .doc = "Who may call DEBUG: nobody, everybody, or clients from this machine."}});
+        .doc = "Who may call DEBUG: nobody, everybody, or clients from this machine."},
+       {.name = "client.enable_protected_configs",
+        .shape = one_of(kGuardedAccessNames),
+        .fallback = "no",
+        .number = bind(client.enable_protected_configs),
+        .doc = "Who may change with CONFIG SET which file the node writes (dbfilename): nobody, "
+               "everybody, or clients from this machine."},
+       {.name = "client.rename_commands",
+        .shape = {.kind = ConfigKind::kList},
+        .fallback = "",
+        .text = &client.rename_commands,
+        .check = check_renamed_commands,
+        .sensitive = true,
+        .doc = "Commands that clients and scripts call by another name, as CONFIG=NEWNAME, or "
+               "cannot call at all, as FLUSHALL=. Set it equally on all nodes."}});
 }
 
 void add_server_rows(std::vector<ConfigRow>& rows, Config::Server& server, Limits& limits) {
@@ -322,28 +336,43 @@ void add_latency_rows(std::vector<ConfigRow>& rows, Config::Latency& latency, Li
 }
 
 void add_log_rows(std::vector<ConfigRow>& rows, Config::Log& log) {
-  rows.insert(rows.end(), {{.name = "log.level",
-                            .alias = "loglevel",
-                            .shape = one_of(kLogLevelNames),
-                            .fallback = "notice",
-                            .change = ConfigChange::kLive,
-                            .number = bind(log.level),
-                            .doc = "Minimum severity that is logged."},
-                           {.name = "log.format",
-                            .alias = "log-format",
-                            .shape = one_of(kLogFormatNames),
-                            .fallback = "text",
-                            .change = ConfigChange::kLive,
-                            .number = bind(log.format),
-                            .doc = "Format of the log."},
-                           {.name = "log.file",
-                            .alias = "logfile",
-                            .shape = {.kind = ConfigKind::kText},
-                            .fallback = "",
-                            .text = &log.file,
-                            .takes_own_value = true,
-                            .doc = "File that the log is appended to. It is created again when it "
-                                   "has been renamed or removed. Empty: standard error."}});
+  rows.insert(rows.end(),
+              {{.name = "log.level",
+                .alias = "loglevel",
+                .shape = one_of(kLogLevelNames),
+                .fallback = "notice",
+                .change = ConfigChange::kLive,
+                .number = bind(log.level),
+                .doc = "Minimum severity that is logged."},
+               {.name = "log.format",
+                .alias = "log-format",
+                .shape = one_of(kLogFormatNames),
+                .fallback = "text",
+                .change = ConfigChange::kLive,
+                .number = bind(log.format),
+                .doc = "Format of the log."},
+               {.name = "log.file",
+                .alias = "logfile",
+                .shape = {.kind = ConfigKind::kText},
+                .fallback = "",
+                .text = &log.file,
+                .takes_own_value = true,
+                .doc = "File that the log is appended to. It is created again when it "
+                       "has been renamed or removed. Empty: standard error."},
+               {.name = "log.audit_file",
+                .shape = {.kind = ConfigKind::kText},
+                .fallback = "",
+                .text = &log.audit_file,
+                .doc = "File that the JSON lines of the audit log are appended to. Empty: "
+                       "they are among the lines of the log, at any log.level."},
+               {.name = "log.hide_user_data",
+                .alias = "hide-user-data-from-log",
+                .shape = flag(),
+                .fallback = "no",
+                .change = ConfigChange::kLive,
+                .number = bind(log.hide_user_data),
+                .doc = "Keeps the names of keys out of the log and the audit log. Values "
+                       "are never in them."}});
 }
 
 void add_notify_rows(std::vector<ConfigRow>& rows, Config::Notify& notify) {

@@ -5,6 +5,7 @@
 
 #include "protocol/resp_request.h"
 #include "protocol/words.h"
+#include "src/acl/command_audit.h"
 #include "src/clients/monitors.h"
 #include "src/peers/request_text.h"
 #include "src/stats/command_stats.h"
@@ -29,6 +30,11 @@ ForwardedCommands::Queue ForwardedCommands::queue_of(const Client& client, Args 
   const bool is_watched = context_.monitors.has_any();
   queue.specs.reserve(client.queue.size());
   for (const QueuedCommand& queued : client.queue) {
+    if (may_be_audited(*queued.spec)) [[unlikely]] {
+      if (auto event = audit_event_of(client, *queued.spec, queued.args, context_.config.log)) {
+        queue.audited.emplace_back(queue.specs.size(), std::move(*event));
+      }
+    }
     queue.specs.push_back(queued.spec);
     if (is_watched) queue.shown.push_back(queued.storage);
   }
@@ -40,7 +46,19 @@ void ForwardedCommands::note_taken(Client& client, Args args, std::string_view b
   if (place.is_reported) return;
   const CommandSpec& spec = *context_.executor.commands().find(args);
   client.last_command = &spec;
-  if (place.done && is_error_reply(place.bytes())) return context_.stats.rejected(spec);
+  if (may_be_audited(spec)) [[unlikely]] {
+    if (auto event = audit_event_of(client, spec, args, context_.config.log)) {
+      queue.audited.emplace_back(0, std::move(*event));
+    }
+  }
+  for (auto& [at, event] : queue.audited) {
+    place.sent.audits.emplace_back(at,
+                                   std::make_shared<PendingAudit>(context_.log, std::move(event)));
+  }
+  if (place.done && is_error_reply(place.bytes())) {
+    end_audits(place.sent, place.bytes());
+    return context_.stats.rejected(spec);
+  }
   if (context_.monitors.has_any()) [[unlikely]] {
     const auto show = [&](Args words) {
       client.awaited_thread =
@@ -81,10 +99,22 @@ void ForwardedCommands::on_reply(const SentCommand& sent, std::string_view reply
   context_.stats.done(*sent.spec, cycles, ns, is_error_reply(reply),
                       context_.config.latency.tracking.load(std::memory_order_relaxed));
   if (!sent.queued.empty()) count_queue(sent, reply);
+  if (!sent.audits.empty()) [[unlikely]]
+    end_audits(sent, reply);
   const int64_t slower_us = context_.executor.limits().slowlog_slower_us;
   const auto us = static_cast<int64_t>(ns / 1000);
   if (slower_us >= 0 && us >= slower_us && !sent.text.empty()) [[unlikely]]
     log_slow(sent, us);
+}
+
+void ForwardedCommands::end_audits(const SentCommand& sent, std::string_view reply) {
+  const bool has_parts = !sent.queued.empty() && reply.starts_with('*') && !is_null_reply(reply);
+  if (has_parts) reply.remove_prefix(reply.find('\n') + 1);
+  size_t position = 0;
+  for (const auto& [at, audit] : std::exchange(sent.audits, {})) {
+    for (; has_parts && position < at; ++position) reply.remove_prefix(reply_size(reply));
+    audit->set_outcome(is_error_reply(reply) || is_null_reply(reply));
+  }
 }
 
 // Their time is part of that of EXEC.

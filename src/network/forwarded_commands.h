@@ -11,6 +11,7 @@
 
 #include "src/clients/client.h"
 #include "src/network/network_context.h"
+#include "src/stats/audit_log.h"
 
 namespace dyno {
 
@@ -21,7 +22,8 @@ class ForwardedCommands final : public ReplyObserver {
   // The commands of a transaction, which are gone once the ring has taken its EXEC.
   struct Queue {
     std::vector<const CommandSpec*> specs;
-    std::vector<std::vector<std::string>> shown;  // Only while there are monitors.
+    std::vector<std::vector<std::string>> shown;         // Only while there are monitors.
+    std::vector<std::pair<size_t, AuditEvent>> audited;  // With their positions.
   };
   // Empty unless the request is an EXEC.
   [[nodiscard]] Queue queue_of(const Client& client, Args args) const;
@@ -32,6 +34,7 @@ class ForwardedCommands final : public ReplyObserver {
   void on_reply(const SentCommand& sent, std::string_view reply) override;
 
  private:
+  static void end_audits(const SentCommand& sent, std::string_view reply);
   void count_queue(const SentCommand& sent, std::string_view reply) const;
   void log_slow(const SentCommand& sent, int64_t duration_us) const;
 

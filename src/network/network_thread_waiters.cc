@@ -8,7 +8,9 @@
 #include "engine/execution/blocking.h"
 #include "src/clients/client.h"
 #include "src/peers/lane_driver.h"
+#include "src/peers/request_text.h"
 #include "src/routing/ring_gate.h"
+#include "src/stats/audit_log.h"
 
 namespace dyno {
 
@@ -122,6 +124,9 @@ void NetworkThread::served(uint64_t id, const std::shared_ptr<Waiter>& waiter) {
 }
 
 void NetworkThread::finish_waiter(Client& client, const std::shared_ptr<Waiter>& waiter) {
+  if (const auto audit = std::exchange(client.pending_audit, nullptr)) {
+    audit->set_outcome(is_error_reply(waiter->reply.view()));
+  }
   if (client.reply_mode == ReplyMode::kOn) client.out.append(waiter->reply.view());
   if (client.reply_mode == ReplyMode::kSkipThis) client.reply_mode = ReplyMode::kOn;
   // The element that it received was removed by another client's write.

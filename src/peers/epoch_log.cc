@@ -5,6 +5,8 @@
 #include <string>
 #include <string_view>
 
+#include "src/stats/audit_log.h"
+
 namespace dyno {
 namespace {
 
@@ -57,8 +59,9 @@ void log_epoch(const Log& log, const Topology& before, const Topology& now, Node
     const std::string_view news = news_of_role(
         is_known ? std::optional(before.member(index).role) : std::nullopt, now.member(index).role);
     if (news.empty()) continue;
-    log.write(LogLevel::kNotice, news,
-              {{"node", node.dc + ":" + node.rack + ":" + node.address.text()}, {"epoch", epoch}});
+    const std::string name = node.dc + ":" + node.rack + ":" + node.address.text();
+    log.write(LogLevel::kNotice, news, {{"node", name}, {"epoch", epoch}});
+    AuditLog(log).write_end(AuditTopic::kMembers, news, name);
   }
   if (now.phase() != before.phase() || now.document().began != before.document().began) {
     log.write(LogLevel::kNotice, news_of_phase(before, now),

@@ -9,6 +9,7 @@
 #include "protocol/byte_buffer.h"
 #include "protocol/number.h"
 #include "ring/coordinator/error_replies.h"
+#include "src/acl/command_audit.h"
 #include "src/peers/request_text.h"
 #include "src/routing/composed_commands.h"
 #include "src/routing/script_keys.h"
@@ -76,6 +77,10 @@ bool StepProgram::call(const CommandSpec& spec, Args args, Reply& reply) {
   const int of_client = std::exchange(protocol, reply.version());
   const std::string bytes = run(spec, args);
   protocol = of_client;
+  if (may_be_audited(spec)) {
+    const bool has_failed = !steps_.failure().empty() || is_error_reply(bytes);
+    audit_command(Log(steps_.config().log), steps_.session(), spec, args, has_failed);
+  }
   if (!steps_.failure().empty()) return false;
   reply.raw(bytes);
   return true;

@@ -3,6 +3,7 @@
 
 #include <unistd.h>
 
+#include <filesystem>
 #include <future>
 #include <utility>
 
@@ -10,6 +11,7 @@
 #include "engine/base/system_clock.h"
 #include "engine/script/script_run.h"
 #include "protocol/number.h"
+#include "src/acl/command_audit.h"
 #include "src/acl/secrets.h"
 #include "src/network/loop_drivers.h"
 #include "src/peers/ring_node.h"
@@ -130,6 +132,7 @@ int Server::run(ServerCompanion& companion) {
   }
   systemd_.await([] { return "opening the data"; });
   auto error = judge_clock(!membership_.alone || config_.storage.mode == StorageMode::kDurable);
+  if (!error) error = AuditLog(log_).open();
   if (!error) error = join_ring();
   transfers_ =
       std::make_unique<Transfers>(TransferContext{config_, log_, executor_, threads_, clients_,
@@ -318,6 +321,11 @@ int Server::serve(ServerCompanion& companion) {
 std::optional<std::string> Server::open_disks() {
   if (config_.storage.mode == StorageMode::kDurable) limits_.has_names_on_disk = 1;
   if (auto error = disks_.open(ring(), started_ms_)) return error;
+  const std::filesystem::path folder = config_.storage.path.get();
+  if (std::error_code stays;
+      disks_.storage() != nullptr && remove(folder / Snapshots::kMark, stays)) {
+    AuditLog(log_).write_end(AuditTopic::kRestore, "start from a snapshot", folder);
+  }
   if (Replica* replica = disks_.replica()) memory_.follow(replica->counts());
   if (ring_ != nullptr && disks_.storage() != nullptr) ring_->begin_with(disks_.storage()->kept());
   for (const auto& thread : threads_.all()) thread->join_disks(disks_);
@@ -339,6 +347,8 @@ void Server::on_done(const Session& session, const CommandSpec& spec, Args args,
                      bool failed) {
   const auto& client = static_cast<const Client&>(session);
   reporter_.note_done(client, spec, args, cycles, failed);
+  if (may_be_audited(spec)) [[unlikely]]
+    audit_command(log_, client, spec, args, failed);
   if (shared_ != nullptr && !failed && shared_->note_done(spec, args)) {
     client.has_changed_catalog = true;
   }

@@ -13,6 +13,7 @@
 #include <cstdio>
 #include <cstring>
 #include <mutex>
+#include <vector>
 
 #include "engine/base/system_clock.h"
 
@@ -64,17 +65,6 @@ std::string_view level_name(LogLevel level) {
   return kNames[static_cast<size_t>(level)];
 }
 
-std::string utc(int64_t unix_us) {
-  time_t seconds = unix_us / 1000000;
-  tm parts;
-  ::gmtime_r(&seconds, &parts);
-  char text[40];
-  size_t size = std::strftime(text, sizeof(text), "%Y-%m-%dT%H:%M:%S", &parts);
-  std::snprintf(text + size, sizeof(text) - size, ".%03dZ",
-                static_cast<int>(unix_us / 1000 % 1000));
-  return text;
-}
-
 // In quotes, with every character escaped that could end the line or the value.
 std::string in_quotes(std::string_view value) {
   std::string out = "\"";
@@ -94,24 +84,48 @@ std::string in_quotes(std::string_view value) {
   return out += '"';
 }
 
+// The names are quoted as by quoted_bytes().
+std::string without_key_names(std::string_view text) {
+  constexpr std::string_view kBefore = "key \"";
+  std::string shown;
+  for (size_t at = text.find(kBefore); at != text.npos; at = text.find(kBefore)) {
+    shown.append(text.substr(0, at)).append("key ").append(kRedacted);
+    at += kBefore.size();
+    while (at < text.size() && text[at] != '"') at += text[at] == '\\' ? 2U : 1U;
+    text.remove_prefix(std::min(at + 1, text.size()));
+  }
+  return shown.append(text);
+}
+
 }  // namespace
 
+std::string log_time(int64_t unix_us) {
+  time_t seconds = unix_us / 1000000;
+  tm parts;
+  ::gmtime_r(&seconds, &parts);
+  char text[40];
+  size_t size = std::strftime(text, sizeof(text), "%Y-%m-%dT%H:%M:%S", &parts);
+  std::snprintf(text + size, sizeof(text) - size, ".%03dZ",
+                static_cast<int>(unix_us / 1000 % 1000));
+  return text;
+}
+
 std::string Log::line(LogFormat format, LogLevel level, int64_t unix_us, std::string_view message,
-                      std::initializer_list<LogField> fields) {
+                      std::span<const LogField> fields) {
   std::string out;
   if (format == LogFormat::kJson) {
-    out = "{\"time\":" + in_quotes(utc(unix_us)) + ",\"level\":" + in_quotes(level_name(level)) +
-          ",\"message\":" + in_quotes(message);
+    out = "{\"time\":" + in_quotes(log_time(unix_us)) +
+          ",\"level\":" + in_quotes(level_name(level)) + ",\"message\":" + in_quotes(message);
     for (const LogField& f : fields) out += "," + in_quotes(f.name) + ":" + in_quotes(f.value);
     return out + "}";
   }
   if (format == LogFormat::kLogfmt) {
-    out = "time=" + utc(unix_us) + " level=" + std::string(level_name(level)) +
+    out = "time=" + log_time(unix_us) + " level=" + std::string(level_name(level)) +
           " message=" + in_quotes(message);
     for (const LogField& f : fields) out += " " + std::string(f.name) + "=" + in_quotes(f.value);
     return out;
   }
-  out = utc(unix_us) + " " + std::string(level_name(level)) + " " + std::string(message);
+  out = log_time(unix_us) + " " + std::string(level_name(level)) + " " + std::string(message);
   for (const LogField& f : fields) out += " " + std::string(f.name) + "=" + in_quotes(f.value);
   return out;
 }
@@ -119,9 +133,18 @@ std::string Log::line(LogFormat format, LogLevel level, int64_t unix_us, std::st
 void Log::write(LogLevel level, std::string_view message,
                 std::initializer_list<LogField> fields) const {
   if (level < config_.level.load(std::memory_order_relaxed)) return;
-  std::string text =
-      line(config_.format.load(std::memory_order_relaxed), level, unix_time_us(), message, fields);
-  text += '\n';
+  std::vector<LogField> shown(fields);
+  std::string said(message);
+  if (config_.hide_user_data.load()) {
+    said = without_key_names(message);
+    for (auto& [name, value] : shown) {
+      value = name == "key" ? std::string(kRedacted) : without_key_names(value);
+    }
+  }
+  write_line(line(config_.format.load(), level, unix_time_us(), said, shown) + '\n');
+}
+
+void Log::write_line(std::string_view text) const {
   const std::lock_guard lock(backlog.mutex);
   (void)open_file();  // Otherwise the former file takes the line.
   if (backlog.dropped == 0 && backlog.text.size() < kBacklogBytesMax) {
@@ -153,7 +176,7 @@ void Log::write_backlog(int64_t end_us) const {
   if (!write_out(&backlog.text, end_us) || backlog.dropped == 0) return;
   const LogField count{"count", std::to_string(std::exchange(backlog.dropped, 0))};
   backlog.text = line(config_.format.load(), LogLevel::kWarning, unix_time_us(),
-                      "lines were dropped, since the log was not read", {count});
+                      "lines were dropped, since the log was not read", {&count, 1});
   backlog.text += '\n';
   (void)write_out(&backlog.text, end_us);
 }

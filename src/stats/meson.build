@@ -1,4 +1,5 @@
 dyno_server_sources += files(
+  'audit_log.cc',
   'command_stats.cc',
   'hot_keys.cc',
   'latency_events.cc',

@@ -215,6 +215,7 @@ std::string Scrubber::find_unreadable() {
     cold->unreadable().note_failure(slot, db, name, may_pass, monotonic_us() / 1000);
   }
   if (names.empty()) return cold->lost().empty() ? "" : "keys are being restored";
+  if (log_.config().hide_user_data) return "a value cannot be read";
   return "the value of " + GivenUpKeys::describe(names.front().db, names.front().text) +
          " cannot be read";
 }

@@ -168,6 +168,7 @@ std::string Snapshots::copy_to(std::string_view name) {
   fs::create_directory(fresh, error);
   std::string why = error ? error.message() : store_.snapshot((fresh / "db").string());
   if (why.empty() && (error = copy_membership(folder_.parent_path(), fresh))) why = error.message();
+  if (why.empty() && (error = sync_path(fresh / kMark, O_WRONLY | O_CREAT))) why = error.message();
   // RocksDB renames its copy, and does not sync the new name.
   if (why.empty() && (error = sync_folder(fresh))) why = error.message();
   if (why.empty()) why = find_list_damage(fresh / "db");

@@ -32,6 +32,8 @@ class Snapshots {
  public:
   // That of SAVE and BGSAVE. All its files are read, so that a success means a sound backup.
   static constexpr std::string_view kSavedName = "saved";
+  // An empty file in each snapshot, until a node has started on it.
+  static constexpr std::string_view kMark = "is-snapshot";
 
   struct State {
     bool is_running = false;

@@ -9,6 +9,7 @@
 #include "src/clients/client_home.h"
 #include "src/os/named_thread.h"
 #include "src/transfer/import_record.h"
+#include "src/stats/audit_log.h"
 #include "src/transfer/live_import.h"
 
 namespace dyno {
@@ -171,6 +172,11 @@ void Follower::make_import() {
 bool Follower::follow(const SourceAddress& source) {
   const std::string name = source.host + ":" + std::to_string(source.port);
   if (std::exchange(followed_, source) != source) {
+    AuditLog(context_.log)
+        .write({.topic = AuditTopic::kImport,
+                .action = "live import",
+                .names = {name},
+                .outcome = AuditOutcome::kBegun});
     context_.log.write(LogLevel::kNotice, "importing", {{"source", name}});
     if (context_.ring == nullptr) release_blocked_clients();
   }
@@ -192,6 +198,7 @@ bool Follower::follow(const SourceAddress& source) {
                        failure.is_transient ? "the import is interrupted, and will be tried again"
                                             : "the import has failed; REPLICAOF starts it anew",
                        {{"source", name}, {"reason", failure.why}});
+    AuditLog(context_.log).write_end(AuditTopic::kImport, "live import", name, failure.why);
   }
   return failure.is_transient;
 }
@@ -222,6 +229,7 @@ std::string Follower::end() {
   };
   if (!failure.why.empty()) add("not all its keys can expire yet: " + failure.why);
   add(store_end(status));
+  AuditLog(context_.log).write_end(AuditTopic::kImport, "live import", "", lack);
   if (lack.empty()) {
     context_.log.write(LogLevel::kNotice, "the import has ended",
                        {{"offset", std::to_string(status.offset)}});

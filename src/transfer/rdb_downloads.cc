@@ -12,6 +12,7 @@
 #include "engine/base/system_clock.h"
 #include "src/clients/client_home.h"
 #include "src/os/named_thread.h"
+#include "src/stats/audit_log.h"
 #include "src/transfer/rdb_export.h"
 
 namespace dyno {
@@ -57,6 +58,8 @@ void RdbDownloads::stop() {
 }
 
 void RdbDownloads::serve(uint64_t client, bool only_functions) {
+  PendingAudit audit(context_.log, {.topic = AuditTopic::kExport, .action = "RDB download"});
+  audit.set_outcome(/*has_failed=*/true);
   // Line feeds before the reply keep the connection alive, as with Redis.
   int64_t next_sign_us = monotonic_us() + 1'000'000;
   ServerLink node([&] {
@@ -82,6 +85,7 @@ void RdbDownloads::serve(uint64_t client, bool only_functions) {
     }
     return;
   }
+  audit.set_outcome(/*has_failed=*/false);
   if (!only_functions) {
     last_ms_.store(unix_time_ms());
     ++count_;

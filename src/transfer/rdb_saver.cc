@@ -10,6 +10,7 @@
 #include "engine/disk/folder.h"
 #include "src/config/transfer_values.h"
 #include "src/os/named_thread.h"
+#include "src/stats/audit_log.h"
 #include "src/transfer/known_rdb.h"
 #include "src/transfer/rdb_export.h"
 
@@ -182,6 +183,8 @@ std::string RdbSaver::run_job(Writers writers) {
     context_.log.write(LogLevel::kWarning, "the RDB file was not written",
                        {{"file", rdb_path_of(context_.config)}, {"reason", error}});
   }
+  AuditLog(context_.log)
+      .write_end(AuditTopic::kExport, "RDB file", rdb_path_of(context_.config), error);
   return error;
 }
 

@@ -6,6 +6,7 @@
 #include "engine/disk/folder.h"
 #include "engine/maintenance/evictor.h"
 #include "src/os/named_thread.h"
+#include "src/stats/audit_log.h"
 #include "src/transfer/file_import.h"
 #include "src/transfer/known_rdb.h"
 #include "src/transfer/parallel_load.h"
@@ -127,6 +128,7 @@ void StartupLoad::begin() {
   began_us_.store(monotonic_us());
   thread_ = start_thread("rdb-load", [this] {
     error_ = load();
+    AuditLog(context_.log).write_end(AuditTopic::kRestore, "start from a file", path_, error_);
     is_done_.store(true);
   });
 }

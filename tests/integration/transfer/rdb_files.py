@@ -193,7 +193,8 @@ class SaveTest(FileTest):
             self.assertEqual(int(node.start().must("GET", "n")), counts[-1])
 
     def test_a_node_that_cannot_save_says_so_and_stays(self):
-        with Dyno("--save=5000 1", folder=self.folder) as node:
+        flags = "--enable-protected-configs=yes", "--stop-writes-on-bgsave-error=no"
+        with Dyno("--save=5000 1", *flags, folder=self.folder) as node:
             notes = self.write(b"not ours", "notes")
             node.must("CONFIG", "SET", "dbfilename", "notes")
             self.assertRegex(node.call("SAVE"), b"notes exists, and is no RDB file")
