@@ -23,7 +23,13 @@
 namespace dyno {
 
 // The numbers are part of the protocol and of the disk format.
-enum class CatalogKind : uint8_t { kUser = 1, kLibrary = 2, kScript = 3, kSetting = 4 };
+enum class CatalogKind : uint8_t {
+  kUser = 1,
+  kLibrary = 2,
+  kScript = 3,
+  kSetting = 4,
+  kUserFiles = 5
+};
 
 // Views in the entries that it returns are valid until the next change.
 class Catalog {

@@ -97,6 +97,13 @@ void CatalogExchange::look_at_start(Now now) {
   is_current_ |= has_all || (progress_us_ && now.mono_us - *progress_us_ >= patience_us);
 }
 
+bool CatalogExchange::has_heard() const {
+  const auto has_answered = [](const auto& each) {
+    return each.second.is_pulled() || !each.second.shares.value_or(true);
+  };
+  return is_current_ && (peers_.empty() || std::ranges::any_of(peers_, has_answered));
+}
+
 NodeIndex CatalogExchange::begin_pull(Now now) {
   if (now.mono_us < next_pull_us_) return kNoNode;
   // A peer that has answered goes on. One that has not comes last.

@@ -50,6 +50,8 @@ class CatalogExchange {
 
   // Since its start, this node has got what the ring has, or has found nobody to get it from.
   [[nodiscard]] bool is_current() const { return is_current_; }
+  // It is current, and not just for want of an answer.
+  [[nodiscard]] bool has_heard() const;
   // The peers that are up and keep a catalog, but have not confirmed this edition.
   [[nodiscard]] std::vector<NodeIndex> lagging(uint64_t edition) const;
   // Those that are up and keep none.

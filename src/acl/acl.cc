@@ -1,10 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "src/acl/acl.h"
 
+#include <sys/stat.h>
+
 #include <algorithm>
 #include <utility>
 
 #include "protocol/words.h"
+#include "src/acl/secrets.h"
 #include "src/clients/client.h"
 #include "src/config/config_file.h"
 #include "src/config/text_file.h"
@@ -30,6 +33,18 @@ std::string unseen_in(std::string_view line) {
     if (blank_length(line) > 1) return "; the line has a no-break space or another unusual blank";
   }
   return "";
+}
+
+std::string joined_rules(std::span<const std::string_view> rules) {
+  std::string text;
+  for (const std::string_view rule : rules) text.append(text.empty() ? "" : " ").append(rule);
+  return text;
+}
+
+int64_t modified_ms(const std::string& path) {
+  struct stat file {};
+  if (::stat(path.c_str(), &file) != 0) return 0;
+  return int64_t{file.st_mtim.tv_sec} * 1000 + file.st_mtim.tv_nsec / 1'000'000;
 }
 
 }  // namespace
@@ -60,7 +75,6 @@ AclRules Acl::default_rules() const {
 }
 
 std::optional<std::string> Acl::start(ConfigTable& table) {
-  default_->set_rules(default_rules());
   table.after_change("client.requirepass", [this] {
     const std::string password = config_.client.requirepass.get();
     const std::string by = password.empty() ? "nopass" : ">" + password;
@@ -70,11 +84,24 @@ std::optional<std::string> Acl::start(ConfigTable& table) {
     [[maybe_unused]] const std::string refused = changed.apply(rules);
     default_->set_rules(std::move(changed));
   });
+  return read_configured();
+}
+
+std::optional<std::string> Acl::read_configured() {
+  default_->set_rules(default_rules());
+  const std::string password = config_.client.requirepass.get();
+  configured_.password_hash = password.empty() ? "" : sha256_hex(password);
   for (const ConfiguredUser& user : config_.client.users) {
     std::vector<std::string_view> rules = {"reset"};
     rules.insert(rules.end(), user.rules.begin(), user.rules.end());
     const std::string why = set(user.name, rules);
     if (!why.empty()) return user.place + ": user: " + why;
+    const std::string file = user.place.substr(0, user.place.rfind(':'));
+    configured_.written_ms = std::max(configured_.written_ms, modified_ms(file));
+    // A quoted word of a redis.conf may have spaces, which the rules as they are kept have not.
+    const bool has_spaces = plain_words(joined_rules(rules), " ").size() != rules.size();
+    configured_.rules[user.name] = has_spaces ? find(user.name)->rules()->describe()
+                                              : joined_rules(std::span(rules).subspan(1));
   }
   return config_.client.acl_file.empty() ? std::nullopt : load();
 }
@@ -93,8 +120,16 @@ std::vector<Acl::UserPtr> Acl::users() const {
 }
 
 bool Acl::requires_password() const {
-  const std::shared_ptr<const AclRules> rules = default_->rules();
-  return !rules->is_on || !rules->needs_no_password;
+  return !default_->rules()->is_open();
+}
+
+bool Acl::doubts(std::string_view name) const {
+  return is_doubtful_.load() && (name != kDefaultName || requires_password());
+}
+
+std::optional<std::string> Acl::refusal_of_default(const AclRules& rules) const {
+  const bool closes = refusal_of_password_ && !rules.is_open() && !requires_password();
+  return closes ? refusal_of_password_() : std::nullopt;
 }
 
 bool Acl::overrules_password() const {
@@ -103,12 +138,24 @@ bool Acl::overrules_password() const {
 }
 
 std::string Acl::set(std::string_view name, std::span<const std::string_view> rules) {
+  return change(name, rules, /*is_guarded=*/true);
+}
+
+std::string Acl::adopt(std::string_view name, std::span<const std::string_view> rules) {
+  return change(name, rules, /*is_guarded=*/false);
+}
+
+std::string Acl::change(std::string_view name, std::span<const std::string_view> rules,
+                        bool is_guarded) {
   if (!may_be_name(name)) return "Usernames can't contain spaces or null characters";
   const std::lock_guard lock(mutex_);
   const auto found = users_.find(name);
   const bool is_new = found == users_.end();
   AclRules changed = is_new ? AclRules(commands_) : *found->second->rules();
   if (std::string why = changed.apply(rules); !why.empty()) return why;
+  if (is_guarded && name == kDefaultName) {
+    if (std::optional<std::string> why = refusal_of_default(changed)) return *why;
+  }
   if (is_new) {
     users_.emplace(name, std::make_shared<AclUser>(std::string(name), std::move(changed), &log_));
   } else {
@@ -130,7 +177,8 @@ bool Acl::erase(std::string_view name) {
 // --- The file -----------------------------------------------------------------------------------
 
 std::optional<std::string> Acl::read(const std::string& text,
-                                     std::map<std::string, AclRules>* found) const {
+                                     std::map<std::string, AclRules>* found,
+                                     std::map<std::string, std::string>* written) const {
   if (is_utf16(text)) return config_.client.acl_file.get() + ": " + std::string(kSaveAsUtf8);
   std::string_view rest = text;
   for (size_t number = 1; !rest.empty(); ++number) {
@@ -149,6 +197,7 @@ std::optional<std::string> Acl::read(const std::string& text,
     if (!is_new) return where + "user '" + at->first + "' was defined before";
     const std::string why = at->second.apply(std::span(words).subspan(2));
     if (!why.empty()) return where + why + unseen_in(line);
+    (*written)[at->first] = joined_rules(std::span(words).subspan(2));
   }
   return std::nullopt;
 }
@@ -159,9 +208,13 @@ std::optional<std::string> Acl::load() {
       read_config_file(config_.client.acl_file.get(), why, kFileBytesMax);
   if (!text) return "client.acl_file: cannot read " + config_.client.acl_file.get() + ": " + why;
   std::map<std::string, AclRules> found;
-  if (auto error = read(*text, &found)) return error;
-  found.try_emplace(std::string(kDefaultName), default_rules());
+  std::map<std::string, std::string> written;
+  if (auto error = read(*text, &found, &written)) return error;
+  const auto of_default = found.try_emplace(std::string(kDefaultName), default_rules()).first;
+  if (auto refusal = refusal_of_default(of_default->second)) return refusal;
   const std::lock_guard lock(mutex_);
+  configured_.rules = std::move(written);
+  configured_.written_ms = modified_ms(config_.client.acl_file.get());
   // Sessions of those who stay go by the new rules at once, as do those of the others, by none.
   for (const auto& [name, user] : users_) {
     if (!found.contains(name)) user->set_rules(AclRules(commands_));
@@ -180,12 +233,39 @@ std::optional<std::string> Acl::load() {
   return std::nullopt;
 }
 
-std::optional<std::string> Acl::save() const {
+std::optional<std::string> Acl::save() {
+  const std::lock_guard lock(mutex_);
   std::string text;
-  for (const UserPtr& user : users()) {
-    text += "user " + user->name() + " " + user->rules()->describe() + "\n";
+  std::map<std::string, std::string> written;
+  for (const auto& [name, user] : users_) {
+    written[name] = user->rules()->describe();
+    text += "user " + name + " " + written[name] + "\n";
   }
-  return replace_config_file(config_.client.acl_file.get(), text);
+  std::optional<std::string> error = replace_config_file(config_.client.acl_file.get(), text);
+  if (!error) configured_.rules = std::move(written);
+  return error;
+}
+
+ConfiguredUsers Acl::configured() const {
+  const std::lock_guard lock(mutex_);
+  return configured_;
+}
+
+void Acl::set_configured(ConfiguredUsers users) {
+  const std::lock_guard lock(mutex_);
+  configured_ = std::move(users);
+}
+
+std::optional<AclRules> Acl::configured_rules(const std::string& name) const {
+  const std::lock_guard lock(mutex_);
+  const auto found = configured_.rules.find(name);
+  if (found == configured_.rules.end()) {
+    return name == kDefaultName ? std::optional(default_rules()) : std::nullopt;
+  }
+  AclRules rules(commands_);
+  // They were accepted when they were read.
+  [[maybe_unused]] const std::string refused = rules.apply(plain_words(found->second, " "));
+  return rules;
 }
 
 // --- Scripts from other nodes -------------------------------------------------------------------

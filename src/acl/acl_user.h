@@ -32,6 +32,8 @@ struct AclRules {
   [[nodiscard]] AclDenial check(const CommandSpec& spec, Args args) const;
   [[nodiscard]] bool reads_all(const CommandSpec& spec, Args args) const;
   [[nodiscard]] bool allows_everything() const;
+  // As the default user, it lets in whoever connects.
+  [[nodiscard]] bool is_open() const { return is_on && needs_no_password; }
   // Of a channel, or of a pattern of PSUBSCRIBE.
   [[nodiscard]] bool may_hear(std::string_view name, bool is_pattern) const;
   [[nodiscard]] std::string describe() const;

@@ -9,4 +9,5 @@ dyno_server_sources += files(
   'command_categories.cc',
   'key_specs.cc',
   'secrets.cc',
+  'user_files.cc',
 )

@@ -6,6 +6,7 @@
 
 #include "engine/base/error_counts.h"
 #include "engine/base/stats.h"
+#include "src/acl/user_files.h"
 #include "src/commands/all_commands.h"
 #include "src/server/server.h"
 #include "src/stats/log.h"
@@ -41,7 +42,8 @@ void config_set(Context& c) {
 
 void config_rewrite(Context& c) {
   Server& server = server_of(c);
-  if (const std::optional<std::string> error = server.config_table().rewrite()) {
+  if (const std::optional<std::string> error =
+          rewrite_with_users(server.config_table(), server.acl())) {
     return c.error("ERR " + *error);
   }
   server.log().write(LogLevel::kNotice, "configuration file rewritten",

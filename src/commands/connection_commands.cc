@@ -10,6 +10,7 @@
 #include "src/commands/all_commands.h"
 #include "src/peers/ring_node.h"
 #include "src/server/server.h"
+#include "src/stats/audit_log.h"
 
 namespace dyno {
 namespace {
@@ -60,6 +61,17 @@ bool authenticate(Context& c, std::string_view user, std::string_view password) 
   if (client.facts.fd < 0) {
     // On this node the client has no connection, and the users may differ.
     c.error("ERR the user cannot change in a transaction that another node runs");
+    return false;
+  }
+  if (server.acl().doubts(user)) {
+    AuditLog(server.log())
+        .write({.action = "AUTH",
+                .user = std::string(user),
+                .from = client.facts.monitored_as(),
+                .outcome = AuditOutcome::kFailed});
+    c.error(
+        "LOADING no other node has told this one yet which users are valid; see "
+        "ring.trust_own_users");
     return false;
   }
   std::shared_ptr<const AclUser> known = server.acl().find(user);

@@ -139,15 +139,27 @@ std::optional<std::string> ConfigTable::apply(std::vector<Change> changes) {
   return std::nullopt;
 }
 
-std::optional<std::string> ConfigTable::rewrite() {
+std::optional<std::string> ConfigTable::refusal_to_rewrite() const {
   const std::lock_guard lock(mutex_);
   if (file_path_.empty()) return "The server is running without a config file";
-  std::optional<std::string> error = "a dynomite.yml is only read; --show-config prints it as TOML";
-  if (file_format_ != ConfigFormat::kDynomite) {
-    if (const std::optional<std::string> source = read_config_file(file_path_, *error)) {
-      error =
-          file_format_ == ConfigFormat::kToml ? rewrite_toml(*source) : rewrite_redis_conf(*source);
-    }
+  if (file_format_ == ConfigFormat::kDynomite) {
+    return "Rewriting config file: a dynomite.yml is only read; --show-config prints it as TOML";
+  }
+  for (const auto& [row, value] : secrets_above_file_) {
+    if (read(*row) == value) continue;
+    return "Rewriting config file: a flag or the environment would bring the former " +
+           std::string(row->name) + " back at the next start; change it there";
+  }
+  return std::nullopt;
+}
+
+std::optional<std::string> ConfigTable::rewrite(const std::vector<ConfiguredUser>* users) {
+  if (std::optional<std::string> refusal = refusal_to_rewrite()) return refusal;
+  const std::lock_guard lock(mutex_);
+  std::optional<std::string> error = "";
+  if (const std::optional<std::string> source = read_config_file(file_path_, *error)) {
+    error = file_format_ == ConfigFormat::kToml ? rewrite_toml(*source)
+                                                : rewrite_redis_conf(*source, users);
   }
   return error ? "Rewriting config file: " + *error : error;
 }

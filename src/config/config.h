@@ -165,6 +165,7 @@ struct Config {
     SharedLevels levels;
     ConfigText primary_rack;
     std::atomic<RingScope> scope{RingScope::kNode};
+    std::atomic<bool> trust_own_users{false};
     std::atomic<RingFailover> failover{RingFailover::kDatacenter};
     std::atomic<int64_t> timeout_ms{0};
     std::atomic<int64_t> hint_bytes_max{0};       // of one thread for one peer
@@ -292,8 +293,11 @@ class ConfigTable {
   [[nodiscard]] std::optional<std::string> set(std::span<const Pair> pairs);
 
   // CONFIG REWRITE: edits changed values in place, adds what is missing, leaves all else as it is.
-  // Returns the error as Redis words it, without "ERR ".
-  [[nodiscard]] std::optional<std::string> rewrite();
+  // Returns the error as Redis words it, without "ERR ". `users` replace those of a redis.conf.
+  [[nodiscard]] std::optional<std::string> rewrite(
+      const std::vector<ConfiguredUser>* users = nullptr);
+  // Why rewrite() would fail, as far as that is known without reading the file.
+  [[nodiscard]] std::optional<std::string> refusal_to_rewrite() const;
 
   // Calls `apply` after a CONFIG SET changed this row; an answer with text refuses the change,
   // which is then undone. REQUIRES: a name of the table; before other threads start.
@@ -323,6 +327,7 @@ class ConfigTable {
 
   // Absolute path of the file given at the start; empty without one.
   [[nodiscard]] const std::string& file_path() const { return file_path_; }
+  [[nodiscard]] ConfigFormat file_format() const { return file_format_; }
 
  private:
   [[nodiscard]] const ConfigRow* find(std::string_view name) const;
@@ -347,7 +352,8 @@ class ConfigTable {
   [[nodiscard]] std::string unknown(const ConfigSource& source) const;
 
   [[nodiscard]] std::optional<std::string> rewrite_toml(const std::string& source);
-  [[nodiscard]] std::optional<std::string> rewrite_redis_conf(const std::string& source);
+  [[nodiscard]] std::optional<std::string> rewrite_redis_conf(
+      const std::string& source, const std::vector<ConfiguredUser>* users);
 
   void load_file(const std::string& path, ConfigLoad& load);
   void load_toml(const std::string& path, const std::string& source, ConfigLoad& load);
@@ -367,6 +373,8 @@ class ConfigTable {
   std::vector<std::pair<const ConfigRow*, Apply>> callbacks_;
   std::vector<std::pair<const ConfigRow*, std::function<void()>>> followers_;
   std::vector<std::string> given_;  // Constant after load().
+  // The secrets that flags or the environment have set, with their values. Likewise constant.
+  std::vector<std::pair<const ConfigRow*, ConfigValue>> secrets_above_file_;
   std::string file_path_;
   ConfigFormat file_format_ = ConfigFormat::kToml;
   std::vector<ConfigValue> values_in_file_;  // By row, of a redis.conf: what it has given.

@@ -114,7 +114,8 @@ void ConfigTable::load_translation(const Translation& translation, ConfigLoad& l
 }
 
 // Settings that need a restart are left as the file has them.
-std::optional<std::string> ConfigTable::rewrite_redis_conf(const std::string& source) {
+std::optional<std::string> ConfigTable::rewrite_redis_conf(
+    const std::string& source, const std::vector<ConfiguredUser>* users) {
   const RedisConf conf = parse_redis_conf(file_path_, source);
   if (!conf.errors.empty()) return conf.errors.front();
   std::vector<ConfigValue> values;
@@ -141,9 +142,14 @@ std::optional<std::string> ConfigTable::rewrite_redis_conf(const std::string& so
     changed.push_back({.name = "appendonly", .words = {"yes"}});
     changed_rows.push_back(find("appendonly"));
   }
-  if (changed.empty()) return std::nullopt;
+  if (changed.empty() && users == nullptr) return std::nullopt;
+  for (const ConfiguredUser& user : users == nullptr ? std::vector<ConfiguredUser>() : *users) {
+    changed.push_back({.name = "user", .words = user.rules});
+    changed.back().words.insert(changed.back().words.begin(), user.name);
+  }
   const std::string edited = edit_redis_conf(source, conf, changed, [&](const RedisDirective& old) {
-    return contains(changed_rows, find(name_in_redis(old.name)));
+    return old.name == "user" ? users != nullptr
+                              : contains(changed_rows, find(name_in_redis(old.name)));
   });
   std::optional<std::string> error = replace_config_file(file_path_, edited);
   if (!error) values_in_file_ = std::move(values);

@@ -291,6 +291,10 @@ void ConfigTable::load_setting(const ConfigSource& source, ConfigLoad& load) {
   if (row->change == ConfigChange::kFixed) load.ignored.emplace_back(row->name);
   write(*row, parsed.value);
   load.places[row->name] = source.place;
+  if (row->sensitive && source.origin != ConfigSource::Origin::kFile) {
+    std::erase_if(secrets_above_file_, [row](const auto& each) { return each.first == row; });
+    secrets_above_file_.emplace_back(row, parsed.value);
+  }
 }
 
 std::string ConfigTable::miswritten(const ConfigRow& row, const ConfigSource& source) const {

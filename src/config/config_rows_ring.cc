@@ -130,6 +130,13 @@ void add_place_rows(std::vector<ConfigRow>& rows, Config& config) {
         .fallback = "0",
         .number = bind(ring.hash_seed),
         .doc = "Seed of the token hash. It must be equal on all nodes, and can never change."},
+       {.name = "ring.trust_own_users",
+        .shape = flag(),
+        .fallback = "no",
+        .number = bind(ring.trust_own_users),
+        .is_temporary = true,
+        .doc = "Lets users sign in although no other node has answered since the start. They may "
+               "have been deleted meanwhile. For the last node of a ring."},
        {.name = "ring.scope",
         .alias = "ring-scope",
         .shape = one_of(kScopeNames),

@@ -413,9 +413,11 @@ void NetworkThread::await_catalog(Client& client) {
   place->silent = reply.empty();
   client.pending.add(place, false, {});
   hold_pipeline(client);
-  // A node that lacks a script says so itself, and the replies of a transaction must not be lost.
+  // A node that lacks a script says so itself, the replies of a transaction must not be lost, and
+  // a file that was written is this node's alone.
   const std::string_view name = client.last_command->name;
-  const bool may_fail = name != "EXEC" && name != "SCRIPT|LOAD";
+  const bool may_fail =
+      name != "EXEC" && name != "SCRIPT|LOAD" && name != "ACL|SAVE" && name != "CONFIG|REWRITE";
   const auto settle = [this, may_fail, id = client.id, reply = std::move(reply),
                        weak = std::weak_ptr(place)](const std::string& trouble) {
     const ReplyPlace kept = weak.lock();

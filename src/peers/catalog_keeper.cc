@@ -133,6 +133,11 @@ void CatalogKeeper::conclude() {
   if (const Catalog::Names merged = catalog_.take_merged(); !merged.empty()) {
     contents_->apply(catalog_, merged);
   }
+  if (exchange_.is_current()) {
+    const uint64_t before = catalog_.edition();
+    contents_->note_current(catalog_, exchange_.has_heard());
+    if (catalog_.edition() != before) exchange_.push(before);
+  }
   store();
   const Now now = catalog_now();
   for (auto& [node, message] : exchange_.drain(now)) send_(node, std::move(message));

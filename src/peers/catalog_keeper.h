@@ -27,12 +27,14 @@ namespace dyno {
 
 class Storage;
 
-// What the entries stand for. Called by one thread at a time; both may change the catalog.
+// What the entries stand for. Called by one thread at a time; all may change the catalog.
 class CatalogContents {
  public:
   // At the start, when the stored entries have been merged.
   virtual void begin(Catalog& catalog) = 0;
   virtual void apply(Catalog& catalog, const Catalog::Names& merged) = 0;
+  // After each task, once the catalog is current. See CatalogExchange::has_heard().
+  virtual void note_current(Catalog& catalog, bool has_heard) = 0;
 
  protected:
   ~CatalogContents() = default;

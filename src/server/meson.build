@@ -11,4 +11,5 @@ dyno_server_sources += files(
   'server.cc',
   'server_ring.cc',
   'shared_state.cc',
+  'user_file_edits.cc',
 )

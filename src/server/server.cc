@@ -134,6 +134,7 @@ int Server::run(ServerCompanion& companion) {
   auto error = judge_clock(!membership_.alone || config_.storage.mode == StorageMode::kDurable);
   if (!error) error = AuditLog(log_).open();
   if (!error) error = join_ring();
+  acl_.set_doubtful(ring_ != nullptr && ring_->catalog() != nullptr);
   transfers_ =
       std::make_unique<Transfers>(TransferContext{config_, log_, executor_, threads_, clients_,
                                                   pause_, replica_mode_, refusals_, ring()},
@@ -245,9 +246,9 @@ std::optional<std::string> Server::open_catalog() {
   if (keeper == nullptr) return std::nullopt;
   notifications_.share_through(make_event_relay(*ring_));
   shared_ = std::make_unique<SharedState>(
-      SharedState::Parts{commands_, config_table_, acl_, clients_, log_, *keeper});
+      SharedState::Parts{commands_, config_table_, acl_, clients_, log_, *keeper, ring_->self()});
   auto error = keeper->start(*shared_, disks_.storage());
-  // Otherwise the stored users serve while the disk is read.
+  // Otherwise clients are answered while the disk is read, though none can sign in yet.
   if (!keeper->is_restored()) early_clients_.emplace();
   return error;
 }

@@ -12,6 +12,7 @@
 #include "protocol/words.h"
 #include "src/clients/client.h"
 #include "src/clients/client_home.h"
+#include "src/stats/audit_log.h"
 
 namespace dyno {
 namespace {
@@ -57,11 +58,14 @@ void apply_scripts(const Catalog& catalog, const std::set<std::string>& names) {
 
 }  // namespace
 
-SharedState::SharedState(Parts parts) : parts_(parts), changes_(parts.commands.all().size()) {
+SharedState::SharedState(Parts parts)
+    : parts_(parts), file_edits_(parts.acl, parts.self), changes_(parts.commands.all().size()) {
   static constexpr std::pair<std::string_view, Change> kChanges[] = {
       {"ACL|SETUSER", Change::kUser},
       {"ACL|DELUSER", Change::kUsersGone},
       {"ACL|LOAD", Change::kAllUsers},
+      {"ACL|SAVE", Change::kUserFiles},
+      {"CONFIG|REWRITE", Change::kUserFiles},
       {"FUNCTION|LOAD", Change::kLibraries},
       {"FUNCTION|DELETE", Change::kLibraries},
       {"FUNCTION|RESTORE", Change::kLibraries},
@@ -87,7 +91,11 @@ bool SharedState::record(Change change, Args args) {
        words = std::vector<std::string>(needed.begin(), needed.end())](Catalog& catalog) {
         switch (change) {
           case Change::kAllUsers:
-            return record_all_users(catalog);
+            record_all_users(catalog);
+            [[fallthrough]];
+          case Change::kUserFiles:
+            if (has_taken_edits_) file_edits_.remember(catalog);
+            return;
           case Change::kAllLibraries:
             catalog.raise_floor(CatalogKind::kLibrary, catalog.draw(unix_time_ms()));
             libraries_.clear();
@@ -115,7 +123,7 @@ bool SharedState::record_settings(Args pairs) {
       // already, while the user has got another password from the ring.
       const std::string by = pairs[i + 1].empty() ? "nopass" : ">" + std::string(pairs[i + 1]);
       const std::string_view rules[] = {"resetpass", by};
-      [[maybe_unused]] const std::string refused = parts_.acl.set("default", rules);
+      [[maybe_unused]] const std::string refused = parts_.acl.adopt("default", rules);
       parts_.keeper.change([this](Catalog& catalog) { record_user(catalog, "default"); });
     } else if (parts_.config_table.is_shared(name)) {
       parts_.keeper.change([this, name](Catalog& catalog) {
@@ -137,11 +145,13 @@ void SharedState::share_users() {
       const bool is_open = user->name() == "default" && !parts_.acl.requires_password();
       if (!is_open) record_user(catalog, user->name());
     }
+    file_edits_.remember(catalog);
   });
 }
 
 void SharedState::record_user(Catalog& catalog, const std::string& name) const {
   if (name.empty()) return;
+  file_edits_.remember_withdrawn(catalog, name);
   const Acl::UserPtr user = parts_.acl.find(name);
   const std::string rules = user == nullptr ? "" : user->rules()->describe();
   catalog.put(CatalogKind::kUser, name,
@@ -151,6 +161,11 @@ void SharedState::record_user(Catalog& catalog, const std::string& name) const {
 
 // The floor comes last, so that no node is without the users who stay.
 void SharedState::record_all_users(Catalog& catalog) const {
+  std::vector<std::string> gone;
+  for (const CatalogEntry& entry : catalog.existing(CatalogKind::kUser)) {
+    if (parts_.acl.find(entry.name) == nullptr) gone.emplace_back(entry.name);
+  }
+  for (const std::string& name : gone) file_edits_.remember_withdrawn(catalog, name);
   const uint64_t floor = catalog.draw(unix_time_ms());
   for (const Acl::UserPtr& user : parts_.acl.users()) record_user(catalog, user->name());
   catalog.raise_floor(CatalogKind::kUser, floor);
@@ -171,9 +186,44 @@ void SharedState::record_libraries(Catalog& catalog, const Libraries& present) {
 
 // Libraries from before the node shared them become the ring's, and yield to every change.
 void SharedState::begin(Catalog& catalog) {
+  file_edits_.offer_password(catalog);
   libraries_ = function_registry().current()->libraries();
   for (const auto& [name, library] : libraries_) {
     catalog.merge({static_cast<uint8_t>(CatalogKind::kLibrary), name, 1, true, library->code});
+  }
+}
+
+void SharedState::note_current(Catalog& catalog, bool has_heard) {
+  const Config& config = parts_.acl.config();
+  if (has_taken_edits_ || (!has_heard && !config.ring.trust_own_users)) return;
+  has_taken_edits_ = true;
+  // A node with an empty disk may be another machine, with files from before the last changes.
+  if (config.storage.mode != StorageMode::kDurable || parts_.keeper.is_restored()) {
+    take_edits(catalog);
+  }
+  file_edits_.remember(catalog);
+  const bool is_configured_open = parts_.acl.configured_rules("default")->is_open();
+  if (parts_.acl.overrules_password() || (is_configured_open && parts_.acl.requires_password())) {
+    parts_.log.write(LogLevel::kWarning,
+                     "the ring's default user has another password than this node's "
+                     "configuration; CONFIG SET requirepass changes it");
+  }
+  parts_.acl.set_doubtful(false);
+}
+
+void SharedState::take_edits(Catalog& catalog) const {
+  constexpr std::string_view kAction = "edit of the configuration";
+  constexpr std::string_view kOutdated =
+      "an edit of a user in this node's configuration is ignored, since it would undo a later "
+      "change; ACL SETUSER or ACL LOAD makes it";
+  const UserFileEdits::Edits edits = file_edits_.put_edits(catalog);
+  for (const std::string& name : edits.taken) {
+    apply_user(catalog, name);
+    AuditLog(parts_.log).write_end(AuditTopic::kUsers, kAction, name);
+  }
+  for (const std::string& name : edits.outdated) {
+    parts_.log.write(LogLevel::kWarning, kOutdated, {{"user", name}});
+    AuditLog(parts_.log).write_end(AuditTopic::kUsers, kAction, name, kOutdated);
   }
 }
 
@@ -184,6 +234,9 @@ void SharedState::apply(Catalog& catalog, const Catalog::Names& merged) {
     for (const std::string& name : names) {
       if (kind == CatalogKind::kUser && !name.empty()) apply_user(catalog, name);
       if (kind == CatalogKind::kSetting) apply_setting(catalog, name);
+      const bool may_close =
+          kind == CatalogKind::kUserFiles && name == UserFileEdits::kClosedDefault;
+      if (may_close) apply_user(catalog, name);
     }
     if (kind != CatalogKind::kUser || !names.contains("")) continue;
     for (const Acl::UserPtr& user : parts_.acl.users()) {
@@ -193,13 +246,16 @@ void SharedState::apply(Catalog& catalog, const Catalog::Names& merged) {
 }
 
 void SharedState::apply_user(const Catalog& catalog, const std::string& name) const {
-  const std::optional<std::string_view> text = catalog.find(CatalogKind::kUser, name);
+  std::optional<std::string_view> text = catalog.find(CatalogKind::kUser, name);
+  if (!text && name == UserFileEdits::kClosedDefault && !parts_.acl.requires_password()) {
+    text = catalog.find(CatalogKind::kUserFiles, name);
+  }
   if (text) {
     std::vector<std::string_view> rules = plain_words(*text, " ");
     rules.insert(rules.begin(), "reset");
-    if (const std::string why = parts_.acl.set(name, rules); !why.empty()) {
+    if (const std::string why = parts_.acl.adopt(name, rules); !why.empty()) {
       // As when a newer version names a command that this one lacks.
-      [[maybe_unused]] const std::string refused = parts_.acl.set(name, {rules.data(), 1});
+      [[maybe_unused]] const std::string refused = parts_.acl.adopt(name, {rules.data(), 1});
       parts_.log.write(LogLevel::kWarning,
                        "a user of the ring has rules that this node refuses, and is off here",
                        {{"user", name}, {"reason", why}});

@@ -10,7 +10,8 @@
 //   setting   its name in a file   as CONFIG GET gives it
 //
 // An entry is the whole result of a command, never the change: rules that were merged could grant
-// what nobody intended. What a node's files say holds until there is an entry or a floor.
+// what nobody intended. What a node's files say holds until there is an entry or a floor;
+// user_file_edits.h makes entries of their edits.
 #pragma once
 
 #include <cstdint>
@@ -23,6 +24,7 @@
 #include "src/clients/client_registry.h"
 #include "src/config/config.h"
 #include "src/peers/catalog_keeper.h"
+#include "src/server/user_file_edits.h"
 
 namespace dyno {
 
@@ -35,6 +37,7 @@ class SharedState final : public CatalogContents {
     ClientRegistry& clients;
     const Log& log;
     CatalogKeeper& keeper;
+    NodeIndex self;
   };
   explicit SharedState(Parts parts);
 
@@ -49,6 +52,7 @@ class SharedState final : public CatalogContents {
 
   void begin(Catalog& catalog) override;
   void apply(Catalog& catalog, const Catalog::Names& merged) override;
+  void note_current(Catalog& catalog, bool has_heard) override;
 
  private:
   enum class Change : uint8_t {
@@ -56,6 +60,7 @@ class SharedState final : public CatalogContents {
     kUser,
     kUsersGone,
     kAllUsers,
+    kUserFiles,
     kLibraries,
     kAllLibraries,
     kScript,
@@ -72,12 +77,15 @@ class SharedState final : public CatalogContents {
   void record_user(Catalog& catalog, const std::string& name) const;
   void record_all_users(Catalog& catalog) const;
   void record_libraries(Catalog& catalog, const Libraries& present);
+  void take_edits(Catalog& catalog) const;
   void apply_user(const Catalog& catalog, const std::string& name) const;
   void apply_libraries(Catalog& catalog);
   void apply_setting(const Catalog& catalog, const std::string& name) const;
   [[nodiscard]] FunctionSet libraries_of(const Catalog& catalog) const;
 
   const Parts parts_;
+  const UserFileEdits file_edits_;
+  bool has_taken_edits_ = false;
   std::vector<Change> changes_;  // By the index of the command's row.
   Libraries libraries_;  // As the registry had them when they were last recorded or applied.
 };
