@@ -79,6 +79,8 @@ std::string_view kind_name(MessageKind kind) {
                                                 "addresses",     "unreserve",
                                                 "withdraw",      "reads"};
   if (kind == MessageKind::kCatalog) return "catalog";
+  if (kind == MessageKind::kChallenge) return "challenge";
+  if (kind == MessageKind::kProof) return "proof";
   if (kind >= MessageKind::kBacklog && kind <= MessageKind::kDiagnosis) return "figures";
   auto index = static_cast<size_t>(kind);
   if (kind >= MessageKind::kEpoch && kind <= MessageKind::kJoinAnswer) {

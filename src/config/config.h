@@ -126,6 +126,11 @@ struct Config {
 
   struct Peer {
     ConfigText listen;
+    ConfigText secret;  // src/config/peer_secrets.h reads these four
+    ConfigText previous_secret;
+    ConfigText secret_file;
+    ConfigText secret_in_file;
+    std::atomic<bool> allow_unauthenticated{false};
     std::atomic<PeerEncrypt> encrypt{PeerEncrypt::kNone};
     ConfigText tls_cert_file;
     ConfigText tls_key_file;

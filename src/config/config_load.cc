@@ -120,7 +120,7 @@ std::string check_without_replication(const Config& config, const RingMembership
 }
 
 // What only shows when all settings are known; one error per line.
-std::string check_together(const Config& config) {
+std::string check_together(Config& config) {
   std::string errors;
   RingMembership membership;
   const std::string why = read_membership(config, &membership);
@@ -132,6 +132,7 @@ std::string check_together(const Config& config) {
   if (config.storage.mode.load() != StorageMode::kOff && config.storage.path.empty()) {
     errors += "storage.path: expected a directory, since storage.mode is not off; got \"\"\n";
   }
+  if (const auto error = read_peer_secret(config.peer)) errors += *error + "\n";
   const std::string users = config.client.acl_file.get();
   if (!users.empty() && ::access(users.c_str(), R_OK) != 0) {
     errors += "client.acl_file: cannot read " + users + ": " + std::strerror(errno) + "\n";

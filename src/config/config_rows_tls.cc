@@ -1,10 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The settings of TLS: for clients, and for links between nodes.
+// The settings of TLS for clients, and of the links between nodes.
 #include <array>
 
 #include "src/config/config_checks.h"
 #include "src/config/config_shapes.h"
+#include "src/config/peer_secrets.h"
 
 namespace dyno {
 namespace {
@@ -23,6 +24,14 @@ ConfigRow file(std::string_view name, std::string_view alias, ConfigText& text,
           .text = &text,
           .is_reapplied = true,
           .doc = doc};
+}
+
+ConfigRow secret(std::string_view name, std::string_view alias, ConfigText& text,
+                 std::string_view doc) {
+  ConfigRow row = file(name, alias, text, doc);
+  row.check = check_peer_secret;
+  row.sensitive = true;
+  return row;
 }
 
 }  // namespace
@@ -62,8 +71,25 @@ void add_peer_rows(std::vector<ConfigRow>& rows, Config::Peer& peer) {
         .shape = {.kind = ConfigKind::kText},
         .fallback = "127.0.0.1:8101",
         .text = &peer.listen,
-        .doc = "Address for the other nodes, as host:port. Without peer.encrypt = all, keep this "
-               "port inside a network that you trust. Not opened by a single node."},
+        .doc = "Address for the other nodes, as host:port. Beyond loopback it needs "
+               "peer.secret, or peer.encrypt = all. Not opened by a single node."},
+       secret("peer.secret", "peer-secret", peer.secret,
+              "What nodes prove to know when they connect: at least 16 random characters, the same "
+              "on all nodes. It never crosses the network. A ring with a password needs it, or "
+              "peer.encrypt = all."),
+       file("peer.secret_file", "peer-secret-file", peer.secret_file,
+            "File with that secret, in place of peer.secret. CONFIG SET reloads the file, even if "
+            "its name is unchanged."),
+       secret("peer.previous_secret", "peer-previous-secret", peer.previous_secret,
+              "A second secret that is accepted, while the ring changes to a new one."),
+       {.name = "peer.allow_unauthenticated",
+        .alias = "peer-allow-unauthenticated",
+        .shape = flag(),
+        .fallback = "no",
+        .change = ConfigChange::kLive,
+        .number = bind(peer.allow_unauthenticated),
+        .doc = "Also accept nodes without a secret, and so anyone who reaches the peer port. For "
+               "the time in which a running ring gets its first secret."},
        {.name = "peer.encrypt",
         .alias = "peer-encrypt",
         .shape = one_of(kEncryptNames),

@@ -8,6 +8,7 @@
 #include <algorithm>
 
 #include "protocol/number.h"
+#include "protocol/words.h"
 
 namespace dyno {
 namespace {
@@ -52,7 +53,16 @@ std::optional<ListenAddress> parse_listen_address(std::string_view text) {
 }
 
 bool is_loopback_host(std::string_view host) {
-  return host.starts_with("127.") || host == "::1" || host == "localhost";
+  // A name such as 127.example.com may lead anywhere.
+  const bool is_number = host.find_first_not_of("0123456789.") == host.npos;
+  return (is_number && host.starts_with("127.")) || host == "::1" || host == "localhost";
+}
+
+bool is_beyond_loopback(std::string_view addresses) {
+  return std::ranges::any_of(plain_words(addresses), [](std::string_view text) {
+    const std::optional<ListenAddress> address = parse_listen_address(text);
+    return address && !address->host.empty() && !is_loopback_host(address->host);
+  });
 }
 
 }  // namespace dyno

@@ -27,5 +27,7 @@ struct ListenAddress {
 
 // True when `host` can only be reached from this machine.
 [[nodiscard]] bool is_loopback_host(std::string_view host);
+// True when other machines can reach one of these addresses, which are joined with spaces.
+[[nodiscard]] bool is_beyond_loopback(std::string_view addresses);
 
 }  // namespace dyno

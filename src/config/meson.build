@@ -20,6 +20,7 @@ dyno_config_sources += files(
   'florida.cc',
   'listen_address.cc',
   'member_record.cc',
+  'peer_secrets.cc',
   'redis_conf.cc',
   'redis_listen.cc',
   'redis_names.cc',

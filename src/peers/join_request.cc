@@ -19,7 +19,9 @@
 #include "engine/base/system_clock.h"
 #include "protocol/peer_message.h"
 #include "src/config/listen_address.h"
+#include "src/config/peer_secrets.h"
 #include "src/peers/link_encryption.h"
+#include "src/peers/link_proof.h"
 
 namespace dyno {
 namespace {
@@ -42,15 +44,24 @@ class JoinLink {
   JoinLink& operator=(const JoinLink&) = delete;
 
   // What may pass is a kAskAgain with its reason.
-  [[nodiscard]] JoinOutcome ask(std::string_view question, const TlsContext* tls) {
+  [[nodiscard]] JoinOutcome ask(std::string_view question, const TlsContext* tls,
+                                LinkProof::Secrets secrets) {
     JoinOutcome outcome;
     std::string why = connect();
     if (why.empty() && tls != nullptr) tls_.emplace(*tls, fd_, TlsStream::Side::kDials);
+    if (why.empty() && !secrets.empty()) why = prove(secrets);
+    if (!proof_.trouble().empty()) return {.answer = {JoinResult::kRefused, proof_.trouble()}};
     if (why.empty()) why = send(question);
     if (why.empty()) why = receive(&outcome.answer);
     if (!why.empty()) return {.answer = {JoinResult::kAskAgain, std::move(why)}};
     if (tls_) outcome.certified = tls_->uris();
     return outcome;
+  }
+
+  // The contact has answered no challenge, which one without a secret would not.
+  [[nodiscard]] bool may_lack_secret() const {
+    return proof_.stage() == LinkProof::Stage::kOtherHasNone ||
+           proof_.stage() == LinkProof::Stage::kAwaitsChallenge;
   }
 
  private:
@@ -97,11 +108,32 @@ class JoinLink {
     return "";
   }
 
+  [[nodiscard]] std::string receive_some(std::string* in) {
+    std::array<char, TlsStream::kRecordBytes> piece{};
+    const ssize_t count = tls_ ? tls_->receive(piece.data(), piece.size())
+                               : ::recv(fd_, piece.data(), piece.size(), 0);
+    if (count <= 0) return trouble(count, /*has_unsent=*/false);
+    in->append(piece.data(), static_cast<size_t>(count));
+    return "";
+  }
+
+  [[nodiscard]] std::string prove(LinkProof::Secrets secrets) {
+    std::string why = send(proof_.challenge());
+    for (std::string in; why.empty() && proof_.is_under_way();) {
+      why = receive_some(&in);
+      std::string_view rest = in;
+      std::string answer;
+      proof_.take(&rest, secrets, &answer);
+      in.erase(0, in.size() - rest.size());
+      if (why.empty()) why = send(answer);
+    }
+    return why.starts_with("no answer:") ? why + " and peer.secret" : why;
+  }
+
   [[nodiscard]] std::string receive(JoinAnswer* answer) {
     PeerDecoder decoder;
     PeerMessage message;
     std::string in;
-    std::array<char, TlsStream::kRecordBytes> piece{};
     while (true) {
       std::string_view rest = in;
       const PeerDecoder::Result result = decoder.next(&rest, &message);
@@ -110,13 +142,7 @@ class JoinLink {
         return "a broken answer: expected the peer port of a node";
       }
       in.erase(0, in.size() - rest.size());
-      const ssize_t count = tls_ ? tls_->receive(piece.data(), piece.size())
-                                 : ::recv(fd_, piece.data(), piece.size(), 0);
-      if (count > 0) {
-        in.append(piece.data(), static_cast<size_t>(count));
-      } else if (std::string why = trouble(count, /*has_unsent=*/false); !why.empty()) {
-        return why;
-      }
+      if (std::string why = receive_some(&in); !why.empty()) return why;
     }
   }
 
@@ -132,12 +158,14 @@ class JoinLink {
   const int fd_;
   const int64_t ends_us_ = monotonic_us() + kPatienceUs;
   std::optional<TlsStream> tls_;
+  LinkProof proof_{LinkProof::Side::kDials};
 };
 
 class Application {
  public:
   Application(Join join, const Config::Peer& config, const TlsContext* tls, const Log& log)
-      : tls_(tls),
+      : config_(config),
+        tls_(tls),
         log_(log),
         encrypts_(config.encrypt != PeerEncrypt::kNone),
         is_local_(is_loopback_host(join.applicant.host)) {
@@ -187,9 +215,18 @@ class Application {
                          "peer.listen: expected an address that the ring can reach, since the "
                          "contact is not on loopback"}};
     }
-    JoinOutcome outcome = JoinLink(address).ask(question_, encrypts_ ? tls_ : nullptr);
+    JoinOutcome outcome = ask_on(address, encrypts_ ? tls_ : nullptr);
     const bool is_demanded = outcome.answer.reason.starts_with(LinkEncryption::kDemand);
-    return is_demanded && tls_ != nullptr ? JoinLink(address).ask(question_, tls_) : outcome;
+    return is_demanded && tls_ != nullptr ? ask_on(address, tls_) : outcome;
+  }
+
+  [[nodiscard]] JoinOutcome ask_on(const addrinfo& address, const TlsContext* tls) const {
+    const std::vector<std::string> secrets = peer_secrets(config_);
+    JoinLink link(address);
+    JoinOutcome outcome = link.ask(question_, tls, secrets);
+    const bool is_waived =
+        !secrets.empty() && link.may_lack_secret() && config_.allow_unauthenticated;
+    return is_waived ? JoinLink(address).ask(question_, tls, {}) : outcome;
   }
 
   void tell(const std::string& contact, const std::string& reason) {
@@ -201,6 +238,7 @@ class Application {
                {{"contact", contact}, {"reason", reason}});
   }
 
+  const Config::Peer& config_;
   const TlsContext* const tls_;
   const Log& log_;
   const bool encrypts_;

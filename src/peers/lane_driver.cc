@@ -61,7 +61,8 @@ LaneDriver::LaneDriver(RingNode& node, LaneHost& thread, EventLoop& loop, uint16
                                    node.lane_options(hint_file_, log_.get()), store_, node.leases(),
                                    node.write_board(), steward)),
       runs_(node, thread, loop, *lane_, store_, log_.get(),
-            [this](LinkId id) { return unsent_on(id); }) {
+            [this](LinkId id) { return unsent_on(id); }),
+      authentication_(node.context().config.peer) {
   figures_.peers.resize(lane_->topology().nodes().size());
   store_.set_do_all_know_streams([&node] { return node.stream_support().is_everywhere(); });
 }
@@ -73,6 +74,7 @@ void LaneDriver::adopt(PeerSocket socket, std::string bytes) {
     LinkId id = next_link_++;
     auto link = std::make_unique<PeerLink>(loop_, std::move(socket), PeerLink::Role::kAccepted);
     link->id = id;
+    link->since_us = monotonic_us();
     link->in.append(bytes);
     lane_->accepted_from(id, link->other_host());
     PeerLink& added = *link;
@@ -138,6 +140,11 @@ void LaneDriver::on_ready(PeerLink& link, uint32_t events) {
 }
 
 void LaneDriver::read(PeerLink& link) {
+  if (link.proof != nullptr && link.role != PeerLink::Role::kGreeting) {
+    const LinkAuthentication::Verdict verdict = authentication_.take(link);
+    if (!verdict.refusal.empty()) return lost(link);
+    if (!verdict.passes) return;
+  }
   switch (link.role) {
     case PeerLink::Role::kOwn:
       return take_own(link);
@@ -208,6 +215,9 @@ void LaneDriver::lost(PeerLink& link) {
       if (lane_->is_linked(link.node)) troubles_.erase(link.node);
       if (!tls_error.empty()) {
         note_trouble(link.node, "TLS: " + tls_error, LogLevel::kWarning);
+      } else if (const std::optional<std::string> why = authentication_.lost(link)) {
+        const bool is_expected = node_.context().config.peer.allow_unauthenticated;
+        note_trouble(link.node, *why, is_expected ? LogLevel::kVerbose : LogLevel::kWarning);
       } else if (!link.connecting && !lane_->is_linked(link.node)) {
         note_trouble(link.node, "no welcome before the link was closed", LogLevel::kWarning);
       } else {
@@ -433,6 +443,7 @@ void LaneDriver::look_around(int64_t now_us) {
       lost(*link);
     }
   }
+  review_links(now_us);
   if (number_ == 0) node_.publish_steward();
   // Runs whose link takes nothing are refused when their time is up.
   runs_.retry_soon();

@@ -6,8 +6,8 @@
 //
 // The driver of lane 0 greets links that other nodes dial: it does the TLS handshake, if there is
 // one, and reads until the hello says which lane the link is for. It closes and counts links that
-// send no hello in time, or too much before it, or that are not encrypted although they must be
-// (link_encryption.h).
+// send no hello in time, or too much before it, that are not encrypted although they must be
+// (link_encryption.h), or that lack the secret (link_authentication.h).
 #pragma once
 
 #include <sys/socket.h>
@@ -28,6 +28,7 @@
 #include "src/os/event_loop.h"
 #include "src/peers/collector.h"
 #include "src/peers/lane_host.h"
+#include "src/peers/link_authentication.h"
 #include "src/peers/peer_link.h"
 #include "src/peers/publication_funnel.h"
 #include "src/peers/remote_runs.h"
@@ -135,6 +136,7 @@ class LaneDriver {
   void take_own(PeerLink& link);
   void take_accepted(PeerLink& link);
   void read_greeting(PeerLink& link);
+  void review_links(int64_t now_us);
   // Tells the dialer why its link is refused, and closes it.
   void refuse(PeerLink& link, const std::string& why);
   void note_refused(const PeerLink& link, const std::string& why);
@@ -183,6 +185,7 @@ class LaneDriver {
   std::map<NodeIndex, std::set<std::string>> troubles_;
   std::map<NodeIndex, uint32_t> dials_;   // Attempts at a looked up address, by node.
   std::set<NodeIndex> wants_encryption_;  // Nodes that have just refused an unencrypted link.
+  LinkAuthentication authentication_;
   LinkId next_link_ = 1;
   uint64_t closed_greetings_ = 0;
   int64_t next_warning_us_ = 0;  // For refused links: until then they are logged as verbose.

@@ -79,6 +79,7 @@ void LaneDriver::connected(PeerLink& link) {
       link.encrypt(*encryption.context(), TlsStream::Side::kDials,
                    encryption.vet_of(lane_->topology(), node));
     }
+    authentication_.dialed(link);
     return lane_->dialed(ring_now(), node);
   }
   drop(link);

@@ -10,6 +10,7 @@
 #include "engine/base/system_clock.h"
 #include "src/peers/lane_driver.h"
 #include "src/peers/ring_node.h"
+#include "src/stats/audit_log.h"
 
 namespace dyno {
 namespace {
@@ -61,7 +62,13 @@ void LaneDriver::read_greeting(PeerLink& link) {
     link.encrypt(*context, TlsStream::Side::kAccepts);
     if (!link.receive()) return lost(link);
   }
-  auto lane = hello_lane(link.in.view());
+  const LinkAuthentication::Verdict verdict = authentication_.take(link);
+  if (!verdict.refusal.empty()) {
+    AuditLog(node_.context().log)
+        .write({.action = "peer link", .from = link.address, .outcome = AuditOutcome::kDenied});
+    return refuse(link, verdict.refusal);
+  }
+  auto lane = verdict.passes ? hello_lane(link.in.view()) : std::nullopt;
   if (!lane) {
     if (link.in.size() > kHelloBytesMax) lost(link);
     return;
@@ -75,6 +82,23 @@ void LaneDriver::read_greeting(PeerLink& link) {
   PeerSocket socket = link.release();
   drop(link);
   node_.lane_of(*lane).adopt(std::move(socket), std::move(bytes));
+}
+
+void LaneDriver::review_links(int64_t now_us) {
+  authentication_.look();
+  std::vector<std::pair<PeerLink*, std::string>> over;
+  const auto review = [&](auto& links) {
+    for (auto& [_, link] : links) {
+      if (auto why = authentication_.review(*link, now_us)) over.emplace_back(link.get(), *why);
+    }
+  };
+  review(own_links_);
+  review(accepted_);
+  for (const auto& [link, why] : over) {
+    link->address = link->other_host();
+    note_refused(*link, why);
+    lost(*link);
+  }
 }
 
 void LaneDriver::refuse(PeerLink& link, const std::string& why) {

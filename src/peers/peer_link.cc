@@ -44,6 +44,7 @@ void limit_silence(int fd) {
 PeerLink::PeerLink(EventLoop& loop, PeerSocket socket, Role given_role)
     : LoopMember{false},
       role(given_role),
+      proof(std::move(socket.proof)),
       loop_(loop),
       fd_(socket.fd),
       tls_(std::move(socket.tls)),
@@ -87,7 +88,7 @@ void PeerLink::encrypt(const TlsContext& context, TlsStream::Side side, TlsStrea
 
 PeerSocket PeerLink::release() {
   leave_loop();
-  return {std::exchange(fd_, -1), std::move(tls_)};
+  return {std::exchange(fd_, -1), std::move(tls_), std::move(proof)};
 }
 
 void PeerLink::watch() {
@@ -131,7 +132,15 @@ bool PeerLink::receive() {
   return true;
 }
 
+std::string PeerLink::take_withheld() {
+  return std::exchange(withheld_, std::nullopt).value_or("");
+}
+
 bool PeerLink::queue(std::string* bytes) {
+  if (withheld_) [[unlikely]] {
+    withheld_->append(*bytes);
+    return true;
+  }
   if (unsent() > kOutBytesMax) return false;
   if (unsent() == 0) {
     out_.clear();

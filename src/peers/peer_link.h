@@ -8,6 +8,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <memory>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -15,6 +16,7 @@
 #include "ring/core/outbox.h"
 #include "src/os/event_loop.h"
 #include "src/os/tls_stream.h"
+#include "src/peers/link_proof.h"
 
 namespace dyno {
 
@@ -22,6 +24,7 @@ namespace dyno {
 struct PeerSocket {
   int fd = -1;
   std::shared_ptr<TlsStream> tls;  // Null: not encrypted.
+  std::shared_ptr<LinkProof> proof = {};
 };
 
 class PeerLink : public LoopMember {
@@ -43,6 +46,9 @@ class PeerLink : public LoopMember {
   // Queues bytes for flush(), in order. Takes the string's content, and leaves memory for reuse in
   // its place. False when the peer is too slow.
   [[nodiscard]] bool queue(std::string* bytes);
+  // From now on queue() keeps its bytes back, until they are taken.
+  void withhold_output() { withheld_.emplace(); }
+  [[nodiscard]] std::string take_withheld();
   // Sends what the socket takes. False when the connection is over.
   [[nodiscard]] bool flush();
   [[nodiscard]] size_t unsent() const { return out_.size() - sent_; }
@@ -76,6 +82,8 @@ class PeerLink : public LoopMember {
   int64_t since_us = 0;
   std::string address;  // The dialer's address, until the hello tells more.
   ByteBuffer in;
+  std::shared_ptr<LinkProof> proof;  // Null: the link has none. See link_authentication.h.
+  std::optional<int64_t> unproven_since_us;
 
   // Takes the socket out of the loop for good.
   void leave_loop();
@@ -91,6 +99,7 @@ class PeerLink : public LoopMember {
   bool in_loop_ = true;
   bool held_ = false;
   uint32_t events_ = 0;
+  std::optional<std::string> withheld_;
   std::string out_;
   size_t sent_ = 0;  // Of out_.
   size_t recently_in_ = 0;

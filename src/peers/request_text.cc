@@ -50,8 +50,10 @@ std::vector<std::string_view> without_passwords(std::span<const std::string_view
   } else if (args.size() > 2 && is_word(args[0], "CONFIG") && is_word(args[1], "SET")) {
     for (size_t i = 2; i < args.size(); i += 2) {
       const std::string name = to_lower(args[i]);
-      if (name.ends_with("pass") || name.ends_with("password") || name.ends_with("auth"))
+      if (name.ends_with("pass") || name.ends_with("password") || name.ends_with("auth") ||
+          name.ends_with("secret")) {
         hide(i + 1, 1);
+      }
     }
   }
   return shown;

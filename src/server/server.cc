@@ -146,6 +146,7 @@ int Server::run(ServerCompanion& companion) {
   if (!error && reads_first) error = companion.open();
   if (!error) error = open_disks();
   if (!error) error = open_catalog();
+  if (!error && !may_open_peer_port()) return kExitBadConfig;
   if (!error) error = listener_.listen(config_.client.listen.get());
   if (!error) error = open_tls();
   if (!error && !reads_first) error = companion.open();
@@ -263,7 +264,7 @@ void Server::await_catalog() {
   systemd_.await([] { return "asking the ring for its users and settings"; });
   const bool is_current = listener_.run([this] { return ring_->catalog()->is_current(); });
   // The signal is meant for the next run.
-  if (!is_current) return listener_.stop();
+  if (!is_current || !may_open_peer_port()) return listener_.stop();
   for (AcceptedSocket& socket : *early_clients_) threads_.accept(std::move(socket));
   early_clients_.reset();
 }

@@ -127,6 +127,8 @@ class Server final : public CommandObserver {
   [[nodiscard]] static std::optional<std::string> judge_clock(bool makes_stamps);
   // Makes this process a node of the configured ring, if any.
   [[nodiscard]] std::optional<std::string> join_ring();
+  // Logs why the node must not serve with its peer port, and sets the exit code.
+  [[nodiscard]] bool may_open_peer_port();
   void make_ring();
   [[nodiscard]] std::string refusal_to_found();
   [[nodiscard]] std::string found_ring_of_one(const FoundingOrder& order);

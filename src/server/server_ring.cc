@@ -9,6 +9,7 @@
 #include "engine/base/replication.h"
 #include "engine/base/system_clock.h"
 #include "engine/script/script_library.h"
+#include "src/config/peer_secrets.h"
 #include "src/network/network_thread.h"
 #include "src/peers/ring_node.h"
 #include "src/server/founder_recall.h"
@@ -46,6 +47,16 @@ std::optional<std::string> Server::join_ring() {
   }
   make_ring();
   return listener_.listen_to_peers(config_.peer.listen.get());
+}
+
+bool Server::may_open_peer_port() {
+  if (ring_ == nullptr) return true;
+  const auto why =
+      judge_peer_port(config_.peer, config_.peer.listen.get(), acl_.requires_password());
+  if (!why) return true;
+  log_.write(LogLevel::kWarning, "cannot start: " + *why);
+  exit_code_.store(kExitBadConfig);
+  return false;
 }
 
 void Server::make_ring() {
@@ -114,6 +125,8 @@ std::string Server::found_ring_of_one(const FoundingOrder& order) {
   const bool was_still = threads_.while_still([&] {
     const auto listen = [&] { return listener_.listen_to_peers(order.listen); };
     why = refusal_to_found();
+    if (why.empty())
+      why = judge_peer_port(config_.peer, order.listen, acl_.requires_password()).value_or("");
     if (!why.empty()) return;
     why =
         found_ring(order, keyspace_.hash_rule().seed, config_, config_table_, listen, &membership_);

@@ -27,6 +27,8 @@ from waits import Waits
 
 SERVER = []
 TOKENS = 1 << 32
+SECRET = "what the nodes of a test share"
+WITH_SECRET = ["--peer-secret=" + SECRET]
 FEW_HINTS = ["--ring-hint-limit=1mb", "--ring-hint-disk-limit=512kb"]
 # Any node then runs a command on its own copy, which is how tests look at single replicas.
 EACH_ALONE = ["--ring-read-consistency=dc_one", "--ring-write-consistency=dc_one"]

@@ -22,6 +22,8 @@ import subprocess
 import sys
 import time
 
+from local_ring import SECRET
+
 ENTERED = "DYNO_TEST_IN_NAMESPACE"
 UNSHARE = ["unshare", "--net", "--mount", "--pid", "--mount-proc", "--fork", "--kill-child"]
 # As one who is not root; not everywhere is that allowed.
@@ -166,6 +168,7 @@ class Network:
             _run(*node.command, "ip", "address", "add", address + "/24", "dev", inside)
             _run(*node.command, "ip", "link", "set", inside, "up")
         _run(*node.command, "ip", "link", "set", "lo", "up")
+        node.command += ["env", "DYNO_PEER_SECRET=" + SECRET]
 
     def set_up(self, number, is_up):
         """Cuts a node off from everybody, clients too, or connects it again."""

@@ -37,6 +37,8 @@ ENTER = """set -e; root=$1 volume=$2 hosts=$3 user=$4; shift 4
 mount --bind -o ro "$root" "$root"; mount -t proc proc "$root/proc"; mount --rbind /dev "$root/dev"
 [ ! -d "$root/data" ] || mount --bind "$volume.data" "$root/data"
 mount --bind "$volume" "$root/var/lib/dyno"; mount --bind "$hosts" "$root/etc/hosts"
+mount -t tmpfs run "$root/run"; mkdir "$root/run/ring"
+if [ -d "$volume/../secret" ]; then mount --bind -o ro "$volume/../secret" "$root/run/ring"; fi
 exec chroot --userspec="$user" "$root" env -i -C /var/lib/dyno PATH=/usr/local/bin:/usr/bin "$@"
 """
 NUMBERS = itertools.count(2)
@@ -199,6 +201,8 @@ def the_compose_file_makes_a_ring(engine):
     words = ["docker-compose", "-f", f"{ROOT}/packaging/container/compose.yaml", "config"]
     require("expected the password" in run(*words).stderr, "a password is asked for")
     services = yaml.safe_load(output(*words, env={**os.environ, "PASSWORD": PASSWORD}))["services"]
+    engine.start("secret", services.pop("secret")["entrypoint"], {}, engine.image.user)
+    same(engine.processes.pop("secret").wait(PATIENCE), 0, engine.log("secret"))
     for name, service in services.items():
         engine.start(name, engine.image.command, service["environment"], engine.image.user)
     engine.await_healthy()
@@ -252,7 +256,8 @@ def the_chart_makes_a_ring_whose_pods_change_addresses(engine):
 
 def replicas_grow_and_shrink_the_ring(engine):
     def scale(replicas):
-        pods = pods_of(render("--set", f"replicas={replicas},settings.server\\.threads=1"))
+        values = f"replicas={replicas},settings.server\\.threads=1,auth.peerSecret=" + "s" * 16
+        pods = pods_of(render("--set", values))
         for name in set(engine.processes) - set(pods):
             engine.remove(name)
         for name in set(pods) - set(engine.processes):
@@ -307,6 +312,7 @@ def the_chart_checks_its_values(_):
     for values, message in (
         ("auth.password=", "expected either auth.password or auth.existingSecret"),
         ("replicas=0", "replicas"),
+        ("auth.peerSecret=short", "peerSecret"),
         ("replica=2", "replica"),
         ("racks[0].name=a,racks[1].name=a", "got a twice"),
         (r"settings.ring\.tokens=5", "follows from the value replicas"),
@@ -402,7 +408,10 @@ def the_chart_installs_upgrades_and_grows(engine):
     allowed = ["get", "pdb", "shop-dyno", "-o", "jsonpath={.status.disruptionsAllowed}"]
     until(lambda: cluster.kubectl(*allowed) == "1", "one pod may be evicted")
 
+    secret = ["get", "secret", "shop-dyno-peers", "-o", "jsonpath={.data.secret}"]
+    made = cluster.kubectl(*secret)
     notes = output(*upgrade, "--set", "antiAffinity=preferred,image.tag=next", env=environment)
+    same(cluster.kubectl(*secret), made, "the secret of the nodes")
     same(cluster.images(), ["dyno:first"] * 3)
     loop = notes[notes.index("for pod in") :]
     with subprocess.Popen(["sh", "-c", loop], env=environment, stdout=subprocess.DEVNULL) as shell:

@@ -10,6 +10,11 @@ image:
 auth:
   password: ""
   existingSecret: ""
+  # What nodes prove to each other: itself, or the name of a Secret with the key "secret". Without
+  # either, the installation makes one, and upgrades keep it. Tools that apply the output of
+  # helm template cannot do that, and need one of the two.
+  peerSecret: ""
+  existingPeerSecret: ""
 
 # These three cannot be changed once the ring exists.
 cluster: dyno
@@ -56,7 +61,7 @@ service:
   type: ClusterIP
   annotations: {}
 
-# Admits only this ring's pods to the peer port, which asks for no password.
+# Admits only this ring's pods to the peer port.
 networkPolicy: true
 
 podAnnotations:

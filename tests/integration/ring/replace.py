@@ -125,7 +125,7 @@ class ReplaceTest(unittest.TestCase):
 
     def test_where_it_comes_from(self):
         """One that listens everywhere is found where it dials from."""
-        with FirstSeedsRing(racks=2) as ring:
+        with FirstSeedsRing(racks=2, options=local_ring.WITH_SECRET) as ring:
             moved = ring.nodes[1]
             old_peer = moved.peer
             ring.kill(moved)

@@ -16,7 +16,7 @@ from resp_client import Closed, Error, info
 from tally import ALLOWANCE
 
 PATIENT = "--ring-timeout=%d" % (2000 * ALLOWANCE)
-SCOPE = ["--ring-scope=ring", PATIENT]
+SCOPE = ["--ring-scope=ring", PATIENT, *local_ring.WITH_SECRET]
 KEYS = ["k%d" % i for i in range(40)]
 
 

@@ -215,8 +215,8 @@ class RingTlsTest(unittest.TestCase):
                 ring.await_true("its dial fails", lambda: "TLS: " + why in ring.log(victim))
 
     def test_a_peer_port_that_strangers_may_reach_is_warned_of(self):
-        warning = "not all encrypted and authenticated"
-        with TlsRing(self.authority, "all", racks=2) as ring:
+        warning = "not all encrypted"
+        with TlsRing(self.authority, "all", racks=2, options=local_ring.WITH_SECRET) as ring:
             node = ring.nodes[0]
             for encrypt, host in (("rack", "127.0.0.1"), ("all", "0.0.0.0"), ("rack", "0.0.0.0")):
                 self.assertNotIn(warning, ring.log(node))

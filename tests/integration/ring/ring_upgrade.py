@@ -39,7 +39,7 @@ class UpgradedRing(local_ring.DiskRing):
         node.process.send_signal(signal.SIGTERM)
         same(local_ring.ended(node.process), 0, "exit code of the old build")
         await_commands(self, self.nodes[self.nodes.index(node) - 1], 200)
-        self.builds[node] = self.new
+        self.builds[node] = self.new + local_ring.WITH_SECRET + ["--peer-allow-unauthenticated=yes"]
         self.start(node)
         self.await_normal(self.nodes)
         await_commands(self, node, 500)
@@ -70,6 +70,9 @@ def upgrades_under_load(name, mode, old, new):
             for number, node in enumerate(ring.nodes, 1):
                 ring.upgrade(node)
                 print("%s: %d of %d nodes upgraded" % (name, number, len(ring.nodes)), flush=True)
+            for node in ring.nodes:
+                same(ring.call(node, "CONFIG", "SET", "peer-allow-unauthenticated", "no"), b"OK")
+            await_commands(ring, ring.nodes[0], 500)
             run = end_load(load)
         finally:
             load.kill()

@@ -18,6 +18,10 @@ helm.sh/chart: {{ .Chart.Name }}-{{ .Chart.Version }}
 {{ .Values.auth.existingSecret | default (include "dyno.name" .) }}
 {{- end }}
 
+{{- define "dyno.peerSecret" -}}
+{{ .Values.auth.existingPeerSecret | default (printf "%s-peers" (include "dyno.name" .)) }}
+{{- end }}
+
 {{- define "dyno.tlsPort" -}}
 {{ get (.Values.settings | default dict) "client.tls_listen" | toString | regexFind "[0-9]+]?$" | trimSuffix "]" }}
 {{- end }}

@@ -55,7 +55,7 @@ cluster={{ .Values.cluster }} datacenter={{ .Values.datacenter }} racks={{ sortA
 {{- end }}
 {{- end }}
 
-{{- $own := dict "ring.cluster" "cluster" "ring.dc" "datacenter" "ring.rack" "racks" "ring.seeds" "racks" "ring.tokens" "replicas" "ring.join" "replicas" "ring.node" "replicas" "ring.shutdown_wait" "shutdownWaitSeconds" "client.requirepass" "auth" }}
+{{- $own := dict "ring.cluster" "cluster" "ring.dc" "datacenter" "ring.rack" "racks" "ring.seeds" "racks" "ring.tokens" "replicas" "ring.join" "replicas" "ring.node" "replicas" "ring.shutdown_wait" "shutdownWaitSeconds" "client.requirepass" "auth" "peer.secret" "auth" }}
 {{- range $setting, $_ := .Values.settings }}
 {{- if hasKey $own $setting }}
 {{- fail (printf "settings: %s follows from the value %s; set that instead" $setting (get $own $setting)) }}

@@ -84,6 +84,9 @@ spec:
             - name: DYNO_CLIENT_REQUIREPASS
               valueFrom:
                 secretKeyRef: {name: {{ include "dyno.secret" . | quote }}, key: password}
+            - name: DYNO_PEER_SECRET
+              valueFrom:
+                secretKeyRef: {name: {{ include "dyno.peerSecret" . | quote }}, key: secret}
             {{- $ring := dict "ring.cluster" .Values.cluster "ring.dc" .Values.datacenter "ring.rack" $rack.name }}
             {{- $_ := set $ring "ring.seeds" (include "dyno.seeds" .) }}
             {{- $_ := set $ring "ring.shutdown_wait" (printf "%ds" (int .Values.shutdownWaitSeconds)) }}
