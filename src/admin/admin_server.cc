@@ -7,6 +7,8 @@
 #include "protocol/words.h"
 #include "src/admin/admin_pages.h"
 #include "src/admin/console_data.h"
+#include "src/admin/host_check.h"
+#include "src/stats/audit_log.h"
 
 namespace dyno {
 namespace {
@@ -25,6 +27,12 @@ bool is_from_browser(const HttpRequest& request) {
 // Browsers accept HTML when a user opens a page; programs that read metrics do not ask for it.
 bool wants_html(const HttpRequest& request) {
   return to_lower(request.header("Accept").value_or("")).find("text/html") != std::string::npos;
+}
+
+// Probes and scrapers come by any name, and a page learns little from these.
+bool takes_any_host(std::string_view path, bool is_read_only) {
+  return path == "/ping" || path == "/healthz" || path == "/readyz" || path == "*" ||
+         (is_read_only && path.starts_with("/metrics"));
 }
 
 HttpResponse wrong_method(std::string_view allowed) {
@@ -73,6 +81,10 @@ void AdminServer::close() {
 HttpResponse AdminServer::answer(const HttpRequest& request, bool is_read_only) {
   const std::string_view method = request.method;
   const bool may_change = method == "GET" || method == "POST";
+  if (!takes_any_host(request.path, is_read_only) &&
+      !is_known_host(server_.config(), request.header("Host").value_or(""))) {
+    return {.status = 403, .body = "expected an address as Host, or a name that admin.hosts has\n"};
+  }
   if (is_changing_path(request.path)) {
     if (is_read_only) return {.status = 403, .body = "this port is read-only: see admin.listen\n"};
     return may_change ? change(request) : wrong_method(kChangeMethods);
@@ -114,6 +126,7 @@ HttpResponse AdminServer::console_data(const HttpRequest& request, bool is_read_
   if (!viewer) {
     server_.log().write(LogLevel::kWarning, "a wrong password is refused at the console",
                         {{"caller", std::string(request.caller)}});
+    audit_wrong_password(request);
     // With Basic, a browser would ask for the password in a dialog of its own.
     return {.status = 401,
             .body = "expected admin.password, or a user and its password\n",
@@ -130,19 +143,50 @@ HttpResponse AdminServer::change(const HttpRequest& request) const {
         level, message,
         {{"path", std::string(request.path)}, {"caller", std::string(request.caller)}});
   };
+  const bool is_of_state = request.path.starts_with("/state/");
+  const std::optional<Viewer> caller = Viewer::of(server_, request, /*is_admin_port=*/true);
+  const auto audit = [&](AuditOutcome outcome) {
+    AuditLog(server_.log())
+        .write({is_of_state ? AuditTopic::kState : AuditTopic::kSettings,
+                std::string(request.path),
+                {},
+                caller ? caller->name() : "",
+                std::string(request.caller),
+                outcome});
+  };
   // It may be another origin's web page that asks.
-  if (is_from_browser(request)) return {.status = 403, .body = "not from a web page\n"};
-  const std::string password = server_.config().admin.password.get();
-  const std::optional<Credentials> given = Credentials::of(request);
-  if (!password.empty() && !(given && given->has_password(password))) {
-    log(LogLevel::kWarning, "a change without the right admin.password is refused");
+  if (is_from_browser(request)) {
+    audit(AuditOutcome::kDenied);
+    return {.status = 403, .body = "not from a web page\n"};
+  }
+  const std::string_view drain[] = {"RING", "DRAIN"};
+  const std::string_view set[] = {"CONFIG", "SET", "read-consistency", "dc_quorum"};
+  if (!caller || !caller->may_run(is_of_state ? Args(drain) : Args(set))) {
+    log(LogLevel::kWarning, "a change through the admin port is refused");
+    caller ? audit(AuditOutcome::kDenied) : audit_wrong_password(request);
+    if (caller && !caller->name().empty() && Credentials::of(request)) {
+      return {.status = 403,
+              .body = is_of_state ? "expected a user who may run RING DRAIN\n"
+                                  : "expected a user who may run CONFIG SET\n"};
+    }
     return {.status = 401,
-            .body = "expected admin.password, as a bearer token or by basic authentication\n",
+            .body =
+                "expected admin.password, or a user who may administer and its password, by "
+                "basic authentication\n",
             .headers = {{"WWW-Authenticate", "Basic realm=\"dyno\", charset=\"UTF-8\""}}};
   }
   HttpResponse page = admin_change(server_, request.path);
   if (page.status == 200) log(LogLevel::kNotice, "changed through the admin port");
+  audit(page.status == 200 ? AuditOutcome::kOk : AuditOutcome::kFailed);
   return page;
+}
+
+void AdminServer::audit_wrong_password(const HttpRequest& request) const {
+  AuditLog(server_.log())
+      .write({.action = std::string(request.path),
+              .user = Credentials::of(request).value_or(Credentials()).user,
+              .from = std::string(request.caller),
+              .outcome = AuditOutcome::kDenied});
 }
 
 }  // namespace dyno

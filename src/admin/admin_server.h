@@ -2,7 +2,7 @@
 //
 // The two HTTP ports, and who may do what on them. Both serve the pages of admin_pages.h to all.
 // The paths that change something are refused on monitor.listen. On admin.listen they take GET or
-// POST, no browser, and admin.password if that is set; each use is logged with its caller.
+// POST, no browser, and a caller who may administer (viewer.h); each use is in the audit log.
 // Both also serve the console's data (console_data.h), below /console/.
 //
 // Each port has its own thread and connections, so that monitoring cannot keep an operator out.
@@ -32,6 +32,7 @@ class AdminServer final : public ServerCompanion {
   [[nodiscard]] HttpResponse answer(const HttpRequest& request, bool is_read_only);
   [[nodiscard]] HttpResponse console_data(const HttpRequest& request, bool is_read_only);
   [[nodiscard]] HttpResponse change(const HttpRequest& request) const;
+  void audit_wrong_password(const HttpRequest& request) const;
 
   Server& server_;
   std::atomic<bool> is_loading_{true};

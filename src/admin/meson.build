@@ -8,6 +8,7 @@ dyno_server_sources += files(
   'dynomite_pages.cc',
   'event_log.cc',
   'history.cc',
+  'host_check.cc',
   'http_server.cc',
   'info_metrics.cc',
   'joining_ports.cc',

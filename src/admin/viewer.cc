@@ -14,7 +14,7 @@ namespace {
 
 // `address` may have a port.
 bool names_loopback(std::string_view address) {
-  if (address.starts_with("[::1]")) return true;
+  if (address.starts_with("[::1]") || address.starts_with("[::ffff:127.")) return true;
   const std::string_view host = address.substr(0, address.find(':'));
   return host == "localhost" ||
          (host.starts_with("127.") && host.find_first_not_of("0123456789.") == host.npos);
@@ -23,7 +23,8 @@ bool names_loopback(std::string_view address) {
 // A page of another site can make its own name lead here, but not send another as Host. And a
 // proxy on this machine may serve anybody.
 bool is_local(const HttpRequest& request) {
-  return names_loopback(request.caller) && names_loopback(request.header("Host").value_or("")) &&
+  return names_loopback(request.caller) &&
+         names_loopback(request.header("Host").value_or("localhost")) &&
          !request.header("X-Forwarded-For") && !request.header("Forwarded");
 }
 
@@ -63,7 +64,7 @@ std::optional<Viewer> Viewer::of(Server& server, const HttpRequest& request, boo
     return viewer;
   }
   const Acl::UserPtr user = server.acl().find(given->user.empty() ? "default" : given->user);
-  if (user == nullptr) return std::nullopt;
+  if (user == nullptr || server.acl().doubts(user->name())) return std::nullopt;
   viewer.name_ = user->name();
   viewer.rules_ = user->rules();
   // Such a user accepts any password, and the HTTP ports may be open wider than the clients' port.
@@ -82,8 +83,12 @@ bool Viewer::may_see_key(std::string_view name, bool is_cut) const {
 }
 
 bool Viewer::may_see_slow_log() const {
-  if (rules_ == nullptr) return sees_all_;
   const std::string_view words[] = {"SLOWLOG", "GET"};
+  return may_run(words);
+}
+
+bool Viewer::may_run(Args words) const {
+  if (rules_ == nullptr) return sees_all_;
   return rules_->check(*rules_->table->find(words), words).what == AclDenial::What::kNothing;
 }
 

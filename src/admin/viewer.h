@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// What the person at a console may see of users' data: as much as the commands of a user of this
-// node would show.
+// What the caller of an HTTP port may see of users' data, and change: as much as the commands of a
+// user of this node would.
 #pragma once
 
 #include <memory>
@@ -43,6 +43,8 @@ class Viewer {
   // `is_cut`: the name goes on.
   [[nodiscard]] bool may_see_key(std::string_view name, bool is_cut) const;
   [[nodiscard]] bool may_see_slow_log() const;
+  // REQUIRES: the words are those of a command.
+  [[nodiscard]] bool may_run(Args words) const;
 
  private:
   std::string name_;

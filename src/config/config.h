@@ -141,6 +141,7 @@ struct Config {
   struct Admin {
     ConfigText listen;    // empty: none
     ConfigText password;  // empty: none
+    ConfigText hosts;     // joined with spaces
   } admin;
 
   struct Monitor {

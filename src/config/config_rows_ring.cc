@@ -63,7 +63,16 @@ void add_http_rows(std::vector<ConfigRow>& rows, Config& config) {
         .text = &config.admin.password,
         .sensitive = true,
         .doc = "Password for the paths of the admin port that change something, sent as a bearer "
-               "token or by basic authentication with any user name. Empty: none is asked for."},
+               "token or by basic authentication with any user name. A user who may administer "
+               "needs none."},
+       {.name = "admin.hosts",
+        .alias = "admin-hosts",
+        .shape = {.kind = ConfigKind::kList},
+        .fallback = "",
+        .change = ConfigChange::kLive,
+        .text = &config.admin.hosts,
+        .doc = "Public DNS names by which the two HTTP ports are called, such as db.example.com or "
+               "*.example.com. Requests with another one in their Host header are refused."},
        {.name = "monitor.listen",
         .alias = "monitor-listen",
         .shape = {.kind = ConfigKind::kText},

@@ -113,11 +113,11 @@ class PoolTranslator {
     if (words.size() == 2) set("listen", "client.unixsocketperm", std::string(words.back()));
     const bool is_open = !address->host.empty() && !is_loopback_host(address->host);
     if (is_open) {
-      set("listen", "client.protected_mode", "no");
       out_.notices.emplace_back(
-          "as with Dynomite, other machines may connect; client.requirepass sets a password");
+          "unlike with Dynomite, clients of other machines need client.requirepass, or "
+          "client.protected_mode = no");
     }
-    // Clients read the token map there, so it is as open as their own port.
+    // Clients read the token map there, so it listens as widely as their own port.
     const std::string stats = value("stats_listen", is_open ? "0.0.0.0:22222" : "");
     if (!stats.empty()) set("stats_listen", "admin.listen", stats);
   }

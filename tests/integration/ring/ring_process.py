@@ -490,7 +490,7 @@ class RingTest(unittest.TestCase):
     def ask(self, node, path, head=""):
         """Head and body of what the admin port answers."""
         with socket.create_connection(("127.0.0.1", node.admin), timeout=PATIENCE) as link:
-            link.sendall(("GET %s HTTP/1.1\r\nHost: x\r\n%s\r\n" % (path, head)).encode())
+            link.sendall(f"GET {path} HTTP/1.1\r\nHost: localhost\r\n{head}\r\n".encode())
             text = b""
             while part := link.recv(65536):
                 text += part
