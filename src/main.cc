@@ -21,12 +21,12 @@
 #include "engine/base/limits.h"
 #include "engine/memory/span.h"
 #include "protocol/check.h"
-#include "src/acl/acl.h"
 #include "src/admin/admin_server.h"
 #include "src/admin/joining_ports.h"
 #include "src/commands/all_commands.h"
 #include "src/commands/command_page.h"
 #include "src/config/config.h"
+#include "src/config_check.h"
 #include "src/delta_dump.h"
 #include "src/import_program.h"
 #include "src/os/control_group.h"
@@ -69,12 +69,14 @@ void set_stack_of_threads() {
   std::abort();
 }
 
-// The rules in client.acl_file name commands, of which the configuration knows nothing.
-bool are_users_sound(dyno::Config& config, dyno::ConfigTable& table) {
-  const dyno::CommandTable commands = dyno::all_commands();
-  const std::optional<std::string> error = dyno::Acl(commands, config).start(table);
-  if (error) std::fprintf(stderr, "%s\n", error->c_str());
-  return !error;
+// The findings go where the warnings go, so that the output stays one line for scripts.
+int end_check(dyno::Config& config, const dyno::Limits& limits,
+              const dyno::ConfigTable::LoadResult& loaded) {
+  const auto [error, review] = dyno::check_config(config, limits);
+  std::fputs((loaded.err + (error ? *error + "\n" : review)).c_str(), stderr);
+  if (error) return dyno::kExitBadConfig;
+  std::fputs(loaded.out.c_str(), stdout);
+  return 0;
 }
 
 // The kernel shows the memory in which a process got its arguments and its environment.
@@ -103,6 +105,9 @@ bool settle_process(const dyno::Config& config, dyno::Daemon& daemon) {
 
 dyno::RingStart find_own_ring(dyno::Config& config, dyno::ConfigTable& table,
                               const dyno::Limits& limits) {
+  if (const std::optional<std::string> error = dyno::check_config(config, limits).error) {
+    return {.error = *error, .exit_code = dyno::kExitBadConfig};
+  }
   dyno::JoiningPorts ports;
   return dyno::find_ring(config, table, limits, [&] { return ports.open(config); });
 }
@@ -156,7 +161,7 @@ int main(int argc, char** argv) {
   const dyno::ConfigTable::LoadResult loaded =
       table.load({argv + 1, static_cast<size_t>(argc - 1)}, environment);
   hide_from_process_list(loaded.secrets);
-  if (loaded.is_checked && !are_users_sound(config, table)) return dyno::kExitBadConfig;
+  if (loaded.is_checked) return end_check(config, limits, loaded);
   std::fputs(loaded.out.c_str(), stdout);
   std::fputs(loaded.err.c_str(), stderr);
   if (!loaded.serve) return loaded.exit_code;

@@ -1,6 +1,7 @@
 # Sources of src/. Those that the configuration's tests also need are a library of their own.
 dyno_config_sources = files()
 dyno_server_sources = files(
+  'config_check.cc',
   'delta_dump.cc',
   'import_program.cc',
   'main.cc',

@@ -15,6 +15,7 @@
 
 #include "engine/base/stats.h"
 #include "engine/execution/command.h"
+#include "engine/execution/command_names.h"
 #include "engine/execution/context.h"
 #include "engine/execution/executor.h"
 #include "engine/execution/key_locks.h"
@@ -121,7 +122,8 @@ class KeyCommands : public ScriptCommands {
   }
 
   [[nodiscard]] Check check(Args args) const noexcept override {
-    const CommandSpec* spec = context_.executor.commands().find(args);
+    std::vector<std::string_view> renamed;
+    const CommandSpec* spec = find_called(&args, &renamed);
     if (spec == nullptr || spec->body == nullptr) return Check::kUnknown;
     if (!is_limited(context_.session)) return Check::kAllowed;
     if (!spec->has_arity(args)) return Check::kWrongArity;
@@ -139,13 +141,27 @@ class KeyCommands : public ScriptCommands {
   }
   void mark_busy() { context_.executor.mark_busy(context_, busy_with()); }
 
+  // Gives `*args` the command's true name; they may then lie in `*renamed`.
+  [[nodiscard]] const CommandSpec* find_called(Args* args,
+                                               std::vector<std::string_view>* renamed) const {
+    if (command_names.has_changes()) [[unlikely]] {
+      const std::optional<std::string_view> name = command_names.true_name(args->front());
+      if (!name) return nullptr;
+      renamed->assign(args->begin(), args->end());
+      renamed->front() = *name;
+      *args = *renamed;
+    }
+    return context_.executor.commands().find(*args);
+  }
+
   [[nodiscard]] bool run_command(Args args, Reply& reply) {
     // Lua looks only after many instructions, and each command may wait for the disk.
     if (!run_.why_end().empty()) return false;
     // Most scripts have ended before the clock is read for this.
     constexpr uint32_t kCommandsPerLook = 16;
     if (ran_ % kCommandsPerLook == kCommandsPerLook - 1) note_progress();
-    const CommandSpec* spec = context_.executor.commands().find(args);
+    std::vector<std::string_view> renamed;
+    const CommandSpec* spec = find_called(&args, &renamed);
     std::string refusal = refuse(spec, args);
     if (context_.begins_anew) return false;
     if (!refusal.empty()) {

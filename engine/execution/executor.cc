@@ -7,6 +7,7 @@
 #include "engine/base/error_counts.h"
 #include "engine/base/stats.h"
 #include "engine/execution/blocking.h"
+#include "engine/execution/command_names.h"
 #include "engine/execution/lock_set.h"
 #include "engine/execution/permissions.h"
 #include "engine/execution/subcommands.h"
@@ -29,17 +30,6 @@ uint64_t cycles() {
 #else
   return static_cast<uint64_t>(std::chrono::steady_clock::now().time_since_epoch().count());
 #endif
-}
-
-std::string unknown_command(Args args) {
-  std::string text =
-      "ERR unknown command '" + std::string(echo(args[0])) + "', with args beginning with: ";
-  size_t start = text.size();
-  for (size_t i = 1; i < args.size() && text.size() - start < kEchoBytesMax; ++i) {
-    size_t left = kEchoBytesMax - (text.size() - start);
-    text += "'" + std::string(echo(args[i].substr(0, left))) + "' ";
-  }
-  return text;
 }
 
 std::string wrong_number_of_arguments(const std::string& name) {

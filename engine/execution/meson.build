@@ -1,6 +1,7 @@
 engine_sources += files(
   'blocking.cc',
   'command.cc',
+  'command_names.cc',
   'context.cc',
   'deadline.cc',
   'executor.cc',

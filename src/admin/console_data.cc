@@ -7,6 +7,7 @@
 #include "engine/base/system_clock.h"
 #include "protocol/words.h"
 #include "src/admin/json_writer.h"
+#include "src/config/setup_review.h"
 #include "src/peers/ring_node.h"
 #include "src/server/server.h"
 
@@ -116,6 +117,9 @@ std::string overview_json(Server& server, const RingRecord& record) {
     json.add("read_level", to_lower(level_name(levels.read.get())));
     json.add("write_level", to_lower(level_name(levels.write.get())));
   }
+  json.name("review").open('{');
+  for (const SetupFinding& finding : all_setup_findings()) json.add(finding.name, finding.text);
+  json.close('}');
   add_events(record.events, ring == nullptr ? std::vector<PeerAddress>() : ring->addresses(), json);
   return json.close('}').text();
 }

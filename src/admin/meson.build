@@ -36,6 +36,7 @@ dyno_server_sources += custom_target(
     'console/page.html',
     'console/parts.js',
     'console/picture.js',
+    'console/review.js',
     'console/ring.js',
     'console/slow_page.js',
   ),

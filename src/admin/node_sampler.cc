@@ -9,6 +9,8 @@
 #include "engine/keyspace/shown_keys.h"
 #include "protocol/number.h"
 #include "src/commands/info.h"
+#include "src/commands/info_section.h"
+#include "src/config/setup_review.h"
 #include "src/os/control_group.h"
 #include "src/peers/ring_node.h"
 #include "src/server/server.h"
@@ -77,6 +79,7 @@ CommandStats::Sum growth(const CommandStats::Sum& from, CommandStats::Sum to) {
 
 NodeSampler::NodeSampler(Server& server)
     : server_(server),
+      snapshot_ms_(last_snapshot_ms(server.config())),
       cores_(usable_cores()),
       disk_(server.config().storage.mode == StorageMode::kOff
                 ? nullptr
@@ -110,6 +113,7 @@ NodeSampler::Reading NodeSampler::read() {
   add("cores_max", cores_);
   add("threads", server_.threads().all().size());
   if (RingNode* ring = server_.ring()) add("held_writes", ring->figure_exchange().own_writes());
+  add_findings(&reading.gauges);
   reading.counts["cores"] = process_seconds();
   for (const CommandSpec& spec : server_.commands().all()) {
     const CommandStats& stats = server_.reporter().stats();
@@ -118,6 +122,19 @@ NodeSampler::Reading NodeSampler::read() {
     add_crossings(spec, &reading.counts);
   }
   return reading;
+}
+
+void NodeSampler::add_findings(Figures* gauges) {
+  const SharedTopology topology = server_.ring() == nullptr ? nullptr : server_.ring()->topology();
+  const Snapshots::State backups = state_of_backups(server_);
+  const SetupFacts facts{.is_of_ring = topology != nullptr,
+                         .topology = topology.get(),
+                         .has_password = server_.acl().requires_password(),
+                         .has_memory_limit = server_.limits().maxmemory_bytes != 0,
+                         .backup_ms = backups.count == 0 ? snapshot_ms_ : backups.saved_ms};
+  for (const SetupFinding& finding : all_setup_findings()) {
+    if (finding.applies(server_.config(), facts)) (*gauges)[finding.name] = 1;
+  }
 }
 
 // As "split:MGET" and "crossing:EXEC".

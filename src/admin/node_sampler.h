@@ -49,9 +49,11 @@ class NodeSampler {
 
   [[nodiscard]] Reading read();
   void add_crossings(const CommandSpec& spec, Figures* counts);
+  void add_findings(Figures* gauges);
   [[nodiscard]] static Recent between(const Reading& from, const Reading& to);
 
   Server& server_;
+  const int64_t snapshot_ms_;  // The last one before the start.
   const double cores_;
   const std::unique_ptr<DiskSpace> disk_;  // Null if the node uses none.
   std::set<std::string> names_;            // Of the figures that are named after commands.

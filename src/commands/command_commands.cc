@@ -3,6 +3,7 @@
 // COMMAND: the command table, shown to clients.
 #include <bit>
 
+#include "engine/execution/command_names.h"
 #include "protocol/contains.h"
 #include "protocol/glob.h"
 #include "protocol/words.h"
@@ -204,7 +205,7 @@ void reply_docs(Context& c, const CommandSpec& spec) {
 std::vector<const CommandSpec*> top_level(const CommandTable& table) {
   std::vector<const CommandSpec*> found;
   for (const CommandSpec& spec : table.all()) {
-    if (!is_subcommand(spec)) found.push_back(&spec);
+    if (!is_subcommand(spec) && command_names.is_listed(spec)) found.push_back(&spec);
   }
   return found;
 }
@@ -220,7 +221,7 @@ void command_info(Context& c) {
   c.reply.array(c.args.size() - 2);
   for (std::string_view name : c.args.subspan(2)) {
     const CommandSpec* spec = c.executor.commands().find_name(name);
-    spec == nullptr ? c.reply.null() : reply_info(c, *spec);
+    spec == nullptr || !command_names.is_listed(*spec) ? c.reply.null() : reply_info(c, *spec);
   }
 }
 
@@ -229,7 +230,7 @@ void command_docs(Context& c) {
   if (c.args.size() == 2) specs = top_level(c.executor.commands());
   for (std::string_view name : c.args.subspan(2)) {
     const CommandSpec* spec = c.executor.commands().find_name(name);
-    if (spec != nullptr) specs.push_back(spec);
+    if (spec != nullptr && command_names.is_listed(*spec)) specs.push_back(spec);
   }
   c.reply.map(specs.size());
   for (const CommandSpec* spec : specs) reply_docs(c, *spec);
@@ -261,6 +262,9 @@ void command_list(Context& c) {
   } else {
     return c.error(errors::kSyntax);
   }
+  std::erase_if(names, [&](const std::string& name) {
+    return !command_names.is_listed(*table.find_name(name));
+  });
   c.reply.array(names.size());
   for (const std::string& name : names) c.reply.bulk(name);
 }

@@ -22,7 +22,7 @@ constexpr std::string_view kHelp =
     "                   --port 7000 --bind 127.0.0.1 ::1 --appendonly yes --save 60 1\n"
     "  --florida-url URL\n"
     "                   with a dynomite.yml, ask this Florida service for the seeds\n"
-    "  --check-config   print every error of the configuration, or that there is none, and exit\n"
+    "  --check-config   print the errors of the configuration, review it for production, and exit\n"
     "  --show-config    print the settings in force and where each comes from, and exit\n"
     "  --print-config   print all keys with their docs and defaults as a TOML file, and exit\n"
     "  --print-commands print all commands as a Markdown page, and exit\n"

@@ -73,7 +73,7 @@ void ConfigTable::load_flags(const CommandLine& line, ConfigLoad& load) {
                    load);
       continue;
     }
-    if (lower == "user" || is_sensitive(name_in_redis(lower))) {
+    if (lower == "user" || lower == "rename-command" || is_sensitive(name_in_redis(lower))) {
       load.secrets.insert(load.secrets.end(), values.begin(), values.end());
     }
     load_translation(load.redis.read_flag({place, lower, {values.begin(), values.end()}}), load);

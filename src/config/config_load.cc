@@ -25,7 +25,7 @@
 #include "src/config/config_file.h"
 #include "src/config/config_rows.h"
 #include "src/config/config_typos.h"
-#include "src/config/listen_address.h"
+#include "src/config/peer_secrets.h"
 #include "src/config/ring_membership.h"
 #include "src/config/text_file.h"
 
@@ -64,14 +64,6 @@ std::string what_was_given(const ConfigRow& row, const ConfigSource& source) {
   if (source.quoted) return "; got " + shown_in_quotes(source.text);
   return "; got " +
          (source.text.empty() ? "nothing" : as_utf8(source.text.substr(0, kShownBytesMax)));
-}
-
-std::optional<std::string> warn_of_open_admin_port(const Config::Admin& admin) {
-  const std::optional<ListenAddress> address = parse_listen_address(admin.listen.get());
-  if (!address || address->host.empty() || is_loopback_host(address->host)) return std::nullopt;
-  if (!admin.password.empty()) return std::nullopt;
-  return "admin.listen is open beyond loopback without admin.password: whoever reaches it can stop "
-         "this node from serving; set the password, or use monitor.listen for monitoring";
 }
 
 std::string tell_ignored(std::span<const std::string> names) {
@@ -174,8 +166,8 @@ ConfigTable::LoadResult ConfigTable::load(std::span<const char* const> args,
   // Settings that contradict each other are shown too: their origins help to mend them.
   if (load.errors.empty() && line.show_config) result.out = show_in_force(load);
   if (load.errors.empty()) load.errors = check_together(config_);
-  for (const auto& warning : {warn_of_loneliness(), warn_of_open_admin_port(config_.admin)}) {
-    if (warning && load.errors.empty()) load.warnings.push_back(*warning);
+  if (const auto warning = warn_of_loneliness(); warning && load.errors.empty()) {
+    load.warnings.push_back(*warning);
   }
   result.serve = load.errors.empty() && !line.check_config && !line.show_config;
   if (result.serve) {

@@ -27,6 +27,7 @@ dyno_config_sources += files(
   'redis_translator.cc',
   'ring_membership.cc',
   'ring_settings.cc',
+  'setup_review.cc',
   'toml_text.cc',
   'transfer_values.cc',
   'yaml_pool.cc',

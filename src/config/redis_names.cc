@@ -19,8 +19,8 @@ constexpr std::string_view kMeaningless =
     "array-slice-size array-sparse-kmax array-sparse-kmin availability-zone "
     "commandlog-large-reply-max-len commandlog-large-request-max-len commandlog-reply-larger-than "
     "commandlog-request-larger-than crash-log-enabled crash-memcheck-enabled disable-thp "
-    "dual-channel-replication-enabled enable-module-command enable-protected-configs "
-    "events-per-io-thread extended-redis-compatibility hide-user-data-from-log "
+    "dual-channel-replication-enabled enable-module-command "
+    "events-per-io-thread extended-redis-compatibility "
     "ignore-warnings key-load-delay "
     "key-memory-histograms list-max-ziplist-entries list-max-ziplist-value locale-collate "
     "log-timestamp-format lookahead lua-replicate-commands max-new-connections-per-cycle "
@@ -53,9 +53,6 @@ constexpr UnkeptPromise kUnkeptPromises[] = {
     {"import-mode", "no", "keys expire during an import; use replicaof to import"},
     {"loadmodule", "", "there are no modules; keep their keys in Redis, or use Lua functions"},
     {"rdma-port", "0", "there is no RDMA; use port"},
-    {"rename-command", "",
-     "commands keep their names; deny them by ACL, as in: user default on >PASSWORD ~* &* +@all "
-     "-flushall"},
     {"sentinel", "", "there is no Sentinel; use a ring (ring.seeds), which fails over by itself"},
     {"server-cpulist", "", kNoPinning},
     {"shutdown-on-sigint", "default", kOneShutdown},

@@ -103,6 +103,8 @@ void RedisTranslator::read(const RedisDirective& directive, Translation& out) {
       all.assign(parts.begin(), parts.end());
     }
     users_.push_back({place, all.front(), {all.begin() + 1, all.end()}});
+  } else if (name == "rename-command") {
+    read_renaming(directive, out);
   } else if (name == "supervised") {
     // systemd is notified whenever it asks for that.
     if (is_word(text, "no") || is_word(text, "auto") || is_word(text, "systemd")) return;
@@ -116,6 +118,18 @@ void RedisTranslator::read(const RedisDirective& directive, Translation& out) {
          .words = takes_several_words(name) && !words.empty() ? 1 : words.size()});
     if (!path.empty() && !text.empty()) paths_.push_back({place, std::string(path), text});
   }
+}
+
+void RedisTranslator::read_renaming(const RedisDirective& directive, Translation& out) {
+  const std::vector<std::string>& words = directive.words;
+  const std::string item = words.size() == 2 ? words[0] + "=" + words[1] : "";
+  if (item.empty() || item.find_first_of(", ") != item.npos) {
+    return out.refuse(directive.place, directive.name,
+                      "expected a command and its new name, without spaces and commas; \"\" as "
+                      "the new name switches it off");
+  }
+  renamed_ += item + " ";
+  out.set(directive.place, "client.rename_commands", renamed_);
 }
 
 bool RedisTranslator::read_persistence(const RedisDirective& directive, Translation& out) {

@@ -44,6 +44,7 @@ class RedisTranslator {
 
  private:
   void read(const RedisDirective& directive, Translation& out);
+  void read_renaming(const RedisDirective& directive, Translation& out);
   // False if the directive is none of theirs.
   [[nodiscard]] bool read_persistence(const RedisDirective& directive, Translation& out);
   [[nodiscard]] bool read_homonym(const RedisDirective& directive, Translation& out);
@@ -64,6 +65,7 @@ class RedisTranslator {
   std::optional<std::string> cluster_enabled_;  // Likewise a place.
   std::vector<TranslatedSetting> paths_;        // Redis takes them as relative to `dir`.
   std::vector<ConfiguredUser> users_;
+  std::string renamed_;  // As client.rename_commands has them.
 };
 
 }  // namespace dyno

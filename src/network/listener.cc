@@ -283,7 +283,7 @@ std::optional<std::string> Listener::listen_to_peers(const std::string& text) {
   if (!is_safe && !is_loopback_host(address->host)) {
     loop_->reception.log.write(
         LogLevel::kWarning,
-        "links between nodes are not all encrypted and authenticated: set "
+        "links between nodes are not all encrypted: set "
         "peer.encrypt = all, or keep the peer port inside a network that you "
         "trust",
         {{"listen", text}});

@@ -9,6 +9,7 @@
 #include "engine/base/error_counts.h"
 #include "engine/base/system_clock.h"
 #include "engine/execution/blocking.h"
+#include "engine/execution/command_names.h"
 #include "engine/keyspace/reclaimer.h"
 #include "engine/memory/memory.h"
 #include "engine/types/element_prefetch.h"
@@ -18,6 +19,7 @@
 #include "src/network/client_placement.h"
 #include "src/peers/catalog_keeper.h"
 #include "src/peers/lane_driver.h"
+#include "src/peers/request_text.h"
 #include "src/peers/ring_node.h"
 #include "src/peers/written_frames.h"
 #include "src/routing/ring_gate.h"
@@ -301,6 +303,9 @@ void NetworkThread::run_request(Request request) {
     context_.client_log.log_http(client);
     return close(client, CloseReason::kProtocol);
   }
+  if (command_names.has_changes() && !args.empty() && !client.is_internal) [[unlikely]] {
+    if (!take_true_name(request, args)) return;
+  }
   if (context_.replica_mode.get() != ReplicaMode::State::kOff && !args.empty()) [[unlikely]] {
     if (replica_mode_takes(request, args)) return;
   }
@@ -365,10 +370,25 @@ bool NetworkThread::replica_mode_takes(const Request& request, Args args) {
 
 void NetworkThread::refuse(const Request& request, const CommandSpec& spec,
                            std::string_view error) {
+  context_.executor.observer()->on_rejected(spec);
+  refuse(request, error);
+}
+
+bool NetworkThread::take_true_name(Request& request, Args args) {
+  const std::optional<std::string_view> name = command_names.true_name(args[0]);
+  if (!name) {
+    refuse(request, unknown_command(args));
+    return false;
+  }
+  request.is_renamed = *name != args[0];
+  batch_args_[request.first_arg] = *name;
+  return true;
+}
+
+void NetworkThread::refuse(const Request& request, std::string_view error) {
   Client& client = *request.client;
   client.reply_begun = client.out.size();
   client.multi_failed |= client.in_multi;
-  context_.executor.observer()->on_rejected(spec);
   count_error(error);
   client.reply.error(error);
   client.parsed -= request.size;
@@ -378,6 +398,11 @@ void NetworkThread::refuse(const Request& request, const CommandSpec& spec,
 bool NetworkThread::ring_takes(const Request& request, Args args) {
   Client& client = *request.client;
   std::string_view bytes = client.in.view().substr(0, request.size);
+  std::string with_true_name;
+  if (request.is_renamed) [[unlikely]] {
+    append_request(&with_true_name, {args.begin(), args.end()});
+    bytes = with_true_name;
+  }
   const KeyHash* hash = request.prefetched ? &request.prefetch.hash : nullptr;
   Tracking::ExecKeys queued;
   if (client.tracks_keys) [[unlikely]]

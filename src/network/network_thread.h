@@ -151,6 +151,7 @@ class NetworkThread final : public LaneHost {
     Executor::Prefetch prefetch;
     bool prefetched;
     bool is_fetched = false;  // prefetch_stamps() has seen to all that its key needs.
+    bool is_renamed = false;  // Its bytes have another name than its first argument.
   };
 
   // Thrown by the thread whose loop was taken over, to unwind the loop's frames.
@@ -205,6 +206,9 @@ class NetworkThread final : public LaneHost {
   // True when the request is refused, since the node's data comes from elsewhere.
   [[nodiscard]] bool replica_mode_takes(const Request& request, Args args);
   void refuse(const Request& request, const CommandSpec& spec, std::string_view error);
+  void refuse(const Request& request, std::string_view error);
+  // Gives the request its command's true name. False if it is refused instead.
+  [[nodiscard]] bool take_true_name(Request& request, Args args);
   // True when the ring handles the request, or the request has to wait.
   [[nodiscard]] bool ring_takes(const Request& request, Args args);
   // Takes back the reply that was just written, until the nodes that are up have its change.

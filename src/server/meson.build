@@ -1,4 +1,5 @@
 dyno_server_sources += files(
+  'access_rules.cc',
   'command_reporter.cc',
   'data_directory.cc',
   'founder_recall.cc',

@@ -15,6 +15,7 @@
 #include "src/acl/secrets.h"
 #include "src/network/loop_drivers.h"
 #include "src/peers/ring_node.h"
+#include "src/server/access_rules.h"
 #include "src/server/founder_recall.h"
 #include "src/server/page_keeper.h"
 #include "src/server/resume_watch.h"
@@ -130,6 +131,7 @@ int Server::run(ServerCompanion& companion) {
                "client.requirepass has no effect: the configured default user is off, "
                "or has nopass or other passwords");
   }
+  guard_peer_port(config_, config_table_, acl_, [this] { return ring_ != nullptr; });
   systemd_.await([] { return "opening the data"; });
   auto error = judge_clock(!membership_.alone || config_.storage.mode == StorageMode::kDurable);
   if (!error) error = AuditLog(log_).open();

@@ -58,6 +58,7 @@ function node_page({ ring, history }, number) {
     node.tasks.length > 0 && section('Tasks', null,
       h('div.picture.card', node.tasks.map(task => task_row(ring, node, task)))),
     chart_section(ring, history, events, usual_charts(ring, () => '')),
+    review_section(ring, [node]),
     h('div.pair', section('Details', null, node_facts(ring, node)),
       section('Events', null, event_list(ring, events.slice(-10))))];
 }

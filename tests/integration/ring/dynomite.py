@@ -161,19 +161,19 @@ def seeds_from_florida_and_a_hash_tag(folder):
     same(nodes[0].page("/REST/v1/admin/cluster_describe")[0]["hashtag"], "{}")
 
     name = nodes[0].write(folder, more)
-    for wrong, why in (url + "/x", "503"), ("http://127.0.0.1:%d" % free_port(), "refused"):
-        done = folder.run("-t", "-c", name, "--florida-url", wrong)
-        same(done.returncode, 1)
-        require(wrong in done.stderr and why in done.stderr, done.stderr)
-    florida.seeds = ""
-    done = folder.run("-t", "-c", name, "--florida-url", url + SEEDS_PATH)
-    require(done.returncode == 1 and "the list is empty" in done.stderr, done.stderr)
+    florida.asked = 0
+    for flag in "--check-config", "--show-config":
+        done = folder.run(flag, "-c", name, "--florida-url", url + SEEDS_PATH)
+        require(done.returncode == 0 and "only a start asks Florida" in done.stderr, done.stderr)
+        require("three racks" not in done.stderr, done.stderr)
+    same(florida.asked, 0)
 
 
 def a_single_node_has_a_map_and_figures(folder):
     node = Node("r1", 101134286)
     node.peer_host = "0.0.0.0"  # Clients need a real address.
-    node.launch(folder, "", "--storage-mode", "durable")
+    flags = "--storage-mode", "durable", "--peer-secret", "s" * 16
+    node.launch(folder, "", *flags)
     await_ring(folder, [node])
     server = {"name": "127.0.0.1", "host": "127.0.0.1", "port": node.peer, "token": 101134286}
     rack = {"name": "r1", "servers": [server]}
@@ -189,8 +189,7 @@ def a_single_node_has_a_map_and_figures(folder):
     require(info["latency_max"] >= info["latency_95th"] > 0 and info["timestamp"] > 0, info)
     same([info["dyn_o_mite"]["client_" + it] for it in ("connections", "write_requests")], [1, 1])
     folder.stop(node.process)
-    name = node.write(folder, "  hash_tag: '{}'\n")
-    done = folder.run(name, "--storage-mode", "durable", "--storage-path", node.port)
+    done = folder.run(node.write(folder, "  hash_tag: '{}'\n"), *flags, "--storage-path", node.port)
     require(done.returncode == 1 and "it is of another node" in done.stderr, done.stderr)
 
 

@@ -121,18 +121,17 @@ class AddressTest(unittest.TestCase):
         words = local_ring.SERVER + ["--check-config", *words]
         return subprocess.run(words, capture_output=True, text=True, check=False)
 
-    def test_an_open_admin_port_without_a_password_is_warned_of(self):
-        for words, is_warned in (
+    def test_an_open_admin_port_is_a_finding(self):
+        for words, is_found in (
             (["--admin-listen=*:22222"], True),
             (["--admin-listen=[::]:22222", "--requirepass=x"], True),
-            (["--admin-listen=*:22222", "--admin-password=x"], False),
             (["--admin-listen=[::1]:22222"], False),
             (["--admin-listen=", "--monitor-listen=*:9121"], False),
             ([], False),
         ):
             done = self.check(*words)
             self.assertEqual(done.returncode, 0)
-            self.assertEqual("without admin.password" in done.stderr, is_warned, words)
+            self.assertEqual("An open port: admin.listen" in done.stderr, is_found, words)
 
     def test_a_monitoring_port_that_cannot_be_opened_stops_the_start(self):
         self.assertIn("such as 127.0.0.1:9121", self.check("--monitor-listen=9121").stderr)

@@ -132,7 +132,8 @@ class Cases:
         seeds = ['"h%d:1:r2:dc1:%d"' % (i % nodes, (i << 32) // count) for i in range(count)]
         self.write('[ring]\nrack = "r1"\nseeds = [%s]\n' % ",\n".join(seeds))
         words = self.server + ["--check-config", "--config", self.path]
-        same(subprocess.run(words, capture_output=True, check=False).stderr, b"")
+        said = subprocess.run(words, capture_output=True, check=True).stderr
+        same([line for line in said.splitlines() if not line.startswith(b"review: ")], [])
 
     def case_wrong_section(self):
         self.refused_file("[clinet]\n", ":1:1: unknown section [clinet]", "[client]?")

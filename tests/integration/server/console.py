@@ -123,7 +123,7 @@ class AccessTest(unittest.TestCase):
     def test_who_sees_names_and_arguments(self):
         monitor = free_port()
         options = ["--monitor-listen=127.0.0.1:%d" % monitor, "--slowlog-log-slower-than=0"]
-        with local_ring.Ring(racks=1, options=options) as ring:
+        with local_ring.Ring(racks=1, options=options + local_ring.WITH_SECRET) as ring:
             admin = ring.nodes[0].admin
             with ring.client(ring.nodes[0]) as client:
                 client.must("MSET", "open:1", "argument", "closed:1", "argument")
@@ -142,7 +142,7 @@ class AccessTest(unittest.TestCase):
                 everything = ["open:1", "closed:1", "argument"]
                 self.assertEqual(seen(admin), everything)
                 self.assertEqual(seen(monitor), [])
-                self.assertEqual(seen(admin, Host="127.0.0.1.example"), [])
+                self.assertEqual(seen(admin, Host="proxy"), [])
                 self.assertEqual(seen(admin, Forwarded="for=192.0.2.1"), [])
                 self.assertEqual(seen(monitor, **signed(b"app", b"pw")), ["open:1"])
                 is_refused(monitor, **signed(b"app", b"wrong"))
@@ -216,6 +216,8 @@ class PageTest(unittest.TestCase):
         self.assertRegex(self.row_of(last), r"Normal for \d+ \w+ \d\.\d.* of 200 MiB")
         self.assertIn(EVIL, self.row_of(last))
         self.assertEqual(len(page.texts(".range")), 4)
+        page.await_text("Fewer than three racks", ".review")
+        page.await_text("Set memory.maxmemory. At " + address(first), ".review")
 
         def has_requests_of_last():
             history = data(first.admin, "history")
@@ -326,7 +328,9 @@ class PageTest(unittest.TestCase):
             self.page.open(url_of(port))
             self.page.await_text("127.0.0.1:%d Normal" % server.port, "h1")
             self.page.await_text("Requests per second", ".chart")
-            self.assertNotRegex(self.page.texts("body")[0], "replica|ring|rack|undefined")
+            self.page.await_text("No memory limit", ".review")
+            rest = self.page.texts("body")[0].replace(self.page.texts(".review")[0], "")
+            self.assertNotRegex(rest, "replica|ring|rack|undefined")
             self.page.click("[href='#/slow']")
             self.page.await_text("There are no keys in memory", "main")
 

@@ -135,7 +135,7 @@ TEST_CASE("a directive that cannot be kept, or read, is refused with its line") 
   CHECK(error("bind 127.0.0.1:6379").starts_with("FILE:2: bind: expected addresses without"));
   CHECK(error("# a\rport 1").ends_with("found CR alone\n"));
   CHECK(error("save 60").starts_with("FILE:2: rdb.save: expected pairs"));
-  CHECK(error("rename-command FLUSHALL \"\"").find("deny them by ACL") != std::string::npos);
+  CHECK(error("rename-command FLUSHALL").find("and its new name") != std::string::npos);
   CHECK(error("cluster-enabled yes").find("use ring.seeds") != std::string::npos);
   CHECK(error("tls-key-file-pass secret").find("secret") == std::string::npos);
   CHECK(error("min-replicas-to-write 1") ==
@@ -165,7 +165,7 @@ TEST_CASE("a node of Dynomite begins behind the token before its own") {
   CHECK(loaded.get("ring.timeout") == "5000");
   CHECK(loaded.get("read-consistency") == "dc_quorum");
   CHECK(loaded.get("protected-mode") == "yes");
-  CHECK(Loaded("p:\n  listen: 0.0.0.0:1\n  tokens: 0\n", {}).get("protected-mode") == "no");
+  CHECK(Loaded("p:\n  listen: 0.0.0.0:1\n  tokens: 0\n", {}).get("protected-mode") == "yes");
 }
 
 TEST_CASE("clients get the last token of each range") {
