@@ -8,6 +8,7 @@
 #include <cstdint>
 #include <string_view>
 #include <vector>
+#include "protocol/database.h"
 
 namespace dyno {
 
@@ -114,13 +115,16 @@ struct Diagnosis {
     void visit(auto& codec) { codec(at_s, duration_us, name, words, client); }
   };
   struct Key {
-    uint8_t db = 0;
+    DatabaseIndex db = 0;
     std::string_view name;  // Its first kNameBytesMax bytes.
     bool is_cut = false;
     std::string_view kind;  // Of a hot key its latest command, of a large one its type.
     double size = 0;        // Commands per second, or bytes.
     uint64_t length = 0;    // Of a large key: its elements.
-    void visit(auto& codec) { codec(db, name, is_cut, kind, size, length); }
+    void visit(auto& codec) {
+      codec.database(db);
+      codec(name, is_cut, kind, size, length);
+    }
   };
   struct Setting {
     std::string_view name;

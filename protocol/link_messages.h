@@ -33,6 +33,9 @@ enum Feature : uint64_t {
   kTellsFigures = 8192,       // Exchanges the messages of figure_messages.h.
   kChangesMembers = 16384,    // Knows the messages of change_messages.h.
   kTakesSparseLinks = 32768,  // Does not count on a link from each lane, and knows kPaceTag.
+
+  kKnowsFurtherDatabases = 1 << 24,  // Reads the numbers of all databases (database.h).
+  kHasFurtherDatabases = 1 << 25,    // Has had keys there, or has learnt that all nodes know them.
 };
 
 // The dialer's first message on a link. The acceptor answers with the same struct as a kWelcome, or

@@ -12,6 +12,7 @@
 #include <type_traits>
 #include <vector>
 
+#include "protocol/database.h"
 #include "protocol/peer_message.h"
 
 namespace dyno {
@@ -29,6 +30,7 @@ class BodyWriter {
   // Extensions, after all fields.
   void rest(std::string_view extensions) { out_->append(extensions); }
   void require(bool /*holds*/) const {}
+  void database(DatabaseIndex db) { append_database(db, out_); }
 
  private:
   template <class Number>
@@ -67,6 +69,10 @@ class BodyReader {
   void rest(std::string_view& extensions) const { extensions = rest_; }
   // Refuses the body unless something holds of the fields read so far.
   void require(bool holds) { good_ = good_ && holds; }
+  void database(DatabaseIndex& db) {
+    db = take_database(&rest_).value_or(kDatabaseCount);
+    require(db < kDatabaseCount);
+  }
   // True if all fields were there and only extensions with skippable tags follow.
   [[nodiscard]] bool finish() {
     constexpr uint8_t kSkippedTags = 128;

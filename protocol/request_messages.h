@@ -15,11 +15,11 @@
 namespace dyno {
 
 struct KeyName {
-  uint8_t db = 0;
+  DatabaseIndex db = 0;
   std::string_view key;
   void visit(auto& codec) {
-    codec(db, key);
-    codec.require(db < kDatabaseCount);
+    codec.database(db);
+    codec(key);
   }
 };
 

@@ -21,6 +21,8 @@
 #include <string_view>
 #include <vector>
 
+#include "protocol/database.h"
+
 namespace dyno {
 
 #ifdef DYNO_FEW_SLOTS
@@ -30,9 +32,6 @@ inline constexpr uint32_t kSlotBits = 6;
 inline constexpr uint32_t kSlotBits = 14;
 #endif
 inline constexpr uint32_t kSlotCount = 1u << kSlotBits;
-
-// A key has the same slot in all of them.
-inline constexpr int kDatabaseCount = 16;
 
 using Token = uint32_t;
 using SlotIndex = uint16_t;

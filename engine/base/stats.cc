@@ -34,6 +34,16 @@ ThreadStats*& thread_stats() {
 
 }  // namespace
 
+int64_t DatabaseCounters::sum() const {
+  int64_t sum = 0;
+  for (int db = 0, end = groups_.end(); db < end; db += kFirstDatabaseCount) {
+    const Group* group = groups_.find(db);
+    if (group == nullptr) continue;
+    for (const Counter& each : *group) sum += each.get();
+  }
+  return sum;
+}
+
 ThreadStats& stats() {
   return *thread_stats();
 }

@@ -8,6 +8,7 @@
 #include <atomic>
 #include <cstdint>
 
+#include "engine/base/database_groups.h"
 #include "protocol/token.h"
 
 namespace dyno {
@@ -25,10 +26,25 @@ class Counter {
   std::atomic<int64_t> value_{0};
 };
 
+// A Counter for each physical database.
+class DatabaseCounters {
+ public:
+  void add(int db, int64_t delta = 1) { groups_.of(db)[place_in_group(db)].add(delta); }
+  [[nodiscard]] int64_t get(int db) const {
+    const Group* group = groups_.find(db);
+    return group == nullptr ? 0 : (*group)[place_in_group(db)].get();
+  }
+  [[nodiscard]] int64_t sum() const;
+
+ private:
+  using Group = std::array<Counter, kFirstDatabaseCount>;
+  DatabaseGroups<Group> groups_;
+};
+
 struct alignas(64) ThreadStats {
-  std::array<Counter, kDatabaseCount> keys;       // Keys in each physical database.
-  std::array<Counter, kDatabaseCount> deadlines;  // Those of them that will expire.
-  Counter cold_keys;                              // Those whose values are on disk.
+  DatabaseCounters keys;
+  DatabaseCounters deadlines;  // Those of them that will expire.
+  Counter cold_keys;           // Those whose values are on disk.
   Counter commands;
   Counter keyspace_hits;
   Counter keyspace_misses;

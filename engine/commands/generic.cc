@@ -12,6 +12,7 @@
 #include "engine/base/stats.h"
 #include "engine/execution/command.h"
 #include "engine/execution/context.h"
+#include "engine/execution/executor.h"
 #include "engine/keyspace/access_clock.h"
 #include "engine/keyspace/value.h"
 #include "engine/paging/pager.h"
@@ -149,8 +150,8 @@ void renamenx(Context& c) {
 std::optional<int> read_db(Context& c, std::string_view text) {
   auto db = read_int(c, text);
   if (!db) return std::nullopt;
-  if (*db < 0 || *db >= c.limits.databases) {
-    c.error(errors::kDbRange);
+  if (const std::string refusal = c.executor.refuse_database(*db); !refusal.empty()) {
+    c.error(refusal);
     return std::nullopt;
   }
   return c.keyspace.physical_db(*db);

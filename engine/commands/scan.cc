@@ -155,6 +155,7 @@ uint64_t scan_some(Context& c, const ScanOptions& options, uint64_t cursor, Repl
       last_slot = *only;
     }
   }
+  if (c.db >= c.keyspace.database_end()) return 0;
   // A small database is returned in one call, however sparse its slots are.
   bool whole = c.keyspace.key_count(c.session.db) <= options.count;
   int64_t visited = 0;
@@ -410,7 +411,7 @@ void swapdb(Context& c) {
   auto second = parse_int64(c.args[2]);
   if (!is_int(second)) return c.error("ERR invalid second DB index");
   for (int64_t db : {*first, *second}) {
-    if (db < 0 || db >= c.limits.databases) return c.error(errors::kDbRange);
+    if (const std::string why = c.executor.refuse_database(db); !why.empty()) return c.error(why);
   }
   auto a = static_cast<int>(*first);
   auto b = static_cast<int>(*second);

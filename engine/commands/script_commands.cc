@@ -127,7 +127,8 @@ class KeyCommands : public ScriptCommands {
     if (spec == nullptr || spec->body == nullptr) return Check::kUnknown;
     if (!is_limited(context_.session)) return Check::kAllowed;
     if (!spec->has_arity(args)) return Check::kWrongArity;
-    return context_.session.permissions->allows(*spec, args) ? Check::kAllowed : Check::kDenied;
+    const Session& session = context_.session;
+    return session.permissions->allows(*spec, args, session.db) ? Check::kAllowed : Check::kDenied;
   }
 
   void log(int level, std::string_view text) noexcept override {
@@ -206,8 +207,8 @@ class KeyCommands : public ScriptCommands {
       return "ERR Write commands are not allowed from read-only scripts.";
     }
     if (is_limited(context_.session)) {
-      std::string why = context_.session.permissions->refusal(context_.session, *spec, args,
-                                                              Permissions::When::kInScript);
+      std::string why = context_.session.permissions->refusal(
+          context_.session, *spec, args, Permissions::When::kInScript, context_.session.db);
       if (!why.empty()) return "ERR ACL failure in script: " + why;
     }
     if (has_overlong_name(context_.limits, *spec, args)) return std::string(errors::kOverlongName);

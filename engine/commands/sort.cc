@@ -111,7 +111,8 @@ struct Options {
 // With a pattern the command may read any key. Else the error.
 bool may_use_patterns(Context& c, std::string_view option) {
   const Session& session = c.session;
-  if (!is_limited(session) || session.permissions->reads_all(*c.spec, c.args)) return true;
+  if (!is_limited(session) || session.permissions->reads_all(*c.spec, c.args, session.db))
+    return true;
   c.error("ERR " + std::string(option) +
           " option of SORT denied due to insufficient ACL permissions.");
   return false;

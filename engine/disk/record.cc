@@ -25,8 +25,8 @@ ChangeHead head_at(const char* first) {
   return head;
 }
 
-size_t head_bytes(SlotIndex slot) {
-  return slot == RecordKey::kOther ? kSlotBytes : kSlotBytes + 1;
+size_t head_bytes(const RecordKey& key) {
+  return kSlotBytes + (key.slot == RecordKey::kOther ? 0 : database_bytes(key.db));
 }
 
 }  // namespace
@@ -36,18 +36,21 @@ RecordKey RecordKey::read(std::string_view bytes) {
   auto byte = [&](size_t i) { return static_cast<uint8_t>(bytes[i]); };
   const auto slot = static_cast<SlotIndex>(byte(0) << 8 | byte(1));
   if (slot >= kSlotCount) return other(bytes.substr(kSlotBytes));
-  return {slot, byte(kSlotBytes) % kDatabaseCount, bytes.substr(head_bytes(slot))};
+  bytes.remove_prefix(kSlotBytes);
+  const int db = take_database(&bytes).value_or(0) % kDatabaseCount;
+  return {slot, db, bytes};
 }
 
 void RecordKey::append_to(std::string* bytes) const {
-  const char head[] = {static_cast<char>(slot >> 8), static_cast<char>(slot & 0xff),
-                       static_cast<char>(db)};
-  bytes->append(head, head_bytes(slot)).append(name);
+  const char head[] = {static_cast<char>(slot >> 8), static_cast<char>(slot & 0xff)};
+  bytes->append(head, kSlotBytes);
+  if (slot != kOther) append_database(db, bytes);
+  bytes->append(name);
 }
 
 std::string RecordKey::bytes() const {
   std::string bytes;
-  bytes.reserve(head_bytes(slot) + name.size());
+  bytes.reserve(head_bytes(*this) + name.size());
   append_to(&bytes);
   return bytes;
 }
@@ -67,7 +70,7 @@ uint64_t number_of_name(std::string_view name) {
 void Change::append(const RecordKey& key, std::string_view bytes, bool replaces,
                     std::string* changes) {
   DYNO_CHECK(bytes.size() <= UINT32_MAX);
-  const ChangeHead head{replaces, static_cast<uint32_t>(head_bytes(key.slot) + key.name.size()),
+  const ChangeHead head{replaces, static_cast<uint32_t>(head_bytes(key) + key.name.size()),
                         static_cast<uint32_t>(bytes.size())};
   changes->append(reinterpret_cast<const char*>(&head), sizeof(head));
   key.append_to(changes);

@@ -2,7 +2,7 @@
 //
 // The records of a store (rocks_store.h), and their changes.
 //
-//   key     := slot:u16 db:u8 name           of a key of the data set
+//   key     := slot:u16 database name        of a key of the data set; see protocol/database.h
 //            | 0xffff name                   of another record; no slot has that number
 //   changes := change*
 //   change  := replaces:u8 key_size:u32 size:u32 key bytes

@@ -177,7 +177,7 @@ void Key::set_deadline(int64_t at_ms) {
   if (old->has_deadline() != wanted) {
     Entry* fresh = Entry::with_deadline(old, wanted, value_ops(old).value_bytes(old));
     moved(fresh);
-    stats().deadlines[static_cast<size_t>(db_)].add(wanted ? 1 : -1);
+    stats().deadlines.add(db_, wanted ? 1 : -1);
   }
   if (wanted) {
     entry()->set_deadline(at_ms);

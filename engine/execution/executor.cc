@@ -9,6 +9,7 @@
 #include "engine/execution/blocking.h"
 #include "engine/execution/command_names.h"
 #include "engine/execution/lock_set.h"
+#include "engine/execution/named_databases.h"
 #include "engine/execution/permissions.h"
 #include "engine/execution/subcommands.h"
 #include "engine/keyspace/key_tracker.h"
@@ -57,6 +58,24 @@ bool only_removes(const CommandSpec& spec) {
 
 Executor::Executor(Keyspace& keyspace, const CommandTable& commands, const Limits& limits)
     : keyspace_(keyspace), commands_(commands), limits_(limits) {}
+
+int Executor::database_count() const {
+  if (keyspace_.is_redis_cluster()) return 1;
+  const auto count = static_cast<int>(limits_.databases);
+  return refuse_database(count - 1).empty() ? count : kFirstDatabaseCount;
+}
+
+std::string Executor::refuse_database(int64_t db) const {
+  if (db < 0 || db >= limits_.databases) return std::string(errors::kDbRange);
+  return db >= kFirstDatabaseCount && further_refusal_ ? further_refusal_() : "";
+}
+
+std::string Executor::refuse_databases(const CommandSpec& spec, Args args) const {
+  for (const NamedDatabase& named : named_databases(spec, args)) {
+    if (std::string refusal = refuse_database(named.db); !refusal.empty()) return refusal;
+  }
+  return "";
+}
 
 bool Executor::make_room() {
   return make_room_ == nullptr || make_room_(make_room_argument_);
@@ -198,6 +217,9 @@ void Executor::queue(Session& session, const CommandSpec& spec, Args args, Reply
   for (const std::string& arg : queued.storage) queued.bytes += sizeof(std::string) + arg.size();
   session.queue_bytes += queued.bytes;
   session.multi_needs_memory |= (spec.flags & kDenyOom) != 0;
+  if (spec.name == "SELECT") {
+    for (const NamedDatabase& named : named_databases(spec, args)) session.queued_db = named.db;
+  }
   session.queue.push_back(std::move(queued));
   reply.simple("QUEUED");
 }
@@ -209,6 +231,7 @@ void Executor::end_multi(Session& session) {
   session.queue.clear();
   session.queue.shrink_to_fit();
   session.queue_bytes = 0;
+  session.queued_db = -1;
   unwatch(session);
 }
 
@@ -374,7 +397,7 @@ bool Executor::queue_lacks_values(Context& exec, const LockSet& locks) {
     context.args = queued.args;
     context.now_ms = exec.now_ms;
     context.failed = exec.failed;
-    for (int db = 0; db < kDatabaseCount; ++db) {
+    for (int db = 0; db < keyspace_.database_end(); ++db) {
       if (changes_db || db == exec.db)
         lacks |= cold_gate_->holds_command(context, db, /*awaits_pages=*/true);
     }

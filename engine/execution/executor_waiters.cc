@@ -147,6 +147,7 @@ void Executor::serve(Context& context, const std::vector<SlotIndex>& slots, int 
                      Waiter& waiter) {
   Session session;
   session.protocol = waiter.protocol;
+  session.db = keyspace_.client_db(db);
   session.permissions = std::move(waiter.permissions);
   Reply reply(&waiter.reply, waiter.protocol);
   constexpr auto kWhen = Permissions::When::kServed;

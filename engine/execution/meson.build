@@ -9,5 +9,6 @@ engine_sources += files(
   'executor_locks.cc',
   'executor_waiters.cc',
   'key_events.cc',
+  'named_databases.cc',
   'subcommands.cc',
 )

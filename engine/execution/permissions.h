@@ -22,13 +22,14 @@ class Permissions {
 
   // The user may do everything, so the calls below are not needed.
   [[nodiscard]] bool is_unlimited() const { return is_unlimited_.load(std::memory_order_relaxed); }
-  [[nodiscard]] virtual bool allows(const CommandSpec& spec, Args args) const = 0;
+  // `db` is the database in which the command would run, as clients number it.
+  [[nodiscard]] virtual bool allows(const CommandSpec& spec, Args args, int db) const = 0;
   // Why the session may not run this, without an error code, and logs the attempt; empty when it
   // may. At kServed the session is not a client's, and nothing is logged.
   [[nodiscard]] virtual std::string refusal(const Session& session, const CommandSpec& spec,
-                                            Args args, When when) const = 0;
+                                            Args args, When when, int db) const = 0;
   // Whether it may run this and read any key with it, as patterns of SORT do.
-  [[nodiscard]] virtual bool reads_all(const CommandSpec& spec, Args args) const = 0;
+  [[nodiscard]] virtual bool reads_all(const CommandSpec& spec, Args args, int db) const = 0;
 
  protected:
   std::atomic<bool> is_unlimited_{false};
@@ -41,10 +42,16 @@ class Permissions {
 
 // The error of a command that the session may not run; empty when it may.
 [[nodiscard]] inline std::string permission_error(const Session& session, const CommandSpec& spec,
-                                                  Args args, Permissions::When when) {
+                                                  Args args, Permissions::When when, int db) {
   if (!is_limited(session)) return "";
-  std::string why = session.permissions->refusal(session, spec, args, when);
+  std::string why = session.permissions->refusal(session, spec, args, when, db);
   return why.empty() ? why : "NOPERM " + why;
+}
+// In the session's database.
+[[nodiscard]] inline std::string permission_error(const Session& session, const CommandSpec& spec,
+                                                  Args args, Permissions::When when) {
+  const bool comes = when == Permissions::When::kComes;
+  return permission_error(session, spec, args, when, comes ? session.next_db() : session.db);
 }
 
 }  // namespace dyno

@@ -84,6 +84,9 @@ struct Session {
   // Another node may run the queue, so this one's disk and memory are no reason to refuse a part.
   bool queues_for_ring = false;
   std::vector<QueuedCommand> queue;
+  int queued_db = -1;  // What the last SELECT in the queue names; negative: none.
+  // The database in which the next command that arrives is meant to run.
+  [[nodiscard]] int next_db() const { return in_multi && queued_db >= 0 ? queued_db : db; }
   size_t queue_bytes = 0;
   std::vector<WatchedKey> watched;
   size_t watched_bytes = 0;  // Memory of the watches, here and in the slots.

@@ -15,12 +15,14 @@ std::string_view type_name(Type type) {
 
 Entry* Entry::make(Type type, Encoding encoding, int db, std::string_view key, bool has_deadline,
                    size_t value_bytes) {
+  const auto db_bits = static_cast<uint32_t>(db);
+  const uint64_t sizes = key.size() | uint64_t{db_bits >> kDbBits} << kKeySizeBits;
   size_t bytes =
-      sizeof(meta_) + varint_bytes(key.size()) + key.size() + (has_deadline ? 8 : 0) + value_bytes;
+      sizeof(meta_) + varint_bytes(sizes) + key.size() + (has_deadline ? 8 : 0) + value_bytes;
   Entry* entry = new (memory::allocate_tight(bytes)) Entry;
   entry->meta_ = static_cast<uint32_t>(type) | (static_cast<uint32_t>(encoding) << 3) |
-                 (static_cast<uint32_t>(has_deadline) << 6) | (static_cast<uint32_t>(db) << 8);
-  uint8_t* at = write_varint(entry->bytes(), key.size());
+                 (static_cast<uint32_t>(has_deadline) << 6) | ((db_bits & kDbMask) << 8);
+  uint8_t* at = write_varint(entry->bytes(), sizes);
   if (!key.empty()) std::memcpy(at, key.data(), key.size());
   return entry;
 }

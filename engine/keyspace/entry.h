@@ -2,8 +2,9 @@
 //
 // One key with its value, in one allocation.
 //
-//   entry    := meta:u32 key_size:varint key deadline:i64? value
+//   entry    := meta:u32 sizes:varint key deadline:i64? value
 //   meta     := type:3 encoding:3 has_deadline:1 has_copy:1 db:4 clock:20      low bits first
+//   sizes    := key_size:32 db                          meta has the low bits of db, this the rest
 //   value    := text | number | packed | integers | large | nothing
 //   text     := size:varint byte[size]                  encodings kRaw, kRawEdited of a string
 //   number   := zigzag varint                           encoding kNumber of a string
@@ -110,14 +111,18 @@ class Entry {
   void set_has_copy(bool has_copy) {
     meta_ = (meta_ & ~(1u << 7)) | (static_cast<uint32_t>(has_copy) << 7);
   }
-  [[nodiscard]] int db() const { return static_cast<int>((meta_ >> 8) & 15); }
+  [[nodiscard]] int db() const {
+    uint64_t sizes;
+    read_varint(bytes(), &sizes);
+    return static_cast<int>((meta_ >> 8 & kDbMask) | sizes >> kKeySizeBits << kDbBits);
+  }
   [[nodiscard]] uint32_t clock() const { return meta_ >> 12; }
   void set_clock(uint32_t clock) { meta_ = (meta_ & 0xfff) | (clock << 12); }
 
   [[nodiscard]] std::string_view key() const {
-    uint64_t size;
-    const uint8_t* at = read_varint(bytes(), &size);
-    return {reinterpret_cast<const char*>(at), size};
+    uint64_t sizes;
+    const uint8_t* at = read_varint(bytes(), &sizes);
+    return {reinterpret_cast<const char*>(at), static_cast<uint32_t>(sizes)};
   }
   // When the key expires, in milliseconds of Unix time; only with has_deadline().
   [[nodiscard]] int64_t deadline() const {
@@ -163,14 +168,18 @@ class Entry {
   }
 
  private:
+  static constexpr uint32_t kDbBits = 4;
+  static constexpr uint32_t kDbMask = (1u << kDbBits) - 1;
+  static constexpr uint32_t kKeySizeBits = 32;
+
   [[nodiscard]] uint8_t* bytes() { return reinterpret_cast<uint8_t*>(this) + sizeof(meta_); }
   [[nodiscard]] const uint8_t* bytes() const {
     return reinterpret_cast<const uint8_t*>(this) + sizeof(meta_);
   }
   [[nodiscard]] uint8_t* after_key() const {
-    uint64_t size;
-    const uint8_t* at = read_varint(bytes(), &size);
-    return const_cast<uint8_t*>(at) + size;
+    uint64_t sizes;
+    const uint8_t* at = read_varint(bytes(), &sizes);
+    return const_cast<uint8_t*>(at) + static_cast<uint32_t>(sizes);
   }
 
   uint32_t meta_;

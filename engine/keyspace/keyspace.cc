@@ -26,13 +26,10 @@ namespace {
 uint64_t process_hash_seed = 0;
 
 // Resets the counters of keys after all tables were given away with their entries.
-void forget_counts() {
-  for (int db = 0; db < kDatabaseCount; ++db) {
-    auto index = static_cast<size_t>(db);
-    int64_t keys = sum_stats([&](ThreadStats& s) { return s.keys[index].get(); });
-    int64_t deadlines = sum_stats([&](ThreadStats& s) { return s.deadlines[index].get(); });
-    stats().keys[index].add(-keys);
-    stats().deadlines[index].add(-deadlines);
+void forget_counts(int database_end) {
+  for (int db = 0; db < database_end; ++db) {
+    stats().keys.add(db, -sum_stats([&](ThreadStats& s) { return s.keys.get(db); }));
+    stats().deadlines.add(db, -sum_stats([&](ThreadStats& s) { return s.deadlines.get(db); }));
   }
   stats().cold_keys.add(-Keyspace::cold_count());
 }
@@ -76,7 +73,6 @@ Keyspace::Keyspace(const HashRule& hash_rule)
       reclaimer_(std::make_unique<Reclaimer>()) {
   // Other threads may be reading it if this is not the process' first keyspace.
   if (process_hash_seed != hash_rule.seed) process_hash_seed = hash_rule.seed;
-  for (int db = 0; db < kDatabaseCount; ++db) db_map_[static_cast<size_t>(db)].store(db);
 }
 
 // flush() resets counters of the whole process, so a keyspace without keys must not call it.
@@ -92,6 +88,7 @@ Keyspace::~Keyspace() {
 }
 
 int Keyspace::client_db(int physical_db) const {
+  if (this->physical_db(physical_db) == physical_db) return physical_db;
   int db = 0;
   while (this->physical_db(db) != physical_db) ++db;
   return db;
@@ -103,20 +100,25 @@ void Keyspace::swap_dbs(int a, int b) {
     if (each->db != a && each->db != b) continue;
     while (each->next < kSlotCount) flush_slot(slots_[each->next++], physical_db(each->db));
   }
-  int physical_a = physical_db(a);
-  db_map_[static_cast<size_t>(a)].store(physical_db(b), std::memory_order_relaxed);
-  db_map_[static_cast<size_t>(b)].store(physical_a, std::memory_order_relaxed);
+  databases_->note_use(std::max(a, b));
+  const int physical_a = physical_db(a);
+  swaps_.of(a)[place_in_group(a)].store(a ^ physical_db(b), std::memory_order_relaxed);
+  swaps_.of(b)[place_in_group(b)].store(b ^ physical_a, std::memory_order_relaxed);
   if (KeyTracker* tracker = this->tracker()) tracker->note_change_of_all();
 }
 
 int64_t Keyspace::key_count(int db) const {
-  auto index = static_cast<size_t>(physical_db(db));
-  return sum_stats([&](ThreadStats& s) { return s.keys[index].get(); });
+  const int physical = physical_db(db);
+  return sum_stats([&](ThreadStats& s) { return s.keys.get(physical); });
+}
+
+int64_t Keyspace::key_count() const {
+  return sum_stats([](ThreadStats& s) { return s.keys.sum(); });
 }
 
 int64_t Keyspace::deadline_count(int db) const {
-  auto index = static_cast<size_t>(physical_db(db));
-  return sum_stats([&](ThreadStats& s) { return s.deadlines[index].get(); });
+  const int physical = physical_db(db);
+  return sum_stats([&](ThreadStats& s) { return s.deadlines.get(physical); });
 }
 
 void Keyspace::hide(const SlotBits& hidden) {
@@ -201,7 +203,7 @@ void Keyspace::unlock_all() {
 }
 
 bool Keyspace::is_alone(int db) const {
-  for (int other = 0; other < kDatabaseCount; ++other) {
+  for (int other = 0; other < database_end(); ++other) {
     if (other != db && key_count(other) != 0) return false;
   }
   return true;
@@ -232,7 +234,7 @@ void Keyspace::flush(int db, bool lazy) {
     if (cold_ != nullptr) cold_->forget_all();
     if (paged_ != nullptr) paged_->forget_all();
     if (KeyTracker* tracker = this->tracker()) tracker->note_change_of_all();
-    forget_counts();
+    forget_counts(database_end());
     reclaimer_->give(std::move(tables), entries);
   }
   if (!lazy) reclaimer_->finish();
@@ -281,12 +283,12 @@ uint64_t* Keyspace::insert(Slot& slot, uint32_t position, Entry* entry) {
   DYNO_CHECK(slot.lock.is_locked());
   bool has_deadline = entry->has_deadline();
   uint64_t* word = slot.table.insert(position, entry, has_deadline ? kWordHasDeadline : 0);
-  auto db = static_cast<size_t>(entry->db());
-  stats().keys[db].add();
-  databases_->note_key(index_of(slot), entry->db());
+  const int db = entry->db();
+  stats().keys.add(db);
+  databases_->note_key(index_of(slot), db);
   if (has_deadline) {
     ++slot.deadline_count;
-    stats().deadlines[db].add();
+    stats().deadlines.add(db);
     note_deadline(slot, entry->deadline());
   }
   note_field_deadline(slot, word);
@@ -315,10 +317,10 @@ Entry* Keyspace::take(Slot& slot, uint32_t position, uint64_t* word) {
   Entry* entry = EntryTable::node(*word);
   if (entry->has_copy()) [[unlikely]]
     end_copy(slot, word);
-  auto db = static_cast<size_t>(entry->db());
+  const int db = entry->db();
   if (EntryTable::flags(*word) & kWordHasDeadline) --slot.deadline_count;
-  if (entry->has_deadline()) stats().deadlines[db].add(-1);
-  stats().keys[db].add(-1);
+  if (entry->has_deadline()) stats().deadlines.add(db, -1);
+  stats().keys.add(db, -1);
   slot.table.erase(position, word);
   return entry;
 }
@@ -402,9 +404,9 @@ void Keyspace::replace(Slot& slot, uint64_t* word, Entry* fresh) {
     end_copy(slot, word);
     fresh->set_has_copy(false);
   }
-  auto db = static_cast<size_t>(old->db());
+  const int db = old->db();
   if (old->has_deadline() != fresh->has_deadline()) {
-    stats().deadlines[db].add(fresh->has_deadline() ? 1 : -1);
+    stats().deadlines.add(db, fresh->has_deadline() ? 1 : -1);
   }
   EntryTable::set_node(word, fresh);
   set_deadline_flag(slot, word, fresh->has_deadline());

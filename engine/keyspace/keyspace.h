@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // The data set: 16384 slots, each with its lock, its table of entries and, rarely, a side structure
-// for clients that watch or wait. All 16 databases of a slot share its table; an entry holds the
+// for clients that watch or wait. All databases of a slot share its table; an entry holds the
 // number of its database, which is also mixed into its position.
 //
 // Locks: code that touches a slot's table or entries holds the slot's lock. Several slots are
@@ -90,16 +90,23 @@ class Keyspace {
   // Databases: clients' numbers map to physical ones, so that SWAPDB is O(1). The mapping changes
   // only while all slots are locked.
   [[nodiscard]] int physical_db(int db) const {
-    return db_map_[static_cast<size_t>(db)].load(std::memory_order_relaxed);
+    const Swaps* swaps = swaps_.find(db);
+    if (swaps == nullptr) return db;
+    return db ^ (*swaps)[place_in_group(db)].load(std::memory_order_relaxed);
   }
   // The number by which clients know a physical database.
   [[nodiscard]] int client_db(int physical_db) const;
   void swap_dbs(int a, int b);
   [[nodiscard]] SlotDatabases& databases() { return *databases_; }
+  // No database from this one on has had keys or was swapped, by either of its numbers.
+  [[nodiscard]] int database_end() const { return databases_->end(); }
+  [[nodiscard]] bool has_further_databases() const { return database_end() > kFirstDatabaseCount; }
 
   // Keys of a client's database, including those past their deadline but not yet removed.
   [[nodiscard]] int64_t key_count(int db) const;
   [[nodiscard]] int64_t deadline_count(int db) const;
+  // Of all databases.
+  [[nodiscard]] int64_t key_count() const;
 
   // Commands over all keys skip hidden slots: those whose keys another node reports to clients of
   // Redis Cluster, which ask all nodes and add up the answers. Any thread.
@@ -253,7 +260,10 @@ class Keyspace {
   std::unique_ptr<SlotDeadlines> deadlines_;
   std::unique_ptr<SlotDatabases> databases_ = std::make_unique<SlotDatabases>();
   std::unique_ptr<std::atomic<uint32_t>[]> cold_counts_;
-  std::array<std::atomic<int>, 16> db_map_;
+  // By a client's number: the bits in which the physical one differs.
+  using Swaps = std::array<std::atomic<int>, kFirstDatabaseCount>;
+  DatabaseGroups<Swaps> swaps_;
+  std::atomic<int64_t> keeps_expired_until_ms_{0};
   // Calls of flush_in_steps(). A swap of their database does the rest of their work.
   struct SteppedFlush {
     int db;

@@ -28,7 +28,7 @@ void ReadSample::add(int db, std::string_view name, uint32_t counter) {
     return;
   }
   Read& read = sample.reads[place];
-  read.db = static_cast<uint8_t>(db);
+  read.db = static_cast<DatabaseIndex>(db);
   read.counter = static_cast<uint8_t>(counter);
   read.name = name;
 }

@@ -14,6 +14,8 @@
 #include <string_view>
 #include <vector>
 
+#include "protocol/database.h"
+
 namespace dyno {
 
 class Keyspace;
@@ -25,7 +27,7 @@ class ReadSample {
   static constexpr size_t kNameBytesMax = 512;
 
   struct Read {
-    uint8_t db = 0;
+    DatabaseIndex db = 0;
     uint8_t counter = 0;  // Of LFU; 0 with other policies.
     std::string name;
   };

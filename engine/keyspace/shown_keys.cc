@@ -2,6 +2,7 @@
 #include "engine/keyspace/shown_keys.h"
 
 #include <algorithm>
+#include <vector>
 
 namespace dyno {
 namespace {
@@ -32,10 +33,19 @@ void visit_own_entries(Slot& slot, const ShownKeys& shown, bool are_all_own, con
   });
 }
 
-// -1 if the locked slot may have keys of several.
-int only_database(Keyspace& keyspace, SlotIndex index) {
+// By their physical numbers.
+std::vector<int> databases_with_keys(const Keyspace& keyspace) {
+  std::vector<int> found;
+  for (int db = 0; db < keyspace.database_end(); ++db) {
+    if (keyspace.key_count(db) != 0) found.push_back(keyspace.physical_db(db));
+  }
+  return found;
+}
+
+// Which of `dbs` the locked slot has keys of; -1 if that may be several.
+int only_database(Keyspace& keyspace, SlotIndex index, const std::vector<int>& dbs) {
   int only = -1;
-  for (int db = 0; db < kDatabaseCount; ++db) {
+  for (const int db : dbs) {
     if (!keyspace.databases().may_have(index, db)) continue;
     if (only != -1) return -1;
     only = db;
@@ -62,25 +72,29 @@ bool ShownKeys::have(const Entry* entry) const {
   return !are_foreign({token, token});
 }
 
-std::array<KeyCounts, kDatabaseCount> count_own_keys_by_db(Keyspace& keyspace, bool may_lock) {
+std::map<int, KeyCounts> count_own_keys_by_db(Keyspace& keyspace, bool may_lock) {
   const ShownKeys shown(keyspace);
-  std::array<KeyCounts, kDatabaseCount> counts{};
+  const std::vector<int> dbs = databases_with_keys(keyspace);
+  std::map<int, KeyCounts> counts;
   const auto add = [&](int physical_db, int64_t keys, int64_t expires) {
-    KeyCounts& sum = counts[static_cast<size_t>(keyspace.client_db(physical_db))];
+    KeyCounts& sum = counts[keyspace.client_db(physical_db)];
     sum.keys += keys;
     sum.expires += expires;
   };
   const bool has_counted =
       may_lock && visit_own_slots(keyspace, shown, [&](SlotIndex index, Slot& slot) {
         const bool are_all_own = shown.have_all_of(index);
-        const int db = are_all_own ? only_database(keyspace, index) : -1;
+        const int db = are_all_own ? only_database(keyspace, index, dbs) : -1;
         if (db != -1) return add(db, slot.table.size(), slot.deadline_count);
         visit_own_entries(slot, shown, are_all_own, [&](const Entry* entry, bool expires) {
           add(entry->db(), 1, expires ? 1 : 0);
         });
       });
-  for (int db = 0; !has_counted && db < kDatabaseCount; ++db) {
-    counts[static_cast<size_t>(db)] = {keyspace.key_count(db), keyspace.deadline_count(db)};
+  if (has_counted) return counts;
+  counts.clear();
+  for (const int physical_db : dbs) {
+    const int db = keyspace.client_db(physical_db);
+    counts[db] = {keyspace.key_count(db), keyspace.deadline_count(db)};
   }
   return counts;
 }
@@ -95,10 +109,7 @@ int64_t count_own_keys(Keyspace& keyspace) {
       visit_own_entries(slot, shown, /*are_all_own=*/false, [&](const Entry*, bool) { ++own; });
     }
   });
-  if (has_counted) return own;
-  int64_t all = 0;
-  for (int db = 0; db < kDatabaseCount; ++db) all += keyspace.key_count(db);
-  return all;
+  return has_counted ? own : keyspace.key_count();
 }
 
 }  // namespace dyno

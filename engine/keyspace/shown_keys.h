@@ -4,8 +4,8 @@
 // (keyspace.h). A command goes by the tokens that were foreign when it began.
 #pragma once
 
-#include <array>
 #include <cstdint>
+#include <map>
 
 #include "engine/keyspace/keyspace.h"
 
@@ -42,8 +42,7 @@ struct KeyCounts {
 };
 // For statistics: the keys that are not foreign, by client's database, and in all databases. Any
 // thread. Foreign keys count too if the caller may not lock slots, or a long script has some.
-[[nodiscard]] std::array<KeyCounts, kDatabaseCount> count_own_keys_by_db(Keyspace& keyspace,
-                                                                         bool may_lock);
+[[nodiscard]] std::map<int, KeyCounts> count_own_keys_by_db(Keyspace& keyspace, bool may_lock);
 [[nodiscard]] int64_t count_own_keys(Keyspace& keyspace);
 
 }  // namespace dyno

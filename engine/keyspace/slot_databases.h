@@ -7,8 +7,10 @@
 #pragma once
 
 #include <array>
+#include <atomic>
 #include <cstdint>
 
+#include "engine/base/database_groups.h"
 #include "protocol/token.h"
 
 namespace dyno {
@@ -17,17 +19,37 @@ namespace dyno {
 class SlotDatabases {
  public:
   [[nodiscard]] bool may_have(SlotIndex slot, int db) const {
-    return (masks_[slot] >> db & 1) != 0;
+    const Masks* masks = groups_.find(db);
+    return masks != nullptr && ((*masks)[slot] & bit_of(db)) != 0;
   }
   // Neighbours share a cache line, so it is written only for a change.
   void note_key(SlotIndex slot, int db) {
-    if (!may_have(slot, db)) masks_[slot] |= static_cast<uint16_t>(1 << db);
+    if (may_have(slot, db)) return;
+    groups_.of(db)[slot] |= bit_of(db);
+    note_use(db);
   }
-  void note_none(SlotIndex slot, int db) { masks_[slot] &= static_cast<uint16_t>(~(1 << db)); }
+  void note_none(SlotIndex slot, int db) {
+    if (may_have(slot, db)) groups_.of(db)[slot] ^= bit_of(db);
+  }
+
+  // No database from this one on has been used. At least kFirstDatabaseCount. Any thread.
+  [[nodiscard]] int end() const { return end_.load(std::memory_order_relaxed); }
+  void note_use(int db) {
+    int known = end();
+    while (known <= db && !end_.compare_exchange_weak(known, db + 1)) {
+    }
+  }
 
  private:
-  static_assert(kDatabaseCount <= 16);
-  std::array<uint16_t, kSlotCount> masks_{};
+  using Masks = std::array<uint16_t, kSlotCount>;
+  static_assert(kFirstDatabaseCount <= 16);
+
+  [[nodiscard]] static uint16_t bit_of(int db) {
+    return static_cast<uint16_t>(1 << place_in_group(db));
+  }
+
+  DatabaseGroups<Masks> groups_;
+  std::atomic<int> end_{kFirstDatabaseCount};
 };
 
 }  // namespace dyno

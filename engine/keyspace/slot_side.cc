@@ -15,14 +15,31 @@ uint64_t next_order() {
   return ++order;
 }
 
-// For a map by SlotSide::name().
+std::string side_name(int db, std::string_view key) {
+  std::string full;
+  append_database(db, &full);
+  return full.append(key);
+}
+
+struct SideKey {
+  int db;
+  std::string_view name;
+};
+
+// The inverse of side_name().
+SideKey side_key(std::string_view full) {
+  const int db = take_database(&full).value_or(0);
+  return {db, full};
+}
+
+// For a map by side_name().
 template <class Map>
 void swap_names(int a, int b, Map* map) {
   Map swapped;
   while (!map->empty()) {
     auto entry = map->extract(map->begin());
-    char& db = entry.key()[0];
-    if (db == a || db == b) db = static_cast<char>(a + b - db);
+    const auto [db, key] = side_key(entry.key());
+    if (db == a || db == b) entry.key() = side_name(a + b - db, key);
     swapped.insert(std::move(entry));
   }
   *map = std::move(swapped);
@@ -30,14 +47,8 @@ void swap_names(int a, int b, Map* map) {
 
 }  // namespace
 
-std::string SlotSide::name(int db, std::string_view key) {
-  std::string full(1, static_cast<char>(db));
-  full.append(key);
-  return full;
-}
-
 bool SlotSide::watch(int db, std::string_view key, std::shared_ptr<WatchState> watcher) {
-  auto& watchers = watchers_[name(db, key)];
+  auto& watchers = watchers_[side_name(db, key)];
   if (contains(watchers, watcher)) return false;
   watchers.push_back(std::move(watcher));
   return true;
@@ -45,25 +56,28 @@ bool SlotSide::watch(int db, std::string_view key, std::shared_ptr<WatchState> w
 
 void SlotSide::unwatch(int db, std::string_view key, const WatchState* watcher) {
   const auto is_it = [&](const auto& each) { return each.get() == watcher; };
+  const auto has_it = [&](const auto& each) {
+    return side_key(each.first).name == key && std::ranges::any_of(each.second, is_it);
+  };
+  auto found = watchers_.find(side_name(db, key));
   // SWAPDB may have moved it while the slot was locked by another.
-  for (int i = 0; i < kDatabaseCount; ++i) {
-    const auto found = watchers_.find(name((db + i) % kDatabaseCount, key));
-    if (found == watchers_.end() || std::erase_if(found->second, is_it) == 0) continue;
-    if (found->second.empty()) watchers_.erase(found);
-    return;
-  }
+  if (found == watchers_.end() || !has_it(*found)) found = std::ranges::find_if(watchers_, has_it);
+  if (found == watchers_.end()) return;
+  std::erase_if(found->second, is_it);
+  if (found->second.empty()) watchers_.erase(found);
 }
 
 void SlotSide::touch(int db, std::string_view key) {
   if (watchers_.empty()) return;
-  auto found = watchers_.find(name(db, key));
+  auto found = watchers_.find(side_name(db, key));
   if (found == watchers_.end()) return;
   for (auto& watcher : found->second) watcher->touched.store(true);
 }
 
 void SlotSide::touch_if(const std::function<bool(int, std::string_view)>& exists) {
   for (auto& [full, watchers] : watchers_) {
-    if (!exists(full[0], std::string_view(full).substr(1))) continue;
+    const auto [db, key] = side_key(full);
+    if (!exists(db, key)) continue;
     for (auto& watcher : watchers) watcher->touched.store(true);
   }
 }
@@ -71,8 +85,8 @@ void SlotSide::touch_if(const std::function<bool(int, std::string_view)>& exists
 void SlotSide::note_flush() {
   const auto asks = [](const auto& waiter) { return waiter->is_ready != nullptr; };
   for (const auto& [full, queue] : queues_) {
-    if (std::ranges::any_of(queue, asks))
-      changed_.push_back({next_order(), full[0], full.substr(1)});
+    const auto [db, key] = side_key(full);
+    if (std::ranges::any_of(queue, asks)) changed_.push_back({next_order(), db, std::string(key)});
   }
 }
 
@@ -85,19 +99,19 @@ void SlotSide::swap_dbs(int a, int b,
   swap_names(a, b, &watchers_);
   swap_names(a, b, &queues_);
   for (const auto& [full, queue] : queues_) {
-    const int db = full[0];
+    const auto [db, key] = side_key(full);
     if (db != a && db != b) continue;
-    dbs_.set(static_cast<size_t>(db));
+    dbs_.insert(db);
     for (const auto& waiter : queue) waiters->push_back(waiter.get());
-    changed_.push_back({next_order(), db, full.substr(1)});
+    changed_.push_back({next_order(), db, std::string(key)});
   }
 }
 
 bool SlotSide::wait(const std::shared_ptr<Waiter>& waiter, std::string_view key) {
-  Queue& queue = queues_[name(waiter->db, key)];
+  Queue& queue = queues_[side_name(waiter->db, key)];
   if (!queue.empty() && queue.back() == waiter) return false;
   queue.push_back(waiter);
-  dbs_.set(static_cast<size_t>(waiter->db));
+  dbs_.insert(waiter->db);
   if (!waiter->has_destination) return true;
   Destination& destination = destinations_[waiter->destination];
   destination.hash = waiter->destination_hash;
@@ -107,7 +121,7 @@ bool SlotSide::wait(const std::shared_ptr<Waiter>& waiter, std::string_view key)
 }
 
 void SlotSide::leave(const Waiter* waiter, std::string_view key) {
-  auto found = queues_.find(name(waiter->db, key));
+  auto found = queues_.find(side_name(waiter->db, key));
   if (found == queues_.end()) return;
   Queue& queue = found->second;
   auto at = std::find_if(queue.begin(), queue.end(),
@@ -117,12 +131,12 @@ void SlotSide::leave(const Waiter* waiter, std::string_view key) {
 }
 
 void SlotSide::changed(int db, std::string_view key) {
-  if (queues_.empty() || !queues_.contains(name(db, key))) return;
+  if (queues_.empty() || !queues_.contains(side_name(db, key))) return;
   changed_.push_back({next_order(), db, std::string(key)});
 }
 
 SlotSide::Queue* SlotSide::waiters(int db, std::string_view key) {
-  auto found = queues_.find(name(db, key));
+  auto found = queues_.find(side_name(db, key));
   return found == queues_.end() ? nullptr : &found->second;
 }
 
@@ -137,7 +151,7 @@ SlotSide::Queue::iterator SlotSide::remove(Queue* queue, Queue::iterator at) {
 }
 
 void SlotSide::tidy(int db, std::string_view key) {
-  auto found = queues_.find(name(db, key));
+  auto found = queues_.find(side_name(db, key));
   if (found != queues_.end() && found->second.empty()) queues_.erase(found);
 }
 
@@ -146,9 +160,8 @@ void SlotSide::for_each_cold(const Keyspace& keyspace,
   const auto has_cold = [&](const auto& each) { return keyspace.cold_count(each.first) != 0; };
   if (std::ranges::none_of(destination_slots_, has_cold)) return;
   for (const auto& [key, destination] : destinations_) {
-    for (int db = 0; db < kDatabaseCount; ++db) {
-      if (dbs_[static_cast<size_t>(db)] && keyspace.is_all_cold(destination.hash, db, key))
-        visit(key, db);
+    for (const int db : dbs_) {
+      if (keyspace.is_all_cold(destination.hash, db, key)) visit(key, db);
     }
   }
 }

@@ -6,12 +6,12 @@
 #pragma once
 
 #include <atomic>
-#include <bitset>
 #include <cstdint>
 #include <functional>
 #include <list>
 #include <map>
 #include <memory>
+#include <set>
 #include <string>
 #include <string_view>
 #include <unordered_map>
@@ -150,14 +150,12 @@ class SlotSide {
     uint32_t waiters = 0;
   };
 
-  [[nodiscard]] static std::string name(int db, std::string_view key);
-
   std::unordered_map<std::string, std::vector<std::shared_ptr<WatchState>>, NameHash> watchers_;
   std::unordered_map<std::string, Queue, NameHash> queues_;
   // Counted, because thousands may wait and every command on the slot asks.
   std::unordered_map<std::string, Destination, NameHash> destinations_;
   std::map<SlotIndex, uint32_t> destination_slots_;
-  std::bitset<kDatabaseCount> dbs_;  // Those in which clients may wait.
+  std::set<int> dbs_;  // Those in which clients may wait.
   std::vector<Changed> changed_;
 };
 

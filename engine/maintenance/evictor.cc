@@ -124,11 +124,7 @@ Evictor::Pool& Evictor::pool() {
 Evictor::Evictor(Executor& executor, bool moves) : executor_(executor), moves_(moves) {}
 
 int64_t Evictor::count_keys(bool volatile_only) {
-  return sum_stats([&](ThreadStats& s) {
-    int64_t sum = 0;
-    for (const Counter& each : volatile_only ? s.deadlines : s.keys) sum += each.get();
-    return sum;
-  });
+  return sum_stats([&](ThreadStats& s) { return (volatile_only ? s.deadlines : s.keys).sum(); });
 }
 
 int64_t Evictor::used_bytes() const {

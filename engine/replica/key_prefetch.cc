@@ -100,19 +100,18 @@ std::string_view first_element(std::string_view rest) {
 }
 
 struct FirstKey {
-  uint8_t db = 0;
+  int db = 0;
   std::string_view name;
   std::string_view rest;  // Of the frame.
 };
 
 FirstKey take_unchecked(std::string_view* frames) {
   constexpr size_t kBeforeSize = 7;
-  constexpr size_t kBeforeKey = 9;
   frames->remove_prefix(std::min(kBeforeSize, frames->size()));
   std::string_view body = take_bytes(frames);
-  if (body.size() < kBeforeKey) return {};
-  const auto db = static_cast<uint8_t>(body.front());
-  body.remove_prefix(kBeforeKey);
+  const int db = take_database(&body).value_or(0);
+  if (body.size() < sizeof(Stamp)) return {};
+  body.remove_prefix(sizeof(Stamp));
   const std::string_view name = take_bytes(&body);
   return {db, name, body};
 }

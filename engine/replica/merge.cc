@@ -48,15 +48,6 @@ bool follow_clock(Replica& replica, Stamp latest, int64_t unix_ms, MergeOutcome*
   return true;
 }
 
-// A flush of everything names each database.
-bool flushes_all(const std::vector<Delta>& deltas) {
-  return deltas.size() == kDatabaseCount &&
-         std::all_of(deltas.begin(), deltas.end(), [&](const Delta& delta) {
-           return is_flush(delta) && delta.stamp == deltas[0].stamp && delta.key == deltas[0].key &&
-                  delta.db == &delta - deltas.data();
-         });
-}
-
 // Adds the facts that the key has taken to its history.
 void remember(Replica& replica, const Delta& delta, const KeyMerge& key) {
   auto is_refused = [&](const Fact& fact) { return key.has_refused(fact); };
@@ -128,10 +119,8 @@ void FrameMerge::run() {
            !lacks_values(replica, deltas, origin, held, all, now_ms, &outcome);
   };
   auto merge_all = [&] {
-    if (all && flushes_all(deltas)) {
-      Flush flush = flush_of(deltas[0]);
-      flush.db = -1;
-      return replica.flush(std::move(flush), now_ms);
+    if (std::optional<Flush> joint = all ? joint_flush_of(deltas) : std::nullopt) {
+      return replica.flush(std::move(*joint), now_ms);
     }
     for (const Delta& delta : deltas) {
       if (!is_flush(delta)) {

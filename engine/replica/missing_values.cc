@@ -174,8 +174,8 @@ bool flush_lacks_values(Replica& replica, const Flush& flush, int64_t now_ms,
   for (uint32_t i = 0; i < kSlotCount; ++i) {
     auto index = static_cast<SlotIndex>(i);
     if (!flush.overlaps(tokens_of(i)) || replica.slot(index).is_all_before(flush.stamp)) continue;
-    for (const NamedKey& key : replicated_keys(replica, index, flush.db)) {
-      if (!is_cold(replica, key.db, key.name)) continue;
+    for (const NamedKey& key : replicated_keys(replica, index, flush.only_database())) {
+      if (!flush.concerns(key.db) || !is_cold(replica, key.db, key.name)) continue;
       if (!flush.contains(replica.keyspace().hash(key.name).token)) continue;
       {
         const KeyState state(replica, index, key.db, key.name);

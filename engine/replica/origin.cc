@@ -520,7 +520,11 @@ void Origin::flush(const Effect& effect) {
   seal();
   p.stamp = replica_.clock().draw(p.now_ms);
   FrameWriter frame;
-  write_flush({.db = effect.db, .stamp = p.stamp, .ranges = replica_.ranges()}, &frame);
+  // Another replica may have keys there of which this one has not heard yet.
+  const bool has_further = replica_.keyspace().has_further_databases() ||
+                           replica_.executor().database_count() > kFirstDatabaseCount;
+  const int db = effect.db >= 0 || has_further ? effect.db : Flush::kFirstDatabases;
+  write_flush({.db = db, .stamp = p.stamp, .ranges = replica_.ranges()}, &frame);
   std::vector<NamedKey> later;
   for (uint32_t i = 0; i < kSlotCount; ++i) {
     for (NamedKey& key : counting_keys(replica_, static_cast<SlotIndex>(i), effect.db)) {
@@ -531,7 +535,7 @@ void Origin::flush(const Effect& effect) {
   if (FrameSink* sink = replica_.sink()) sink->emit_everywhere(p.stamp, bytes);
   if (replica_.log() != nullptr) p.sealed.emplace_back(bytes);
   for (const NamedKey& key : later) (void)observe_flushed(key, p.stamp, /*is_before=*/false);
-  replica_.forget_flushed(effect.db, p.stamp);
+  replica_.forget_flushed(db, p.stamp);
 }
 
 }  // namespace dyno

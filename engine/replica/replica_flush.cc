@@ -30,26 +30,27 @@ bool empties(const Flush& flush, SlotIndex index, const ReplicaSlot& slot) {
     return leaves_trace({word, notes}, flush.stamp);
   };
   return flush.covers(tokens_of(index)) && !slot.keys().has_any(stays) &&
-         (flush.db < 0 || slot.is_only_of(flush.db));
+         (flush.db == Flush::kAllDatabases || slot.is_only_of(flush));
+}
+
+// Of the databases that the flush spares.
+int64_t spared_key_count(const Keyspace& keyspace, const Flush& flush) {
+  int64_t count = 0;
+  for (int db = 0; db < keyspace.database_end(); ++db) {
+    if (!flush.concerns(keyspace.physical_db(db))) count += keyspace.key_count(db);
+  }
+  return count;
 }
 
 // The slots of which that is known without a look at their entries.
 Keyspace::SlotBits emptied_slots(Replica& replica, const Flush& flush) {
   Keyspace::SlotBits emptied;
-  Keyspace& keyspace = replica.keyspace();
-  if (flush.db >= 0 && !keyspace.is_alone(keyspace.client_db(flush.db))) return emptied;
+  if (spared_key_count(replica.keyspace(), flush) != 0) return emptied;
   for (uint32_t i = 0; i < kSlotCount; ++i) {
     const auto index = static_cast<SlotIndex>(i);
     emptied[i] = empties(flush, index, replica.slot(index));
   }
   return emptied;
-}
-
-bool has_most_keys(const Keyspace& keyspace, int db) {
-  if (db < 0) return true;
-  int64_t all = 0;
-  for (int each = 0; each < kDatabaseCount; ++each) all += keyspace.key_count(each);
-  return 2 * keyspace.key_count(keyspace.client_db(db)) >= all;
 }
 
 // The keys of the slot that the flush does not remove without a trace; nothing if they are more
@@ -133,7 +134,7 @@ void Replica::raise_floors(const Flush& flush, const Keyspace::SlotBits& emptied
       flush_key(key, hash, before.of_key(key.db, key.name, keyspace().hash_rule()));
     }
   };
-  const bool is_most = has_most_keys(keyspace(), flush.db);
+  const bool is_most = 2 * spared_key_count(keyspace(), flush) <= keyspace().key_count();
   for (uint32_t i = 0; i < kSlotCount; ++i) {
     const auto index = static_cast<SlotIndex>(i);
     if (!flush.overlaps(tokens_of(index))) continue;
@@ -144,7 +145,7 @@ void Replica::raise_floors(const Flush& flush, const Keyspace::SlotBits& emptied
       staying = few_staying(*this, index, flush);
     }
     if (!staying) {
-      flush_keys(replicated_keys(*this, index, flush.db));
+      flush_keys(replicated_keys(*this, index, flush.only_database()));
       continue;
     }
     flush_keys(*staying);
@@ -170,8 +171,8 @@ void Replica::forget_flushed(int db, Stamp stamp) {
 void Replica::restore_flushes(FlushMap flushes) {
   flushes_ = std::move(flushes);
   if (ranges_.empty()) return;
-  for (int db = 0; db < kDatabaseCount; ++db) {
-    if (flushes_.was_flushed(db)) flushes_.raise({.db = db, .stamp = flushes_.least(db, ranges_)});
+  for (const int db : flushes_.flushed()) {
+    flushes_.raise({.db = db, .stamp = flushes_.least(db, ranges_)});
   }
 }
 
@@ -183,10 +184,7 @@ bool Replica::clip_flushes() {
 
 bool Replica::has_flushed(const Flush& flush) {
   const std::lock_guard lock(keyspace().slot(0).lock);
-  for (int db = 0; db < kDatabaseCount; ++db) {
-    if (flush.concerns(db) && flushes_.least(db, flush.ranges) < flush.stamp) return false;
-  }
-  return true;
+  return flushes_.has(flush);
 }
 
 void Replica::flush(Flush flush, int64_t now_ms) {
@@ -212,8 +210,8 @@ void Replica::flush(Flush flush, int64_t now_ms) {
     if (needs_older) log_anew(hash.slot(), key.db, key.name, now_ms);
   };
   const auto drop_entries = [&](SlotIndex index) {
-    keyspace().flush_slot(keyspace().slot(index), flush.db, [&](const Entry& entry) {
-      return row_of(index, entry.db(), entry.key()).word != 0;
+    keyspace().flush_slot(keyspace().slot(index), flush.only_database(), [&](const Entry& entry) {
+      return !flush.concerns(entry.db()) || row_of(index, entry.db(), entry.key()).word != 0;
     });
   };
   raise_floors(flush, emptied, merge_key, drop_entries);

@@ -22,6 +22,7 @@
 
 #include "engine/memory/memory.h"
 #include "engine/memory/span.h"
+#include "engine/replica/delta/flush_map.h"
 #include "engine/replica/key_history.h"
 #include "engine/replica/record/brief_record.h"
 #include "engine/replica/record/inline_record.h"
@@ -140,11 +141,11 @@ class ReplicaSlot {
   [[nodiscard]] bool is_all_before(Stamp stamp) const {
     return !keys_.has_any([&](uint64_t word, const auto&) { return latest(word) >= stamp; });
   }
-  // Whether all records are of `db`. Inline ones don't count: only keys that exist have them.
-  [[nodiscard]] bool is_only_of(int db) const {
+  // Whether it concerns all records. Inline ones don't count: only keys that exist have them.
+  [[nodiscard]] bool is_only_of(const Flush& flush) const {
     return !keys_.has_any([&](uint64_t word, const auto&) {
-      if (is_brief(word)) return brief(word)->db() != db;
-      return is_record(word) && record(word)->db != db;
+      if (is_brief(word)) return !flush.concerns(brief(word)->db());
+      return is_record(word) && !flush.concerns(record(word)->db);
     });
   }
   // The key has begun to await collection. One that is written and removed by turns does so each

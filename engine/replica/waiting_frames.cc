@@ -36,7 +36,8 @@ MergeOutcome WaitingFrames::merge(std::string_view frame, const std::vector<Delt
 
 bool WaitingFrames::write_next(const Waiting& waiting, const Delta& delta,
                                FrameWriter* frame) const {
-  if (!is_flush(delta) || replica_.keyspace().key_count(delta.db) == 0) {
+  if (!is_flush(delta) ||
+      (delta.db != kFurtherDatabases && replica_.keyspace().key_count(delta.db) == 0)) {
     for (const Fact& fact : delta.facts) frame->add(delta.db, delta.key, fact);
     return true;
   }

@@ -73,7 +73,7 @@ class KeyFetcher {
   Outbox& outbox_;
   CoordinatorCounts& counts_;
   // The pulls of catch_up() that run, or rest: by node, database and key name.
-  std::map<std::tuple<NodeIndex, uint8_t, std::string>, uint64_t> catching_up_;
+  std::map<std::tuple<NodeIndex, DatabaseIndex, std::string>, uint64_t> catching_up_;
   LackingKeys lacking_;
   std::vector<int> unawaited_pulls_;  // By the node pulled from.
 };

@@ -40,7 +40,7 @@ void name_once(std::vector<RequestKey>* keys) {
   for (const RequestKey& key : *keys) (seen[bit_of(key)] ? shared : seen).set(bit_of(key));
   if (shared.none()) return;
   // Keys with one hash tag always get here, so no name is copied.
-  using Name = std::tuple<uint8_t, std::string_view>;
+  using Name = std::tuple<DatabaseIndex, std::string_view>;
   std::vector<std::pair<Name, size_t>> named;
   named.reserve(keys->size());
   for (size_t i = 0; i < keys->size(); ++i) {

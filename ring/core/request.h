@@ -46,7 +46,7 @@ inline constexpr size_t kLevelCount = 5;
 }
 
 struct RequestKey {
-  uint8_t db = 0;
+  DatabaseIndex db = 0;
   std::string name;
   Token token = 0;
 

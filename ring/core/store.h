@@ -73,7 +73,7 @@ class Store {
     Stamp dominated = 0;
     // Keys for which a write says how a value changed, but this node has another value: their state
     // must be pulled from the sender of the frames.
-    std::vector<std::pair<uint8_t, std::string>> to_pull;
+    std::vector<std::pair<DatabaseIndex, std::string>> to_pull;
     size_t taken = 0;          // Bytes of the frames merged before one that is not yet.
     bool passed_over = false;  // For states: some were refused, and the others merged.
     // For writes that were merged: their keys. Valid until the next call.
@@ -255,6 +255,8 @@ class Store {
   [[nodiscard]] virtual bool is_crowded() const { return false; }
   // See Feature::kHasStreams.
   [[nodiscard]] virtual bool may_have_streams() const { return false; }
+  // See Feature::kHasFurtherDatabases.
+  [[nodiscard]] virtual bool may_have_further_databases() const { return false; }
 
   // A stamp at or above that of every write of this lane's thread that was handed to the ring, and
   // below that of every other write that the thread has run, runs or will run. Advances with time

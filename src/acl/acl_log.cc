@@ -34,6 +34,10 @@ void AclLog::add_denial(const Session& session, std::string_view user, const Acl
     entry.reason = "command";
     entry.object = to_lower(spec.name);
     counts_.commands.fetch_add(1, std::memory_order_relaxed);
+  } else if (denial.what == AclDenial::What::kDatabase) {
+    entry.reason = "database";
+    entry.object = denial.argument == 0 ? to_lower(spec.name) : std::string(args[denial.argument]);
+    counts_.databases.fetch_add(1, std::memory_order_relaxed);
   } else {
     const bool is_key = denial.what == AclDenial::What::kKey;
     entry.reason = is_key ? "key" : "channel";

@@ -23,9 +23,9 @@ class AclLog {
   struct Entry {
     uint64_t id = 0;
     int64_t count = 1;
-    std::string_view reason;   // auth, command, key, channel
+    std::string_view reason;   // auth, command, key, channel, database
     std::string_view context;  // toplevel, multi, lua
-    std::string object;        // The command, key or channel.
+    std::string object;        // The command, key, channel or database.
     std::string user;
     std::string client;  // As CLIENT LIST shows it.
     int64_t created_ms = 0;
@@ -35,6 +35,7 @@ class AclLog {
     std::atomic<int64_t> commands{0};
     std::atomic<int64_t> keys{0};
     std::atomic<int64_t> channels{0};
+    std::atomic<int64_t> databases{0};
   };
 
   // The audit log hears of failed logins, and of denials of the commands that it tells of.

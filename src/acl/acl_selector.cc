@@ -50,10 +50,11 @@ ChannelNames channel_names(const CommandSpec& spec) {
 
 }  // namespace
 
-AclSelector::AclSelector(const CommandTable& commands)
-    : commands_(&commands), allowed_(commands.all().size()) {}
+AclSelector::AclSelector(const CommandTable& commands, bool has_all_channels)
+    : commands_(&commands), allowed_(commands.all().size()), has_all_channels_(has_all_channels) {}
 
 std::string AclSelector::apply(std::string_view rule) {
+  if (DatabaseRules::is_rule(rule)) return databases_.apply(rule);
   if (is_word(rule, "allcommands")) return apply_to_commands("@all", true);
   if (is_word(rule, "nocommands")) return apply_to_commands("@all", false);
   if (is_word(rule, "allkeys") || rule == "~*") {
@@ -185,7 +186,10 @@ bool AclSelector::may_run(const CommandSpec& spec, Args args) const {
          found->second.contains(to_lower(args[1]));
 }
 
-AclDenial AclSelector::check(const CommandSpec& spec, Args args) const {
+AclDenial AclSelector::check(const CommandSpec& spec, Args args, int db) const {
+  if (const std::optional<size_t> argument = databases_.refuse(spec, args, db)) {
+    return {AclDenial::What::kDatabase, *argument};
+  }
   if (!may_run(spec, args)) return {AclDenial::What::kCommand, 0};
   const AclDenial denial = check_keys(spec, args);
   return denial.what != AclDenial::What::kNothing ? denial : check_channels(spec, args);
@@ -272,6 +276,10 @@ std::string AclSelector::describe() const {
   if (!has_all_channels_) add_word(&text, "resetchannels");
   if (const std::string channels = describe_channels(); !channels.empty()) {
     add_word(&text, channels);
+  }
+  // Without alldbs, which is the default, Redis and earlier releases can read the text.
+  if (const std::string databases = databases_.describe(); !databases_.allows_all()) {
+    add_word(&text, databases.empty() ? "resetdbs" : databases);
   }
   add_word(&text, describe_commands());
   return text;

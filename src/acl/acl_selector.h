@@ -1,14 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// What a user may do: commands, keys and channels, as rules say. A user has one, and any number of
+// What a user may do: commands, keys, channels and databases. A user has one, and any number of
 // further ones in parentheses; a command may run when one of them allows all of it.
 //
 //   rule := allcommands | nocommands | +name | -name | +parent|sub | -parent|sub | +@category ...
 //         | +name|first-argument
 //         | allkeys | resetkeys | ~pattern | %R~pattern | %W~pattern | %RW~pattern
 //         | allchannels | resetchannels | &pattern
+//         | alldbs | resetdbs | db=0,1                   database_rules.h
 //
-// The rules are Redis' (7.2), as are the texts of errors and of describe().
+// The other rules are Redis' (7.2), as are the texts of errors and of describe().
 #pragma once
 
 #include <cstdint>
@@ -19,27 +20,37 @@
 #include <vector>
 
 #include "engine/execution/command.h"
+#include "src/acl/database_rules.h"
 #include "src/acl/key_specs.h"
 
 namespace dyno {
 
 // Why a command may not run.
 struct AclDenial {
-  enum class What : uint8_t { kNothing, kCommand, kKey, kChannel };  // By how far it got.
+  enum class What : uint8_t {
+    kNothing,
+    kDatabase,
+    kCommand,
+    kKey,
+    kChannel
+  };  // By how far it got.
   What what = What::kNothing;
-  size_t argument = 0;  // That key or channel.
+  size_t argument = 0;  // That database, key or channel; 0: the command.
 };
 
 class AclSelector {
  public:
-  explicit AclSelector(const CommandTable& commands);  // Allows nothing.
+  // Allows no command and no key.
+  explicit AclSelector(const CommandTable& commands, bool has_all_channels = false);
 
   // Returns why not, as Redis words it; empty when the rule counts from now on.
   [[nodiscard]] std::string apply(std::string_view rule);
-  [[nodiscard]] AclDenial check(const CommandSpec& spec, Args args) const;
+  [[nodiscard]] AclDenial check(const CommandSpec& spec, Args args, int db) const;
   [[nodiscard]] bool may_read_all() const;
+  [[nodiscard]] const DatabaseRules& databases() const { return databases_; }
   [[nodiscard]] bool allows_everything() const {
-    return allows_all_ && changes_.empty() && has_all_keys_ && has_all_channels_;
+    return allows_all_ && changes_.empty() && has_all_keys_ && has_all_channels_ &&
+           databases_.allows_all();
   }
   // Of a channel, or of a pattern of PSUBSCRIBE.
   [[nodiscard]] bool may_hear(std::string_view name, bool is_pattern) const;
@@ -78,6 +89,7 @@ class AclSelector {
   std::vector<KeyPattern> keys_;
   bool has_all_channels_ = false;
   std::vector<std::string> channels_;
+  DatabaseRules databases_;
 };
 
 }  // namespace dyno

@@ -24,6 +24,7 @@ std::string describe_change(const AclDenial& denial) {
   const std::string_view reason =
       denial.what == AclDenial::What::kCommand
           ? "no permission to execute the command or subcommand"
+      : denial.what == AclDenial::What::kDatabase ? "no permission to access the database"
       : denial.what == AclDenial::What::kKey
           ? "no permission to touch the specified keys"
           : "no permission to access one of the channels used as arguments";
@@ -65,7 +66,7 @@ std::string AclRules::apply(std::string_view rule) {
   } else if (is_word(rule, "clearselectors")) {
     others.clear();
   } else if (is_word(rule, "reset")) {
-    *this = AclRules(*table);
+    *this = AclRules(*table, opens_channels);
   } else if (rule[0] == '>' || rule[0] == '<' || rule[0] == '#' || rule[0] == '!') {
     return apply_password(rule);
   } else if (rule[0] == '(') {
@@ -98,7 +99,7 @@ std::string AclRules::apply_password(std::string_view rule) {
 }
 
 std::string AclRules::add_selector(std::string_view rule) {
-  AclSelector selector(*table);
+  AclSelector selector(*table, opens_channels);
   for (std::string_view word : plain_words(rule)) {
     // Read from a file, word by word, it would end the selector.
     if (word.ends_with(')')) return "Syntax error";
@@ -118,11 +119,11 @@ bool AclRules::accepts(std::string_view password) const {
 }
 
 // Of several refusals the one that got furthest says most.
-AclDenial AclRules::check(const CommandSpec& spec, Args args) const {
-  AclDenial furthest = root.check(spec, args);
+AclDenial AclRules::check(const CommandSpec& spec, Args args, int db) const {
+  AclDenial furthest = root.check(spec, args, db);
   for (const AclSelector& selector : others) {
     if (furthest.what == AclDenial::What::kNothing) break;
-    const AclDenial denial = selector.check(spec, args);
+    const AclDenial denial = selector.check(spec, args, db);
     const bool is_further =
         std::pair(denial.what, denial.argument) > std::pair(furthest.what, furthest.argument);
     if (denial.what == AclDenial::What::kNothing || is_further) furthest = denial;
@@ -130,9 +131,10 @@ AclDenial AclRules::check(const CommandSpec& spec, Args args) const {
   return furthest;
 }
 
-bool AclRules::reads_all(const CommandSpec& spec, Args args) const {
+bool AclRules::reads_all(const CommandSpec& spec, Args args, int db) const {
   const auto is_enough = [&](const AclSelector& selector) {
-    return selector.may_read_all() && selector.check(spec, args).what == AclDenial::What::kNothing;
+    return selector.may_read_all() &&
+           selector.check(spec, args, db).what == AclDenial::What::kNothing;
   };
   return is_enough(root) || std::any_of(others.begin(), others.end(), is_enough);
 }
@@ -185,20 +187,20 @@ void AclUser::set_rules(AclRules rules) {
   rules_ = std::move(made);
 }
 
-bool AclUser::allows(const CommandSpec& spec, Args args) const {
-  return rules()->check(spec, args).what == AclDenial::What::kNothing;
+bool AclUser::allows(const CommandSpec& spec, Args args, int db) const {
+  return rules()->check(spec, args, db).what == AclDenial::What::kNothing;
 }
 
-bool AclUser::reads_all(const CommandSpec& spec, Args args) const {
-  return rules()->reads_all(spec, args);
+bool AclUser::reads_all(const CommandSpec& spec, Args args, int db) const {
+  return rules()->reads_all(spec, args, db);
 }
 
-std::string AclUser::refusal(const Session& session, const CommandSpec& spec, Args args,
-                             When when) const {
+std::string AclUser::refusal(const Session& session, const CommandSpec& spec, Args args, When when,
+                             int db) const {
   // A script of another node comes as EVAL, whatever it was.
   const bool was_let_in = when == When::kComes || (spec.flags & kRunsScript) != 0;
   if (is_for_scripts_ && was_let_in) return "";
-  const AclDenial denial = rules()->check(spec, args);
+  const AclDenial denial = rules()->check(spec, args, db);
   if (denial.what == AclDenial::What::kNothing) return "";
   if (log_ != nullptr && when != When::kServed) {
     log_->add_denial(session, name_, denial, spec, args, when);
@@ -212,6 +214,10 @@ std::string describe(const AclDenial& denial, std::string_view user, const Comma
   const std::string who = "User " + std::string(user) + " has no permissions to ";
   if (denial.what == AclDenial::What::kCommand) {
     return who + "run the '" + to_lower(spec.name) + "' command";
+  }
+  if (denial.what == AclDenial::What::kDatabase) {
+    return names ? who + "access database " + std::string(args[denial.argument])
+                 : "No permissions to access database";
   }
   const bool is_key = denial.what == AclDenial::What::kKey;
   if (!names)

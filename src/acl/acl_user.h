@@ -24,13 +24,14 @@ class AclLog;
 
 // A value: changed as a whole, or not at all.
 struct AclRules {
-  explicit AclRules(const CommandTable& commands) : table(&commands), root(commands) {}
+  explicit AclRules(const CommandTable& commands, bool opens = false)
+      : table(&commands), opens_channels(opens), root(commands, opens) {}
 
   // Returns the error as ACL SETUSER words it, without its code; then some rules may count.
   [[nodiscard]] std::string apply(std::span<const std::string_view> rules);
   [[nodiscard]] bool accepts(std::string_view password) const;
-  [[nodiscard]] AclDenial check(const CommandSpec& spec, Args args) const;
-  [[nodiscard]] bool reads_all(const CommandSpec& spec, Args args) const;
+  [[nodiscard]] AclDenial check(const CommandSpec& spec, Args args, int db) const;
+  [[nodiscard]] bool reads_all(const CommandSpec& spec, Args args, int db) const;
   [[nodiscard]] bool allows_everything() const;
   // As the default user, it lets in whoever connects.
   [[nodiscard]] bool is_open() const { return is_on && needs_no_password; }
@@ -39,6 +40,7 @@ struct AclRules {
   [[nodiscard]] std::string describe() const;
 
   const CommandTable* table;
+  bool opens_channels;  // A selector begins with all channels: see client.acl_pubsub_default.
   bool is_on = false;
   bool needs_no_password = false;
   // Only told back, for tools that compare rules: RESTORE checks every payload.
@@ -69,10 +71,10 @@ class AclUser final : public Permissions {
   [[nodiscard]] std::shared_ptr<const AclRules> rules() const;
   void set_rules(AclRules rules);
 
-  [[nodiscard]] bool allows(const CommandSpec& spec, Args args) const override;
+  [[nodiscard]] bool allows(const CommandSpec& spec, Args args, int db) const override;
   [[nodiscard]] std::string refusal(const Session& session, const CommandSpec& spec, Args args,
-                                    When when) const override;
-  [[nodiscard]] bool reads_all(const CommandSpec& spec, Args args) const override;
+                                    When when, int db) const override;
+  [[nodiscard]] bool reads_all(const CommandSpec& spec, Args args, int db) const override;
 
  private:
   const std::string name_;
@@ -82,7 +84,7 @@ class AclUser final : public Permissions {
   std::shared_ptr<const AclRules> rules_;  // Guarded by mutex_.
 };
 
-// What a denial says; with `names`, which key or channel it is about.
+// What a denial says; with `names`, which database, key or channel it is about.
 [[nodiscard]] std::string describe(const AclDenial& denial, std::string_view user,
                                    const CommandSpec& spec, Args args, bool names);
 

@@ -7,6 +7,7 @@ dyno_server_sources += files(
   'acl_user.cc',
   'command_audit.cc',
   'command_categories.cc',
+  'database_rules.cc',
   'key_specs.cc',
   'secrets.cc',
   'user_files.cc',

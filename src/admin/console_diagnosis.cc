@@ -86,7 +86,7 @@ void add_keys(const Diagnoses& diagnoses, bool are_hot, const Viewer& viewer, Js
     Diagnosis::Key key;
     std::vector<NodeIndex> nodes;
   };
-  std::map<std::tuple<uint8_t, std::string_view, bool>, Row> by_name;
+  std::map<std::tuple<DatabaseIndex, std::string_view, bool>, Row> by_name;
   for (const auto& [node, diagnosis] : diagnoses) {
     for (const Diagnosis::Key& key : are_hot ? diagnosis.hot : diagnosis.large) {
       Row& row = by_name[{key.db, key.name, key.is_cut}];
@@ -103,7 +103,7 @@ void add_keys(const Diagnoses& diagnoses, bool are_hot, const Viewer& viewer, Js
   for (const auto& [key, nodes] : rows) {
     json.open('{').add("db", key.db).add("kind", key.kind).add("size", key.size);
     json.add("length", key.length).add_list("nodes", nodes);
-    if (viewer.may_see_key(key.name, key.is_cut)) {
+    if (viewer.may_see_key(key.db, key.name, key.is_cut)) {
       json.add("name", legible(key.name) + (key.is_cut ? "..." : ""));
     }
     json.close('}');

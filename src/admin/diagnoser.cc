@@ -48,7 +48,7 @@ Diagnosis::SlowCommand slow_command(const SlowLog::Item& item, const CommandTabl
 }
 
 Diagnosis::Key diagnosed_key(int db, std::string_view name, std::string_view kind, double size) {
-  return {.db = static_cast<uint8_t>(db),
+  return {.db = static_cast<DatabaseIndex>(db),
           .name = name.substr(0, Diagnosis::kNameBytesMax),
           .is_cut = name.size() > Diagnosis::kNameBytesMax,
           .kind = kind,

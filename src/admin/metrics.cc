@@ -141,7 +141,7 @@ void add_identity(Server& server, std::string* page) {
 
 void add_keys_and_limits(Server& server, std::string* page) {
   MetricFamily keys(page, "keys", "gauge", "Keys on this node.");
-  for (int db = 0; db < kDatabaseCount; ++db) {
+  for (int db = 0; db < server.keyspace().database_end(); ++db) {
     const int64_t count = server.keyspace().key_count(db);
     if (count != 0 || db == 0)
       keys.add(metric_label("db", std::to_string(db)), std::to_string(count));

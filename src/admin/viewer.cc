@@ -74,12 +74,12 @@ std::optional<Viewer> Viewer::of(Server& server, const HttpRequest& request, boo
   return viewer;
 }
 
-bool Viewer::may_see_key(std::string_view name, bool is_cut) const {
+bool Viewer::may_see_key(int db, std::string_view name, bool is_cut) const {
   if (rules_ == nullptr) return sees_all_;
   const std::string_view words[] = {"TYPE", name};
   const CommandSpec& spec = *rules_->table->find(words);
-  return is_cut ? rules_->reads_all(spec, words)
-                : rules_->check(spec, words).what == AclDenial::What::kNothing;
+  return is_cut ? rules_->reads_all(spec, words, db)
+                : rules_->check(spec, words, db).what == AclDenial::What::kNothing;
 }
 
 bool Viewer::may_see_slow_log() const {
@@ -89,7 +89,8 @@ bool Viewer::may_see_slow_log() const {
 
 bool Viewer::may_run(Args words) const {
   if (rules_ == nullptr) return sees_all_;
-  return rules_->check(*rules_->table->find(words), words).what == AclDenial::What::kNothing;
+  return rules_->check(*rules_->table->find(words), words, /*db=*/0).what ==
+         AclDenial::What::kNothing;
 }
 
 }  // namespace dyno

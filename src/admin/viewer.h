@@ -41,7 +41,7 @@ class Viewer {
   // Empty: nobody.
   [[nodiscard]] const std::string& name() const { return name_; }
   // `is_cut`: the name goes on.
-  [[nodiscard]] bool may_see_key(std::string_view name, bool is_cut) const;
+  [[nodiscard]] bool may_see_key(int db, std::string_view name, bool is_cut) const;
   [[nodiscard]] bool may_see_slow_log() const;
   // REQUIRES: the words are those of a command.
   [[nodiscard]] bool may_run(Args words) const;

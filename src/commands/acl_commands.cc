@@ -67,6 +67,11 @@ void list(Context& c) {
   }
 }
 
+// Redis has no field for databases, so only a selector that limits them has one.
+size_t field_count(const AclSelector& selector) {
+  return selector.databases().allows_all() ? 3 : 4;
+}
+
 void reply_selector(Context& c, const AclSelector& selector) {
   c.reply.bulk("commands");
   c.reply.bulk(selector.describe_commands());
@@ -74,13 +79,16 @@ void reply_selector(Context& c, const AclSelector& selector) {
   c.reply.bulk(selector.describe_keys());
   c.reply.bulk("channels");
   c.reply.bulk(selector.describe_channels());
+  if (selector.databases().allows_all()) return;
+  c.reply.bulk("databases");
+  c.reply.bulk(selector.databases().describe());
 }
 
 void get_user(Context& c) {
   const auto user = acl_of(c).find(c.args[2]);
   if (user == nullptr) return c.reply.null();
   const auto rules = user->rules();
-  c.reply.map(6);
+  c.reply.map(3 + field_count(rules->root));
   c.reply.bulk("flags");
   c.reply.set(rules->needs_no_password ? 3 : 2);
   c.reply.bulk(rules->is_on ? "on" : "off");
@@ -93,7 +101,7 @@ void get_user(Context& c) {
   c.reply.bulk("selectors");
   c.reply.array(rules->others.size());
   for (const AclSelector& selector : rules->others) {
-    c.reply.map(3);
+    c.reply.map(field_count(selector));
     reply_selector(c, selector);
   }
 }
@@ -168,7 +176,7 @@ void dry_run(Context& c) {
   if (!spec->has_arity(line)) {
     return c.error("ERR wrong number of arguments for '" + to_lower(spec->name) + "' command");
   }
-  const AclDenial denial = user->rules()->check(*spec, line);
+  const AclDenial denial = user->rules()->check(*spec, line, c.session.db);
   if (denial.what == AclDenial::What::kNothing) return c.reply.ok();
   c.reply.bulk(describe(denial, user->name(), *spec, line, /*names=*/true));
 }

@@ -47,9 +47,10 @@ void select(Context& c) {
     return c.error("ERR SELECT is not allowed in cluster mode");
   }
   // The client's own node has checked a forwarded SELECT, and relies on its success.
-  const bool is_checked = c.session.is_forwarded && !c.in_script;
-  if (*db < 0 || *db >= (is_checked ? kDatabaseCount : int64_t{c.limits.databases}))
-    return c.error(errors::kDbRange);
+  const bool is_checked =
+      c.session.is_forwarded && !c.in_script && *db >= 0 && *db < kDatabaseCount;
+  const std::string refusal = is_checked ? "" : c.executor.refuse_database(*db);
+  if (!refusal.empty()) return c.error(refusal);
   c.session.db = *db;
   c.reply.ok();
 }

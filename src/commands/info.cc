@@ -253,6 +253,7 @@ void add_stats(Server& server, std::string* text) {
   s.add("acl_access_denied_cmd", denied.commands.load());
   s.add("acl_access_denied_key", denied.keys.load());
   s.add("acl_access_denied_channel", denied.channels.load());
+  s.add("acl_access_denied_db", denied.databases.load());
   add_turn_times(server, s);
 }
 
@@ -342,11 +343,10 @@ void add_latencystats(Server& server, std::string* text) {
 
 void add_keyspace(Server& server, bool may_lock, std::string* text) {
   Section s(text, "Keyspace");
-  const auto counts = count_own_keys_by_db(server.keyspace(), may_lock);
-  for (size_t db = 0; db < counts.size(); ++db) {
-    if (counts[db].keys == 0) continue;
-    s.add("db" + std::to_string(db), "keys=" + std::to_string(counts[db].keys) + ",expires=" +
-                                         std::to_string(counts[db].expires) + ",avg_ttl=0");
+  for (const auto& [db, counts] : count_own_keys_by_db(server.keyspace(), may_lock)) {
+    if (counts.keys == 0) continue;
+    s.add("db" + std::to_string(db), "keys=" + std::to_string(counts.keys) + ",expires=" +
+                                         std::to_string(counts.expires) + ",avg_ttl=0");
   }
 }
 

@@ -159,7 +159,7 @@ void memory_stats(Context& c) {
   add("clients.normal", server.threads().client_memory_bytes());
   for (auto text : {"cluster.links", "aof.buffer", "lua.caches", "functions.caches"}) add(text, 0);
   int64_t keys = 0;
-  for (int db = 0; db < kDatabaseCount; ++db) {
+  for (int db = 0; db < server.keyspace().database_end(); ++db) {
     const int64_t in_db = server.keyspace().key_count(db);
     if (in_db == 0) continue;
     keys += in_db;

@@ -54,15 +54,17 @@ uint32_t KeyIndex::keep_name(int db, std::string_view name) {
   if (!is_small || name.size() > kKeptNameBytes) return 0;
   names_ += name;
   names_ += static_cast<char>(name.size());
+  names_ += static_cast<char>(db >> 8);
   names_ += static_cast<char>(db);
   return static_cast<uint32_t>(names_.size());
 }
 
 std::optional<ReplicaSlot::KeyName> KeyIndex::name_of(const IndexedKey& key) const {
   if (key.name_end == 0) return std::nullopt;
-  const size_t end = key.name_end - 2;
+  const size_t end = key.name_end - 3;
   const auto size = static_cast<size_t>(names_[end]);
-  return ReplicaSlot::KeyName{names_[end + 1], std::string_view(names_).substr(end - size, size)};
+  const int db = names_[end + 1] << 8 | static_cast<uint8_t>(names_[end + 2]);
+  return ReplicaSlot::KeyName{db, std::string_view(names_).substr(end - size, size)};
 }
 
 size_t KeyIndex::seek(const std::vector<IndexedKey>& bucket, uint64_t hash) const {

@@ -53,7 +53,7 @@ class KeyIndex {
 
   SlotWalk walk_;
   std::vector<std::vector<IndexedKey>> buckets_;  // Ranges of hashes, each quick to sort.
-  std::string names_;  // Each is followed by a byte for its size, and one for its database.
+  std::string names_;  // Each is followed by a byte for its size, and two for its database.
   size_t sorted_ = 0;
   size_t size_ = 0;
   mutable size_t sought_ = 0;  // By the last seek(): lists and pulls ask in ascending order.

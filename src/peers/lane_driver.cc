@@ -64,7 +64,7 @@ LaneDriver::LaneDriver(RingNode& node, LaneHost& thread, EventLoop& loop, uint16
             [this](LinkId id) { return unsent_on(id); }),
       authentication_(node.context().config.peer) {
   figures_.peers.resize(lane_->topology().nodes().size());
-  store_.set_do_all_know_streams([&node] { return node.stream_support().is_everywhere(); });
+  store_.set_support(node.stream_support(), node.database_support());
 }
 
 LaneDriver::~LaneDriver() = default;

@@ -9,6 +9,7 @@ dyno_server_sources += files(
   'conflict_log.cc',
   'epoch_log.cc',
   'event_relay.cc',
+  'feature_support.cc',
   'figure_exchange.cc',
   'foreign_keys.cc',
   'held_watches.cc',
@@ -37,6 +38,5 @@ dyno_server_sources += files(
   'ring_tasks.cc',
   'session_facts.cc',
   'steward_store.cc',
-  'stream_support.cc',
   'written_frames.cc',
 )

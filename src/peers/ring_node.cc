@@ -134,8 +134,14 @@ RingNode::RingNode(RingContext context, RingMembership membership, int lanes)
   replica_.set_sink(&sink_);
   context_.executor.set_key_locks(&locks_);
   replica_.stream_refusal = [this] {
-    return stream_support_.refusal(*view(), replica_.has_had_stream());
+    const SharedView now = view();
+    return stream_support_.refusal(*now->epoch, *now, replica_.has_had_stream());
   };
+  context_.executor.guard_further_databases([this] {
+    const SharedView now = view();
+    return database_support_.refusal(*now->epoch, *now,
+                                     replica_.keyspace().has_further_databases());
+  });
   static_assert(kNodesMax <= 1 << ElementCursor::kNodeBits);
   ElementCursor::sign_as(self(), identity_.claim.draw);
   replica_.set_conflict_log([this](std::string_view key, Type type, Stamp lost) {
@@ -244,6 +250,7 @@ void RingNode::deliver(const Note& note) {
     if (const auto* superseded = std::get_if<Superseded>(&note)) note_superseded(*superseded);
     if (const auto* seen = std::get_if<PeerSeen>(&note)) {
       stream_support_.greeted(seen->node, seen->features);
+      database_support_.greeted(seen->node, seen->features);
       figure_exchange_.greeted(seen->node, seen->features);
       locks_.greeted(seen->node, seen->features);
     }
@@ -331,7 +338,6 @@ void RingNode::note_changes(const SharedView& changed) {
 void RingNode::note_epoch(const Topology& before, const Topology& now) {
   log_epoch(context_.log, before, now, self());
   sink_.follow(now);
-  stream_support_.follow(now);
   find_probes(now);
   own_keys_.follow(now, steward_->is_cleaning());
   context_.follow(now, self());

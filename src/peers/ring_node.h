@@ -31,6 +31,7 @@
 #include "src/peers/clock_guard.h"
 #include "src/peers/cluster_map.h"
 #include "src/peers/conflict_log.h"
+#include "src/peers/feature_support.h"
 #include "src/peers/figure_exchange.h"
 #include "src/peers/held_watches.h"
 #include "src/peers/lane_driver.h"
@@ -42,7 +43,6 @@
 #include "src/peers/ring_context.h"
 #include "src/peers/ring_state.h"
 #include "src/peers/shutdown_hold.h"
-#include "src/peers/stream_support.h"
 #include "src/peers/written_frames.h"
 #include "src/storage/ring_listener.h"
 #include "src/storage/storage.h"
@@ -74,7 +74,8 @@ class RingNode final : public RingListener, public RingState {
   [[nodiscard]] Replica& replica() override { return replica_; }
   [[nodiscard]] Leases& leases() { return leases_; }
   [[nodiscard]] WriteBoard& write_board() { return write_board_; }
-  [[nodiscard]] const StreamSupport& stream_support() const { return stream_support_; }
+  [[nodiscard]] const FeatureSupport& stream_support() const { return stream_support_; }
+  [[nodiscard]] const FeatureSupport& database_support() const { return database_support_; }
   [[nodiscard]] NodeLocks& locks() { return locks_; }
   [[nodiscard]] Backlog& backlog() { return backlog_; }
   [[nodiscard]] FigureExchange& figure_exchange() { return figure_exchange_; }
@@ -181,7 +182,8 @@ class RingNode final : public RingListener, public RingState {
   WrittenFrames sink_;
   Backlog backlog_;
   HeldWatches held_watches_;
-  StreamSupport stream_support_{membership_.topology, self()};
+  FeatureSupport stream_support_{kStreamsFeature, self()};
+  FeatureSupport database_support_{kFurtherDatabasesFeature, self()};
   NodeLocks locks_{*this, context_.log, identity_.claim.draw};
   std::pair<Level, Level> logged_levels_;
   std::string logged_older_nodes_;

@@ -189,7 +189,7 @@ Store::Applied RingStore::merge_all(std::string_view frames, RackNumber writer, 
       continue;
     }
     for (auto& [db, name] : outcome.to_pull) {
-      applied.to_pull.emplace_back(static_cast<uint8_t>(db), std::move(name));
+      applied.to_pull.emplace_back(static_cast<DatabaseIndex>(db), std::move(name));
     }
     if (outcome.lacks_values) {
       ask_ahead(frames);

@@ -24,6 +24,7 @@
 #include "engine/replica/waiting_frames.h"
 #include "ring/core/store.h"
 #include "ring/core/topology.h"
+#include "src/peers/feature_support.h"
 #include "src/peers/foreign_keys.h"
 #include "src/peers/key_indexes.h"
 
@@ -113,9 +114,15 @@ class RingStore : public Store {
   [[nodiscard]] bool drop_foreign() override { return foreign_.erase_some(unix_ms_()); }
   [[nodiscard]] bool is_crowded() const override;
   [[nodiscard]] bool may_have_streams() const override {
-    return replica_.has_had_stream() || (do_all_know_streams_ && do_all_know_streams_());
+    return replica_.has_had_stream() || is_everywhere(stream_support_);
   }
-  void set_do_all_know_streams(std::function<bool()> ask) { do_all_know_streams_ = std::move(ask); }
+  [[nodiscard]] bool may_have_further_databases() const override {
+    return replica_.keyspace().has_further_databases() || is_everywhere(database_support_);
+  }
+  void set_support(const FeatureSupport& streams, const FeatureSupport& databases) {
+    stream_support_ = &streams;
+    database_support_ = &databases;
+  }
   void note_written_at(Stamp stamp) override { oldest_write_ = std::min(oldest_write_, stamp); }
   [[nodiscard]] Stamp clock() override { return replica_.clock().last(); }
 
@@ -145,6 +152,9 @@ class RingStore : public Store {
   void limit_watermark(Stamp stamp) { watermark_limit_ = stamp; }
 
  private:
+  [[nodiscard]] bool is_everywhere(const FeatureSupport* support) const {
+    return support != nullptr && support->is_everywhere(*topology_);
+  }
   static inline const Applied kLater{.refusal = Refusal::kNotYet};
   static constexpr RackNumber kNoWriter = 0;  // The frames are states.
   // When a value is on disk, how many of the following states have theirs read ahead, to merge or
@@ -193,7 +203,8 @@ class RingStore : public Store {
   uint32_t next_dropped_ = 0;
   std::optional<SlotDrop> slot_drop_;  // Of that slot, while it waits for values.
   KeyIndexes indexes_{replica_};
-  std::function<bool()> do_all_know_streams_;
+  const FeatureSupport* stream_support_ = nullptr;
+  const FeatureSupport* database_support_ = nullptr;
   uint64_t omissions_ = 0;
   int64_t unique_versions_ = 0;
   std::string later_;  // Of a dropped slot: data that stays, but is not stored again yet.

@@ -35,9 +35,9 @@ constexpr size_t kDeadElementsMax = 1'000'000;
 // And all keys of a slot in which a range ends.
 constexpr size_t kSplitKeysMax = 50'000;
 
-// Stands for the flushes of a database among the hashes of keys: repair treats them like a key.
-uint64_t flush_hash(const Replica& replica, int db) {
-  return replica.hash().item({.head = true, .stamp = static_cast<Stamp>(db) + 1});
+// Stands for the flushes of a group among the hashes of keys: repair treats them like a key.
+uint64_t flush_hash(const Replica& replica, int group) {
+  return replica.hash().item({.head = true, .stamp = static_cast<Stamp>(group) + 1});
 }
 
 // The sum over a key's facts, so that their order does not matter.
@@ -161,13 +161,15 @@ Version RingStore::listed_version(SlotIndex slot, std::span<const NamedKey> keys
 
 std::vector<KeyDigest> RingStore::flushes_of(TokenRange range) const {
   std::vector<KeyDigest> flushes;
-  for (int db = 0; db < kDatabaseCount; ++db) {
-    const std::vector<FlushMap::Piece> pieces = replica_.flushes().pieces(db, range);
-    if (pieces.empty()) continue;
-    KeyDigest& sum = flushes.emplace_back(KeyDigest{flush_hash(replica_, db), {}});
-    for (const auto& [tokens, stamp] : pieces) {
-      const uint64_t ends = uint64_t{tokens.first} << 32 | tokens.last;
-      sum.version += version_of(replica_.hash().term(sum.hash, ends, stamp));
+  for (const int group : kFlushGroups) {
+    const std::vector<int> flushed = replica_.flushes().flushed_in(group, range);
+    if (flushed.empty()) continue;
+    KeyDigest& sum = flushes.emplace_back(KeyDigest{flush_hash(replica_, group), {}});
+    for (const int db : flushed) {
+      for (const auto& [tokens, stamp] : replica_.flushes().pieces(db, range)) {
+        const uint64_t ends = uint64_t{tokens.first} << 32 | tokens.last;
+        sum.version += version_of(replica_.hash().term(flush_hash(replica_, db), ends, stamp));
+      }
     }
   }
   return flushes;
@@ -288,10 +290,9 @@ size_t RingStore::export_hashes(SlotIndex slot, TokenRange range, std::span<cons
   const int64_t unix_ms = unix_ms_();
   ListedKeyFinder finder(replica_, slot, indexes_.of(slot, unix_ms), range);
   finder.expect(hashes.size());
-  std::array<uint64_t, kDatabaseCount> flushes{};
-  for (size_t db = 0; db < flushes.size(); ++db) {
-    flushes[db] = flush_hash(replica_, static_cast<int>(db));
-  }
+  std::array<uint64_t, kFlushGroups.size()> flushes{};
+  std::ranges::transform(kFlushGroups, flushes.begin(),
+                         [this](int group) { return flush_hash(replica_, group); });
   auto is_in_parts = [&](std::span<const NamedKey> keys) {
     return part != nullptr && keys.size() == 1;
   };
@@ -320,9 +321,12 @@ size_t RingStore::export_hashes(SlotIndex slot, TokenRange range, std::span<cons
       break;
     }
     if (const auto flush = std::ranges::find(flushes, hash); flush != flushes.end()) {
-      FrameWriter alone;
-      export_flushes(replica_, static_cast<int>(flush - flushes.begin()), &alone);
-      if (!alone.empty()) frames->append(alone.finish());
+      const int group = kFlushGroups[static_cast<size_t>(flush - flushes.begin())];
+      for (const int db : replica_.flushes().flushed_in(group)) {
+        FrameWriter alone;
+        export_flushes(replica_, db, &alone);
+        if (!alone.empty()) frames->append(alone.finish());
+      }
     }
     if (is_in_parts(keys)) {
       const size_t room = bytes_max - std::min(bytes_max, frames->size());

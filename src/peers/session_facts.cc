@@ -35,6 +35,11 @@ bool get(std::string_view* bytes, Number* number) {
   return true;
 }
 
+bool get_database(std::string_view* bytes, DatabaseIndex* db) {
+  *db = take_database(bytes).value_or(kDatabaseCount);
+  return *db < kDatabaseCount;
+}
+
 bool get_text(std::string_view* bytes, std::string* text) {
   uint32_t size = 0;
   if (!get(bytes, &size) || size > bytes->size()) return false;
@@ -50,14 +55,15 @@ std::string encode(const SessionFacts& facts) {
               (facts.only_node != kNoNode ? kOnlyNode : 0) | (facts.user.empty() ? 0 : kLimited) |
               (facts.scripts_reach_keys ? kReachesKeys : 0) | (facts.is_reported ? kReported : 0) |
               (facts.switched ? kOfLayout : 0);
-  const char head[] = {static_cast<char>(kVersion), static_cast<char>(facts.db),
-                       static_cast<char>(facts.protocol), static_cast<char>(flags)};
-  std::string out(head, sizeof head);
+  std::string out(1, kVersion);
+  append_database(facts.db, &out);
+  put(&out, facts.protocol);
+  put(&out, static_cast<uint8_t>(flags));
   if (facts.only_node != kNoNode) put(&out, facts.only_node);
   if (!facts.user.empty()) put_text(&out, facts.user);
   if (facts.switched) put(&out, *facts.switched);
   for (const WatchedVersion& watched : facts.watched) {
-    put(&out, watched.db);
+    append_database(watched.db, &out);
     put(&out, watched.version.low);
     put(&out, watched.version.high);
     put_text(&out, watched.key);
@@ -69,9 +75,9 @@ std::optional<SessionFacts> decode_session_facts(std::string_view bytes) {
   SessionFacts facts;
   uint8_t version = 0;
   uint8_t flags = 0;
-  bool good = get(&bytes, &version) && version == kVersion && get(&bytes, &facts.db) &&
-              facts.db < kDatabaseCount && get(&bytes, &facts.protocol) &&
-              (facts.protocol == 2 || facts.protocol == 3) && get(&bytes, &flags);
+  bool good = get(&bytes, &version) && version == kVersion && get_database(&bytes, &facts.db) &&
+              get(&bytes, &facts.protocol) && (facts.protocol == 2 || facts.protocol == 3) &&
+              get(&bytes, &flags);
   if (good && (flags & kOnlyNode) != 0) good = get(&bytes, &facts.only_node);
   if (good && (flags & kLimited) != 0) good = get_text(&bytes, &facts.user);
   if (good && (flags & kOfLayout) != 0) good = get(&bytes, &facts.switched.emplace());
@@ -81,9 +87,8 @@ std::optional<SessionFacts> decode_session_facts(std::string_view bytes) {
   facts.is_reported = (flags & kReported) != 0;
   while (good && !bytes.empty()) {
     WatchedVersion& watched = facts.watched.emplace_back();
-    good = get(&bytes, &watched.db) && watched.db < kDatabaseCount &&
-           get(&bytes, &watched.version.low) && get(&bytes, &watched.version.high) &&
-           get_text(&bytes, &watched.key);
+    good = get_database(&bytes, &watched.db) && get(&bytes, &watched.version.low) &&
+           get(&bytes, &watched.version.high) && get_text(&bytes, &watched.key);
   }
   if (!good) return std::nullopt;
   return facts;

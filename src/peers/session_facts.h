@@ -3,7 +3,7 @@
 // What a node that runs a forwarded command must know of the client's session. It is sent in the
 // request's context (docs/internals/peer-protocol.md, Forward).
 //
-//   facts := version:u8 = 1  db:u8  protocol:u8  flags:u8  watched*
+//   facts := version:u8 = 1  database  protocol:u8  flags:u8  watched*       protocol/database.h
 //            flags: 1 CLIENT NO-TOUCH
 //                   2 the command is a transaction: MULTI, its commands and EXEC, of which the
 //                     last reply is the answer
@@ -16,7 +16,7 @@
 //                   64 the command is on all keys that the node owns in one layout: then
 //                     switched:u32 follows. Never in epoch 0
 //                   128 the client's node reports the command to MONITOR, SLOWLOG and statistics
-//   watched := db:u8 low:u64 high:u64 size:u32 byte[size]      a key under WATCH, and its version
+//   watched := database low:u64 high:u64 size:u32 byte[size]   a key under WATCH, and its version
 #pragma once
 
 #include <cstdint>
@@ -30,13 +30,13 @@
 namespace dyno {
 
 struct WatchedVersion {
-  uint8_t db = 0;
+  DatabaseIndex db = 0;
   Version version;  // All 0: the client's own session watches it here, and it need only expire.
   std::string key;
 };
 
 struct SessionFacts {
-  uint8_t db = 0;
+  DatabaseIndex db = 0;
   uint8_t protocol = 2;
   bool no_touch = false;
   bool is_transaction = false;

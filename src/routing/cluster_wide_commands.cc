@@ -237,9 +237,10 @@ Take ClusterWideCommands::take_element_scan(Client& client, Args args) {
   const NodeIndex node = scanning_node(client, args);
   if (node == ring_.self() && !planner_.needs_quorum(client, false)) return Take::kHere;
   const Token token = planner_.token_of(args[1]);
-  RoutedRequest anywhere{.keys = {{static_cast<uint8_t>(client.db), std::string(args[1]), token}},
-                         .facts = planner_.facts_of(client),
-                         .level = planner_.level_of(client, false)};
+  RoutedRequest anywhere{
+      .keys = {{static_cast<DatabaseIndex>(client.db), std::string(args[1]), token}},
+      .facts = planner_.facts_of(client),
+      .level = planner_.level_of(client, false)};
   append_request(&anywhere.command, {args.begin(), args.end()});
   RoutedRequest there = anywhere;
   there.facts.only_node = node;

@@ -188,7 +188,6 @@ class Composer {
       replaces |= is_word(args_[i], "REPLACE");
       if (is_word(args_[i], "DB")) to_db = parse_int64(args_[++i]).value_or(0);
     }
-    if (to_db >= steps_.executor().limits().databases) return resp_error(errors::kDbRange);
     const std::vector<std::string> source =
         steps_.run_all({{"DUMP", key(0)}, {"PEXPIRETIME", key(0)}});
     const std::optional<std::string_view> payload = bulk_of_reply(source[0]);
@@ -312,7 +311,7 @@ std::string run_composed(LockedSteps& steps, const CommandSpec& spec, Args args)
   const std::vector<NodeIndex> owners = steps.lock(steps.keys_of(spec, args));
   const bool is_sort = spec.name.starts_with("SORT");
   const Session& session = steps.session();
-  if (is_sort && is_limited(session) && !session.permissions->reads_all(spec, args)) {
+  if (is_sort && is_limited(session) && !session.permissions->reads_all(spec, args, session.db)) {
     for (size_t i = 2; i + 1 < args.size(); ++i) {
       const bool is_by = is_word(args[i], "BY");
       if (is_word(args[i], "GET") || (is_by && args[i + 1].find('*') != args[i + 1].npos)) {

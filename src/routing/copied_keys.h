@@ -21,7 +21,9 @@ class CopiedKeys {
  public:
   // `hash_rule` is that of the node's keyspace.
   CopiedKeys(const CommandTable& commands, const HashRule& hash_rule)
-      : keyspace_(hash_rule), executor_(keyspace_, commands, limits_) {}
+      : keyspace_(hash_rule), executor_(keyspace_, commands, limits_) {
+    limits_.databases = kDatabaseCount;  // The node has checked those that a command names.
+  }
 
   // Adds a value in DUMP's format; returns an error reply, or nothing.
   [[nodiscard]] std::string add(std::string_view name, std::string_view payload);

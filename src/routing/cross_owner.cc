@@ -169,7 +169,7 @@ void CrossOwner::run_transaction(Client& client, RoutedRequest request, Then the
   job.watcher.watched = std::exchange(client.watched, {});
   job.watcher.watch = std::exchange(client.watch, {});
   for (const WatchedKey& watched : job.watcher.watched) {
-    job.request.facts.watched.push_back({static_cast<uint8_t>(watched.db), {}, watched.key});
+    job.request.facts.watched.push_back({static_cast<DatabaseIndex>(watched.db), {}, watched.key});
   }
   begin(job);
 }

@@ -23,7 +23,7 @@ const CommandSpec& LockedSteps::spec_of(const StepWords& words) const {
 }
 
 SessionFacts LockedSteps::facts() const {
-  return {.db = static_cast<uint8_t>(session_.db),
+  return {.db = static_cast<DatabaseIndex>(session_.db),
           .protocol = static_cast<uint8_t>(session_.protocol),
           .no_touch = session_.no_touch,
           .is_reported = true};

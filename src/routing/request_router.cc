@@ -43,7 +43,7 @@ Take RequestRouter::take_sort(Client& client, const KeyedCommand& command) {
   const bool has_pattern = spec.locks_all(args);
   // The command refuses this itself, but another node does not know the user.
   if (is_limited(client) && (has_pattern || has_get_option(args)) &&
-      !client.permissions->reads_all(spec, args)) {
+      !client.permissions->reads_all(spec, args, client.db)) {
     return Take::kHere;
   }
   if (!has_pattern) return take_on_named_keys(client, command);

@@ -53,7 +53,7 @@ Take RingGate::take(Client& client, Args args, std::string_view bytes, const Key
   if (!spec->has_arity(args)) return refuse_here();
   if (is_limited(client) && !spec->is_container()) {
     if (client.in_multi || specials_.of(*spec) == Special::kExec) {
-      if (!client.permissions->allows(*spec, args)) return refuse_here();
+      if (!client.permissions->allows(*spec, args, client.next_db())) return refuse_here();
     } else if (const std::string refusal =
                    permission_error(client, *spec, args, Permissions::When::kComes);
                !refusal.empty()) {
@@ -78,6 +78,9 @@ Take RingGate::take(Client& client, Args args, std::string_view bytes, const Key
     client.queues_for_ring = true;
     return Take::kHere;
   }
+  // This node decides which databases its clients have, and not every other may know them all.
+  if (may_change_db(*spec) && !executor_.refuse_databases(*spec, args).empty())
+    return refuse_here();
   indexes_.clear();
   if (!CommandTable::key_indexes(*spec, args, &indexes_)) return Take::kHere;
   if (config_.ring.redirect && !client.in_multi && !client.is_transfer) [[unlikely]] {

@@ -108,7 +108,7 @@ bool RoutePlanner::is_sole_primary() const {
 
 SessionFacts RoutePlanner::facts_of(const Client& client) const {
   SessionFacts facts;
-  facts.db = static_cast<uint8_t>(client.db);
+  facts.db = static_cast<DatabaseIndex>(client.db);
   facts.protocol = static_cast<uint8_t>(client.protocol);
   facts.no_touch = client.no_touch;
   facts.is_reported = true;
@@ -139,7 +139,7 @@ std::optional<RequestKey> RoutePlanner::key_for_scripts(const Client& client, bo
   if (!scripts_reach_keys(client)) return std::nullopt;
   const Token token = token_of("");
   if (runs_here({&token, 1}, write, level_of(client, write))) return std::nullopt;
-  return RequestKey{static_cast<uint8_t>(client.db), "", token};
+  return RequestKey{static_cast<DatabaseIndex>(client.db), "", token};
 }
 
 bool RoutePlanner::may_ask(NodeIndex node, bool write, NodeSpan away) const {
@@ -151,7 +151,7 @@ bool RoutePlanner::may_ask(NodeIndex node, bool write, NodeSpan away) const {
 
 void RoutePlanner::address(NodeIndex node, const Client& client, RoutedRequest* request) const {
   const std::string probe = ring_.probe_of(node);
-  request->keys.push_back({static_cast<uint8_t>(client.db), probe, token_of(probe)});
+  request->keys.push_back({static_cast<DatabaseIndex>(client.db), probe, token_of(probe)});
   request->facts.only_node = node;
   // A flush cannot get a new stamp, which a write at the safe levels may need.
   if (request->write && !needs_one_replica(level_of(client, true)))

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "src/routing/routed_request.h"
 
+#include "engine/execution/named_databases.h"
 #include "engine/script/function_registry.h"
 #include "engine/script/lua_interpreter.h"
 #include "engine/script/script_library.h"
@@ -15,17 +16,14 @@ void RoutedRequest::add_keys(const CommandSpec& spec, Args args, std::span<const
                              std::span<const Token> tokens, int db) {
   for (size_t i = 0; i < indexes.size(); ++i) {
     const std::string_view name = args[static_cast<size_t>(indexes[i])];
-    keys.push_back({static_cast<uint8_t>(db), std::string(name), tokens[i]});
+    keys.push_back({static_cast<DatabaseIndex>(db), std::string(name), tokens[i]});
   }
   if (!may_change_db(spec)) return;
-  std::string_view db_text = spec.name == "MOVE" ? args[2] : std::string_view();
-  for (size_t i = 3; i + 1 < args.size(); ++i) {
-    if (is_word(args[i], "DB")) db_text = args[++i];
-  }
-  const int64_t to = parse_int64(db_text).value_or(-1);
+  const std::vector<NamedDatabase> named = named_databases(spec, args);
+  const int to = named.empty() ? -1 : named.back().db;
   if (to < 0 || to >= kDatabaseCount || to == db) return;
   keys.push_back(RequestKey(keys.back()));
-  keys.back().db = static_cast<uint8_t>(to);
+  keys.back().db = static_cast<DatabaseIndex>(to);
 }
 
 void RoutedRequest::add_command(const Session& session, const CommandSpec& spec, Args args,

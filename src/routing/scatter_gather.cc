@@ -161,7 +161,7 @@ Take ScatterGather::gather(Client& client, const CommandSpec& spec, Args args,
   auto key_at = [&](int index) -> RequestKey {
     std::string name(args[static_cast<size_t>(index)]);
     const Token token = planner_.token_of(name);
-    return {static_cast<uint8_t>(client.db), std::move(name), token};
+    return {static_cast<DatabaseIndex>(client.db), std::move(name), token};
   };
   const Destination destination = find_gathered(spec)->destination;
   if (destination != Destination::kNone) {

@@ -23,14 +23,14 @@ std::string StepProgram::run(const CommandSpec& spec, Args args) {
   const Special special = specials_.of(spec);
   if (special == Special::kSwap) return resp_error("ERR SWAPDB is not possible on a ring");
   if (is_of_whole_database(special)) return run_on_whole_database(steps_, special, args);
-  return run_composed(steps_, spec, args);
+  const std::string refusal = steps_.executor().refuse_databases(spec, args);
+  return refusal.empty() ? run_composed(steps_, spec, args) : resp_error(refusal);
 }
 
 std::string StepProgram::select(std::string_view index) {
   Executor& executor = steps_.executor();
   const std::optional<int64_t> db = parse_int64(index);
-  const int64_t count =
-      executor.keyspace().is_redis_cluster() ? 1 : int64_t{executor.limits().databases};
+  const int64_t count = executor.database_count();
   // This node words the error.
   if (!db || *db < 0 || *db >= count) return steps_.run({"SELECT", index});
   steps_.session().db = static_cast<int>(*db);

@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "engine/execution/blocking.h"
+#include "engine/execution/named_databases.h"
 #include "engine/replica/key_export.h"
 #include "engine/replica/replica.h"
 #include "protocol/number.h"
@@ -50,8 +51,8 @@ bool runs_script(const QueuedCommand& queued) {
 }
 
 // The user's rules may have changed since the command was queued.
-bool is_allowed(const Client& client, const QueuedCommand& queued) {
-  return !is_limited(client) || client.permissions->allows(*queued.spec, queued.args);
+bool is_allowed(const Client& client, const QueuedCommand& queued, int db) {
+  return !is_limited(client) || client.permissions->allows(*queued.spec, queued.args, db);
 }
 
 // The first version of a key counts.
@@ -91,16 +92,19 @@ InFlightRequests::Then noting_script_errors(InFlightRequests::Then then) {
 }  // namespace
 
 std::optional<int> TransactionRouter::selected_db(const QueuedCommand& select) const {
-  const int64_t count =
-      replica_.keyspace().is_redis_cluster() ? 1 : int64_t{executor_.limits().databases};
+  const int64_t count = executor_.database_count();
   const auto db = parse_int64(select.args[1]);
   return db && *db >= 0 && *db < count ? std::optional(static_cast<int>(*db)) : std::nullopt;
 }
 
 // This node decides how many databases its clients have: see select().
 bool TransactionRouter::selects_too_much(const QueuedCommand& queued) const {
-  const auto index = queued.spec->name == "SELECT" ? parse_int64(queued.args[1]) : std::nullopt;
-  return index && std::in_range<int32_t>(*index) && !selected_db(queued);
+  const std::vector<NamedDatabase> named = named_databases(*queued.spec, queued.args);
+  if (queued.spec->name == "SELECT") return !named.empty() && !selected_db(queued);
+  // Of the first ones, the node that runs the command words the error.
+  const auto is_further = [](const NamedDatabase& each) { return each.db >= kFirstDatabaseCount; };
+  return std::ranges::any_of(named, is_further) &&
+         !executor_.refuse_databases(*queued.spec, queued.args).empty();
 }
 
 bool TransactionRouter::append_transaction(const Client& client, std::string* out) const {
@@ -131,8 +135,8 @@ std::string TransactionRouter::exec_keys(Client& client, RoutedRequest* request,
   std::vector<Token> tokens;
   for (const QueuedCommand& queued : client.queue) {
     // The owner checks all other commands again, but gets any script as EVAL.
-    if (runs_script(queued) && !is_allowed(client, queued)) {
-      return permission_error(client, *queued.spec, queued.args, Permissions::When::kInExec);
+    if (runs_script(queued) && !is_allowed(client, queued, *db)) {
+      return permission_error(client, *queued.spec, queued.args, Permissions::When::kInExec, *db);
     }
     Special special = specials_.of(*queued.spec);
     const bool is_for_node = is_wide(queued) && !may_leave_owner(client, queued);
@@ -146,10 +150,10 @@ std::string TransactionRouter::exec_keys(Client& client, RoutedRequest* request,
     }
     const bool is_pubsub = (queued.spec->flags & kPubSub) != 0;  // See is_read_only().
     request->write = request->write || is_pubsub || queued.spec->writes(queued.args);
-    if (queued.spec->name == "SELECT" && is_allowed(client, queued)) {
+    if (queued.spec->name == "SELECT" && is_allowed(client, queued, *db)) {
       *db = selected_db(queued).value_or(*db);
     }
-    if (lacks_last_value(*queued.spec, queued.args)) continue;
+    if (lacks_last_value(*queued.spec, queued.args) || selects_too_much(queued)) continue;
     indexes.clear();
     if (!CommandTable::key_indexes(*queued.spec, queued.args, &indexes)) continue;
     tokens.clear();
@@ -165,10 +169,10 @@ std::string TransactionRouter::exec_keys(Client& client, RoutedRequest* request,
       client.watches() && (request->keys.empty() || planner_.may_read_as_write(client));
   for (const WatchedKey& watched : client.watched) {
     request->keys.push_back(
-        {static_cast<uint8_t>(watched.db), watched.key, planner_.token_of(watched.key)});
+        {static_cast<DatabaseIndex>(watched.db), watched.key, planner_.token_of(watched.key)});
   }
   for (const auto& [key, watched] : client.remote_watches) {
-    const auto key_db = static_cast<uint8_t>(key.first);
+    const auto key_db = static_cast<DatabaseIndex>(key.first);
     request->keys.push_back({key_db, key.second, planner_.token_of(key.second)});
     request->facts.watched.push_back({key_db, {watched.low, watched.high}, key.second});
   }
@@ -209,7 +213,7 @@ bool TransactionRouter::pass_watches(const Client& client, RoutedRequest* reques
   for (const auto& [db, name] : client.watched) {
     const std::lock_guard lock(keyspace.slot(keyspace.hash(name).slot()).lock);
     const Version version{key_version(replica_, db, name).low, replica_.clock().last()};
-    request->facts.watched.push_back({static_cast<uint8_t>(db), version, name});
+    request->facts.watched.push_back({static_cast<DatabaseIndex>(db), version, name});
   }
   return !client.watch->touched.load();
 }
@@ -227,7 +231,10 @@ Take TransactionRouter::take_with_locks(Client& client, RoutedRequest request,
   const auto of_node = std::ranges::find_if(client.queue, is_of_node);
   if (of_node != client.queue.end()) return discard(client, why_not_elsewhere(*of_node));
   for (QueuedCommand& queued : client.queue) {
-    if (selects_too_much(queued)) queued.args[1] = "-1";
+    if (!selects_too_much(queued)) continue;
+    for (const NamedDatabase& named : named_databases(*queued.spec, queued.args)) {
+      queued.args[named.argument] = "-1";
+    }
   }
   const ReplyPlace place = replies_.add_place(client, !request.only_reads, tokens);
   const bool may_use_any = std::ranges::any_of(
@@ -369,7 +376,7 @@ Take TransactionRouter::take_watch(Client& client, Args args) {
   std::vector<RoutedRequest> questions(names.size());
   for (size_t i = 0; i < names.size(); ++i) {
     RoutedRequest& request = questions[i];
-    request.keys.push_back({static_cast<uint8_t>(client.db), names[i], tokens[i]});
+    request.keys.push_back({static_cast<DatabaseIndex>(client.db), names[i], tokens[i]});
     append_request(&request.command, {"RING", "WATCH", names[i]});
     request.facts = planner_.facts_of(client);
     request.level = level;

@@ -110,7 +110,7 @@ std::string Server::refusal_to_found() {
     return "a node of a ring loads no RDB file, so a restart would lose the data: restart with "
            "storage.mode = durable first, or for a pure cache send CONFIG SET save \"\"";
   }
-  for (int db = 0; db < kDatabaseCount; ++db) {
+  for (int db = 0; db < keyspace_.database_end(); ++db) {
     if (keyspace_.physical_db(db) == db) continue;
     return "SWAPDB has moved database " + std::to_string(db) +
            ", which a ring cannot do: swap it back first";

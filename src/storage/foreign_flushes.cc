@@ -37,8 +37,8 @@ std::string erase_foreign_flushes(RocksStore& store, const HashRule& rule, const
     if (why.empty() && batch.is_large()) why = store.write(batch, false);
     if (!why.empty()) return why;
   }
-  for (int db = 0; db < kDatabaseCount; ++db) {
-    batch.put(record_names::flushes_of(db), kept.was_flushed(db) ? kept.bytes(db) : "");
+  for (const int group : kFlushGroups) {
+    batch.put(record_names::flushes_of(group), kept.was_flushed(group) ? kept.bytes(group) : "");
   }
   return store.write(batch, true);
 }

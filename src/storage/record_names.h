@@ -8,7 +8,7 @@
 #include <string_view>
 #include <vector>
 
-#include "protocol/token.h"
+#include "engine/replica/delta/flush_map.h"
 
 namespace dyno::record_names {
 
@@ -51,9 +51,9 @@ inline constexpr std::string_view kSwaps = "swaps";
 // what that has lost.
 inline constexpr std::string_view kHoles = "holes";
 
-// When the database was flushed.
-[[nodiscard]] inline std::string flushes_of(int db) {
-  return "flush:" + std::to_string(db);
+// When the databases of one of kFlushGroups were flushed.
+[[nodiscard]] inline std::string flushes_of(int group) {
+  return "flush:" + std::to_string(group);
 }
 
 [[nodiscard]] inline std::vector<std::string> all() {
@@ -61,7 +61,7 @@ inline constexpr std::string_view kHoles = "holes";
                       kDropped,  kWasStale,  kGaps, kFounder,  kReplicas, kHoles, kScripts,
                       kCatalog,  kMember,    kRing, kDetached, kSwaps};
   std::vector<std::string> names(fixed.begin(), fixed.end());
-  for (int db = 0; db < kDatabaseCount; ++db) names.push_back(flushes_of(db));
+  for (const int group : kFlushGroups) names.push_back(flushes_of(group));
   return names;
 }
 

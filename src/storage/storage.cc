@@ -26,6 +26,8 @@ constexpr std::string_view kFormat = "format 1";
 constexpr std::string_view kFormatWithStreams = "format 2 (with streams)";
 // And this one with epoch 1 of its ring: older releases know only the members in ring.seeds.
 constexpr std::string_view kFormatOfMember = "format 3 (of a ring whose members have changed)";
+// And this one with its first key in a further database (database.h), whatever it had.
+constexpr std::string_view kFormatWithDatabases = "format 4 (with databases beyond 15)";
 // How often tombstones are collected.
 constexpr auto kTendEvery = std::chrono::milliseconds(1000);
 // A node that writes no more in that time counts as idle when space is to be reclaimed: compaction
@@ -132,7 +134,8 @@ std::string Storage::open(int64_t started_ms) {
   if (!why.empty()) return "storage: " + options.path + ": " + why;
   log_ = std::make_unique<WriteLog>(*replica_, store_, context_.config.storage,
                                     queue_bytes_max(context_), context_.log);
-  log_->set_identity_with_streams(identity_of(context_.config, kFormatWithStreams));
+  log_->set_identities({identity_of(context_.config, kFormatWithStreams),
+                        identity_of(context_.config, kFormatWithDatabases)});
   values_ = std::make_unique<KeptValues>(*replica_, store_, *log_);
   sync_waiters_ = std::make_unique<SyncWaiters>(*log_, store_);
   warm_up_ = std::make_unique<WarmUp>(*replica_, store_, context_.log);
@@ -150,8 +153,8 @@ std::string Storage::open(int64_t started_ms) {
 
 void Storage::log_unreachable_keys() {
   int64_t keys = 0;
-  for (auto db = static_cast<int>(context_.executor.limits().databases); db < kDatabaseCount;
-       ++db) {
+  for (auto db = static_cast<int>(context_.executor.limits().databases);
+       db < context_.keyspace.database_end(); ++db) {
     keys += context_.keyspace.key_count(db);
   }
   if (keys == 0) return;
@@ -162,15 +165,18 @@ void Storage::log_unreachable_keys() {
 }
 
 std::string Storage::member_identity() const {
-  return identity_of(context_.config, kFormatOfMember);
+  const bool has_further = context_.keyspace.has_further_databases();
+  return identity_of(context_.config, has_further ? kFormatWithDatabases : kFormatOfMember);
 }
 
 std::string Storage::check_identity() {
   std::string found;
   if (std::string why = store_.get(record_names::kIdentity, &found); !why.empty()) return why;
   std::string wanted = identity_of(context_.config, kFormat);
-  if (found == wanted || found == member_identity()) return {};
-  if (found == identity_of(context_.config, kFormatWithStreams)) {
+  if (found == wanted || found == identity_of(context_.config, kFormatOfMember)) return {};
+  const bool has_further = found == identity_of(context_.config, kFormatWithDatabases);
+  if (has_further) context_.keyspace.databases().note_use(kFirstDatabaseCount);
+  if (has_further || found == identity_of(context_.config, kFormatWithStreams)) {
     replica_->note_stream();
     return {};
   }
@@ -208,10 +214,10 @@ std::string Storage::read_clock_and_flushes() {
                        {{"ms", std::to_string(ahead_ms)}});
   }
   FlushMap flushes;
-  for (int db = 0; db < kDatabaseCount; ++db) {
-    if (std::string why = store_.get(record_names::flushes_of(db), &bytes); !why.empty())
+  for (const int group : kFlushGroups) {
+    if (std::string why = store_.get(record_names::flushes_of(group), &bytes); !why.empty())
       return why;
-    if (!flushes.read(db, bytes)) return "the record of its flushes is damaged";
+    if (!flushes.read(group, bytes)) return "the record of its flushes is damaged";
   }
   replica_->restore_flushes(store_.raise_flushes(flushes));
   return {};
@@ -372,8 +378,7 @@ void Storage::follow_maxmemory() {
 bool Storage::has_much_to_reclaim(bool is_idle) {
   constexpr uint64_t kRewrittenPerWritten = 4;
   constexpr uint64_t kWorthBytes = uint64_t{1} << 20;
-  int64_t keys = 0;
-  for (int db = 0; db < kDatabaseCount; ++db) keys += context_.keyspace.key_count(db);
+  const int64_t keys = context_.keyspace.key_count();
   keys_max_ = std::max(keys_max_, keys);
   // Some keys in the files may have expired while no process ran, or were flushed just before.
   if (!std::exchange(has_counted_files_, warm_up_->is_done())) {

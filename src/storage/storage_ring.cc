@@ -21,7 +21,7 @@ namespace {
 
 Stamp last_flush(const FlushMap& flushes) {
   Stamp last = 0;
-  for (int db = 0; db < kDatabaseCount; ++db) {
+  for (const int db : flushes.flushed()) {
     for (const auto& piece : flushes.pieces(db, kAllTokens)) last = std::max(last, piece.stamp);
   }
   return last;

@@ -409,8 +409,6 @@ bool WriteLog::write_batches(const FrameQueue& queue, const Known& known, bool s
   RocksStore::Batch batch;
   add_horizon(known.horizon, &batch);
   add_dropped(&batch);
-  const bool has_had_stream = replica_.has_had_stream();
-  add_identity(&batch);
   const size_t count = std::max<size_t>(queue.batch_count(), 1);
   for (size_t i = 0; i < count; ++i) {
     FrameQueue::Batch next = queue.empty() ? FrameQueue::Batch{} : queue.batch(i);
@@ -428,15 +426,17 @@ bool WriteLog::write_batches(const FrameQueue& queue, const Known& known, bool s
     }
     add(next.frames, &batch);
     add_clock(&batch);
+    const std::string_view identity = needed_identity();
+    add_identity(&batch);
     if (is_last) add_known(known, &batch);
     if (why.empty()) why = store_.write(batch, sync && is_last);
+    written_identity_ = identity;
     if (why.empty()) continue;
     // This batch will be repeated, which costs less than writing its slots from memory.
     unsynced_ = unsynced;
     fail(why, queue, i);
     return false;
   }
-  has_written_identity_ = has_had_stream;
   return true;
 }
 
@@ -508,6 +508,7 @@ void WriteLog::add(std::string_view queue, RocksStore::Batch* batch) {
       for (const Fact& fact : delta.facts) alone.add(delta.db, delta.key, fact);
       frame = alone.finish();
     }
+    replica_.keyspace().databases().note_use(delta.db);  // It may have only tombstones.
     const SlotIndex slot = replica_.keyspace().hash(delta.key).slot();
     unsynced_.add(slot, false);
     batch->merge({slot, delta.db, delta.key}, frame);
@@ -520,9 +521,9 @@ void WriteLog::add(std::string_view queue, RocksStore::Batch* batch) {
 
 void WriteLog::add_flushes(const FlushMap& more, RocksStore::Batch* batch) {
   const FlushMap all = store_.raise_flushes(more);
-  for (int db = 0; db < kDatabaseCount; ++db) {
-    if (!more.was_flushed(db)) continue;
-    batch->put(record_names::flushes_of(db), all.bytes(db));
+  for (const int group : kFlushGroups) {
+    if (!more.was_flushed(group)) continue;
+    batch->put(record_names::flushes_of(group), all.bytes(group));
     flushed_.store(true);
   }
 }
@@ -545,8 +546,15 @@ void WriteLog::add_dropped(RocksStore::Batch* batch) const {
 }
 
 void WriteLog::add_identity(RocksStore::Batch* batch) const {
-  if (has_written_identity_ || leaves_identity_.load() || !replica_.has_had_stream()) return;
-  batch->put(record_names::kIdentity, identity_with_streams_);
+  const std::string_view identity = needed_identity();
+  if (identity.empty() || identity == written_identity_) return;
+  batch->put(record_names::kIdentity, identity);
+}
+
+std::string_view WriteLog::needed_identity() const {
+  if (replica_.keyspace().has_further_databases()) return identities_.with_further_databases;
+  if (leaves_identity_.load() || !replica_.has_had_stream()) return {};
+  return identities_.with_streams;
 }
 
 void WriteLog::add_known(const Known& known, RocksStore::Batch* batch) const {

@@ -73,12 +73,14 @@ class WriteLog final : public FrameLog {
            size_t queue_bytes_max, const Log& log);
   ~WriteLog() override;
 
-  // It becomes the directory's identity no later than the first stream is written. Before start().
-  void set_identity_with_streams(std::string identity) {
-    identity_with_streams_ = std::move(identity);
-  }
+  // The directory gets each no later than such data is written. Before start().
+  struct Identities {
+    std::string with_streams;
+    std::string with_further_databases;
+  };
+  void set_identities(Identities identities) { identities_ = std::move(identities); }
 
-  // The directory has got an identity that older releases refuse anyway. Any thread.
+  // The directory has got an identity that releases without streams refuse anyway. Any thread.
   void leave_identity() { leaves_identity_.store(true); }
 
   // The writing thread calls `on_progress` whenever safe() has grown or the queue has room again,
@@ -196,6 +198,8 @@ class WriteLog final : public FrameLog {
   void add_horizon(Stamp horizon, RocksStore::Batch* batch);
   void add_dropped(RocksStore::Batch* batch) const;
   void add_identity(RocksStore::Batch* batch) const;
+  // Empty if any will do.
+  [[nodiscard]] std::string_view needed_identity() const;
   void add_known(const Known& known, RocksStore::Batch* batch) const;
   void add_clock(RocksStore::Batch* batch);
   [[nodiscard]] std::string find_failure() const;
@@ -271,8 +275,8 @@ class WriteLog final : public FrameLog {
   Known written_known_;
   Stamp safe_horizon_ = 0;
   bool is_unsynced_ = false;
-  std::string identity_with_streams_;
-  bool has_written_identity_ = false;  // That one, and the disk has not failed since.
+  Identities identities_;
+  std::string_view written_identity_;  // One of those, unless the disk has failed since.
   Slots unsynced_;                     // Those that a failing disk may lose although it took them.
   int64_t last_sync_ms_ = 0;
   size_t writing_appends_ = 0;

@@ -34,7 +34,7 @@ bool WriteLog::keeps_missed() {
 
 void WriteLog::fail(const std::string& reason, const FrameQueue& unwritten, size_t first) {
   failures_.fetch_add(1, std::memory_order_relaxed);
-  has_written_identity_ = false;
+  written_identity_ = {};
   bool is_new = false;
   {
     std::lock_guard lock(mutex_);

@@ -16,7 +16,7 @@ namespace dyno {
 class CrossOwnerWrite {
  public:
   // `db` is selected. `keys` are the indexes of the keys among the words.
-  CrossOwnerWrite(WritePipeline& pipeline, KeyLedger& ledger, uint8_t db, Words words,
+  CrossOwnerWrite(WritePipeline& pipeline, KeyLedger& ledger, DatabaseIndex db, Words words,
                   std::span<const int> keys)
       : pipeline_(pipeline), ledger_(ledger), db_(db), words_(words), keys_(keys) {}
 
@@ -32,7 +32,7 @@ class CrossOwnerWrite {
 
   WritePipeline& pipeline_;
   KeyLedger& ledger_;
-  const uint8_t db_;
+  const DatabaseIndex db_;
   const Words words_;
   const std::span<const int> keys_;
 };

@@ -196,7 +196,8 @@ bool Importer::run_on_keys(const CommandSpec& spec, Words words) {
   if (other_db != db_) note(other_db, key_at(keys_.back()), is_timed);
   const bool has_patterns = spec.name == "SORT";
   if (!facts_.is_ring || (keys_.size() == 1 && !has_patterns)) return pipeline_.add(translated);
-  return CrossOwnerWrite(pipeline_, *options_.ledger, static_cast<uint8_t>(db_), translated, keys_)
+  return CrossOwnerWrite(pipeline_, *options_.ledger, static_cast<DatabaseIndex>(db_), translated,
+                         keys_)
       .apply(spec);
 }
 
@@ -221,7 +222,7 @@ bool Importer::run_without_keys(const CommandSpec& spec, Words words) {
 }
 
 bool Importer::run_function_command(std::string_view name, Words words) {
-  constexpr uint8_t kLibraries = KeyLedger::kLibraries;
+  constexpr DatabaseIndex kLibraries = KeyLedger::kLibraries;
   if (name == "FUNCTION|LOAD") return add_library(words.back());
   if (name == "FUNCTION|FLUSH") return remove_own(kLibraries, kLibraries);
   if (name == "FUNCTION|DELETE") {
@@ -316,7 +317,7 @@ void Importer::note(uint64_t db, std::string_view key, bool is_timed, bool is_de
   const bool exists = db == KeyLedger::kLibraries || std::cmp_less(db, facts_.databases);
   if (options_.ledger == nullptr || !exists || (options_.owns_all_data && !is_timed && !is_deleted))
     return;
-  options_.ledger->note({static_cast<uint8_t>(db), key, is_timed, is_deleted});
+  options_.ledger->note({static_cast<DatabaseIndex>(db), key, is_timed, is_deleted});
 }
 
 }  // namespace dyno

@@ -15,6 +15,8 @@ namespace {
 constexpr size_t kLedgerHeadBytes = 6;
 constexpr char kLedgerTimed = 1;
 constexpr char kLedgerDeleted = 2;
+constexpr char kLedgerWide = 4;
+constexpr uint8_t kLedgerLibraries = 255;
 constexpr size_t kLedgerRecentCount = size_t{1} << 16;
 constexpr uint64_t kLedgerPartBytes = uint64_t{4} << 20;
 // Each part is an open file. Larger parts are split again.
@@ -22,17 +24,20 @@ constexpr uint64_t kLedgerPartsMax = 32;
 constexpr uint64_t kLedgerLevelsMax = 3;
 
 uint64_t ledger_hash(const KeyLedger::Name& name, uint64_t salt) {
-  uint64_t state = std::hash<std::string_view>()(name.name) + (salt << 8 | name.db);
+  uint64_t state = std::hash<std::string_view>()(name.name) + (salt << 16 | name.db);
   return split_mix(&state);
 }
 
 void write_ledger_name(const KeyLedger::Name& name, FileSink& file) {
-  char head[kLedgerHeadBytes] = {static_cast<char>((name.is_timed ? kLedgerTimed : 0) |
-                                                   (name.is_deleted ? kLedgerDeleted : 0)),
-                                 static_cast<char>(name.db)};
+  const bool is_wide = name.db >= kLedgerLibraries && name.db != KeyLedger::kLibraries;
+  char head[kLedgerHeadBytes] = {
+      static_cast<char>((name.is_timed ? kLedgerTimed : 0) |
+                        (name.is_deleted ? kLedgerDeleted : 0) | (is_wide ? kLedgerWide : 0)),
+      static_cast<char>(std::min<int>(name.db, kLedgerLibraries))};
   const auto size = static_cast<uint32_t>(name.name.size());
   std::memcpy(head + 2, &size, sizeof(size));
   file.append({head, sizeof(head)});
+  if (is_wide) file.append({reinterpret_cast<const char*>(&name.db), sizeof name.db});
   file.append(name.name);
 }
 
@@ -41,11 +46,17 @@ bool read_ledger_name(FileSource& file, KeyLedger::Name* name) {
   uint32_t size = 0;
   if (!file.fill_to(kLedgerHeadBytes)) return false;
   std::memcpy(&size, file.unread().data() + 2, sizeof(size));
-  if (!file.fill_to(kLedgerHeadBytes + size)) return false;
+  const char flags = file.unread()[0];
+  const size_t wide_bytes = (flags & kLedgerWide) != 0 ? sizeof name->db : 0;
+  const size_t name_at = kLedgerHeadBytes + wide_bytes;
+  if (!file.fill_to(name_at + size)) return false;
   const std::string_view record = file.unread();
-  *name = {static_cast<uint8_t>(record[1]), record.substr(kLedgerHeadBytes, size),
-           (record[0] & kLedgerTimed) != 0, (record[0] & kLedgerDeleted) != 0};
-  file.consume(kLedgerHeadBytes + size);
+  const auto db = static_cast<uint8_t>(record[1]);
+  *name = {db == kLedgerLibraries ? KeyLedger::kLibraries : DatabaseIndex{db},
+           record.substr(name_at, size), (flags & kLedgerTimed) != 0,
+           (flags & kLedgerDeleted) != 0};
+  std::memcpy(&name->db, record.data() + kLedgerHeadBytes, wide_bytes);
+  file.consume(name_at + size);
   return true;
 }
 
@@ -95,7 +106,7 @@ std::string KeyLedger::sweep(const std::function<bool(Name&)>& keeps,
 std::string KeyLedger::sweep_part(FileSource& part, uint64_t level,
                                   const std::function<bool(Name&)>& keeps, FileSink& kept) const {
   if (part.size() <= kLedgerPartBytes || level > kLedgerLevelsMax) {
-    std::map<std::pair<uint8_t, std::string>, Name> names;
+    std::map<std::pair<DatabaseIndex, std::string>, Name> names;
     for (Name name; read_ledger_name(part, &name);) {
       Name& known = names[{name.db, std::string(name.name)}];
       known.is_timed |= name.is_timed;

@@ -4,7 +4,9 @@
 // flush that source's data without touching any other, and release its deadlines
 // (engine/base/held_deadline.h). A name is written before its key, so it outlasts a crash.
 //
-//   file := (flags:u8 database:u8 size:u32 name)*
+//   file := (flags:u8 database:u8 size:u32 [wide:u16] name)*
+//
+// Database 255 stands for the libraries. A higher number, or that one, is flagged, and is `wide`.
 //
 // Memory does not grow with the file: a sweep splits it by hash into parts that it reads one by
 // one. Used by one thread.
@@ -18,6 +20,7 @@
 #include <string_view>
 #include <vector>
 
+#include "protocol/database.h"
 #include "src/transfer/plain_file.h"
 
 namespace dyno {
@@ -25,10 +28,10 @@ namespace dyno {
 class KeyLedger {
  public:
   // In place of a database: the names are those of function libraries.
-  static constexpr uint8_t kLibraries = 255;
+  static constexpr DatabaseIndex kLibraries = kDatabaseCount;
 
   struct Name {
-    uint8_t db = 0;
+    DatabaseIndex db = 0;
     std::string_view name;
     bool is_timed = false;    // It may have held deadlines.
     bool is_deleted = false;  // The last that was noted of it is its deletion.

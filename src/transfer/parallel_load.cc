@@ -34,13 +34,13 @@ struct LoadBatch {
     int64_t deadline_ms = -1;
     int32_t idle_s = -1;
     int16_t frequency = -1;
-    uint8_t db = 0;
+    DatabaseIndex db = 0;
   };
 
   void add(const RdbRecord& key) {
     items.push_back({bytes.size(), key.name.size(), 1 + key.body.size(), key.offset,
                      key.deadline_ms, static_cast<int32_t>(key.idle_s),
-                     static_cast<int16_t>(key.frequency), static_cast<uint8_t>(key.db)});
+                     static_cast<int16_t>(key.frequency), static_cast<DatabaseIndex>(key.db)});
     bytes.append(key.name);
     bytes.push_back(static_cast<char>(key.type));
     bytes.append(key.body);
@@ -213,9 +213,7 @@ std::string load_other(const RdbRecord& record, Omissions& omissions) {
 
 std::string load_in_parallel(const TransferContext& context, FileSource& file, Omissions& omissions,
                              const std::function<bool(uint64_t)>& progress) {
-  const int64_t databases = context.executor.keyspace().is_redis_cluster()
-                                ? 1
-                                : int64_t{context.executor.limits().databases};
+  const int64_t databases = context.executor.database_count();
   InserterPool pool(context);
   RdbReader reader(file);
   LoadBatch batch;

@@ -27,6 +27,7 @@ process_tests = [
 ]
 foreach name : [
   'acl',
+  'acl_databases',
   'admin_access',
   'atomicity',
   'busy_scripts',
@@ -38,6 +39,7 @@ foreach name : [
   'console',
   'cross_owner',
   'cut_over',
+  'databases',
   'differential',
   'doc_commands',
   'doc_links',

@@ -77,7 +77,7 @@ std::shared_ptr<const CommandTable> commands() {
 }
 
 RequestKey key_of(const std::string& name, int db = 0) {
-  return {static_cast<uint8_t>(db), name, token_of(name, NodeEngine::kHashSeed)};
+  return {static_cast<DatabaseIndex>(db), name, token_of(name, NodeEngine::kHashSeed)};
 }
 
 }  // namespace

@@ -93,7 +93,7 @@ class CommandStorm {
         if (makes(spec.name)) makers_.push_back(&spec);
       }
     }
-    for (int db = 0; db < kDatabaseCount; ++db) {
+    for (int db = 0; db < kFirstDatabaseCount; ++db) {
       keys_before_[static_cast<size_t>(db)] = engine_.keyspace().key_count(db);
     }
     log_.set_source(&engine_.keyspace());
@@ -160,7 +160,7 @@ class CommandStorm {
 
   // The counts of keys, and of keys with deadlines, must agree with the tables.
   void check_counts() {
-    std::array<int64_t, kDatabaseCount> keys{};
+    std::array<int64_t, kFirstDatabaseCount> keys{};
     for (uint32_t i = 0; i < kSlotCount; ++i) {
       Slot& slot = engine_.keyspace().slot(static_cast<SlotIndex>(i));
       DYNO_CHECK(!slot.lock.is_locked());
@@ -181,7 +181,7 @@ class CommandStorm {
       DYNO_CHECK(flagged == slot.deadline_count);
       DYNO_CHECK(cold == engine_.keyspace().cold_count(static_cast<SlotIndex>(i)));
     }
-    for (size_t db = 0; db < kDatabaseCount; ++db) {
+    for (size_t db = 0; db < kFirstDatabaseCount; ++db) {
       int64_t counted = engine_.keyspace().key_count(static_cast<int>(db));
       DYNO_CHECK(counted - keys_before_[db] == keys[db]);
     }
@@ -205,7 +205,7 @@ class CommandStorm {
     std::string text;
     engine.now_ms = now_ms;
     engine.executor().set_recorder(recorder);
-    for (int db = 0; db < kDatabaseCount; ++db) {
+    for (int db = 0; db < kFirstDatabaseCount; ++db) {
       // With several engines in the process, a flush of one upsets the counts of all.
       if (db != 0 && engine.keyspace().key_count(db) == 0) continue;
       engine.session().db = db;
@@ -305,7 +305,7 @@ class CommandStorm {
   std::array<Session, kSessions> sessions_;
   std::vector<const CommandSpec*> specs_;
   std::vector<const CommandSpec*> makers_;
-  std::array<int64_t, kDatabaseCount> keys_before_{};
+  std::array<int64_t, kFirstDatabaseCount> keys_before_{};
 };
 
 }  // namespace dyno

@@ -58,7 +58,7 @@ class FoldedLog : public FrameLog {
   // Visits flushes first, then every key's one frame.
   template <class Visit>
   void replay(Visit&& visit) {
-    for (int db = 0; db < kDatabaseCount; ++db) {
+    for (int db = 0; db < kFirstDatabaseCount; ++db) {
       for (const auto& [range, stamp] : flushes_.pieces(db, kAllTokens)) {
         FrameWriter flush;
         write_flush({db, stamp, {range}}, &flush);

@@ -102,7 +102,7 @@ class ReplicaNode final : public FrameSink {
   // the slot.
   template <class Visit>
   void export_slot(SlotIndex slot, Visit&& visit) {
-    for (int db = 0; db < kDatabaseCount; ++db) {
+    for (const int db : replica.flushes().flushed()) {
       FrameWriter frame;
       export_flushes(replica, db, &frame);
       if (!frame.empty()) visit(frame.finish());

@@ -86,7 +86,7 @@ uint32_t frame_checksum(std::string_view body) {
 
 void FrameWriter::add(int db, std::string_view key, const Fact& fact) {
   const KindRow& row = row_of(fact.kind);
-  DYNO_CHECK(stamp_rack(fact.stamp) != 0 && db >= 0 && db < kDatabaseCount);
+  DYNO_CHECK(stamp_rack(fact.stamp) != 0 && db >= 0 && db <= kFurtherDatabases);
   if (!continues_delta(db, key, fact.kind)) {
     end_delta();
     begin_delta(db, key, fact);
@@ -115,7 +115,7 @@ void FrameWriter::begin_delta(int db, std::string_view key, const Fact& first) {
   is_flush_ = first.kind == FactKind::kFlush;
   uint8_t* begin = reserve(key.size());
   uint8_t* at = begin;
-  *at++ = static_cast<uint8_t>(db);
+  at = write_database(at, db);
   at = write_fixed(at, stamp_);
   at = write_bytes(at, key);
   *at++ = 0;

@@ -10,7 +10,7 @@
 //   frame    := magic:u16 = 0x44f1  version:u8 = 1  checksum:u32  size:varint  body
 //               checksum: low half of the XXH3 of the body; size: bytes of the body
 //   body     := delta*
-//   delta    := db:u8 stamp:u64 key:bytes count:varint fact{count}
+//   delta    := database stamp:u64 key:bytes count:varint fact{count}     protocol/database.h
 //   fact     := kind:u8 age:svarint parts       the fact's stamp is the delta's minus age; the kind
 //                                               determines the parts, in the order of its row
 //   kind  1 clear           -
@@ -62,6 +62,7 @@
 #include "engine/keyspace/entry.h"
 #include "engine/replica/delta/stamp.h"
 #include "protocol/byte_buffer.h"
+#include "protocol/database.h"
 
 namespace dyno {
 
@@ -167,6 +168,9 @@ struct Delta {
 
   friend bool operator==(const Delta&, const Delta&) = default;
 };
+
+// Only in the delta of a flush: all further databases.
+inline constexpr int kFurtherDatabases = kDatabaseCount;
 
 // Whether the delta flushes a database instead of changing a key.
 [[nodiscard]] inline bool is_flush(const Delta& delta) {

@@ -69,6 +69,19 @@ class PartReader {
     return 0;
   }
 
+  int database() {
+    static_assert(kFurtherDatabases == 16384);
+    constexpr std::string_view kExpected = "a database from 0 to 16384";
+    std::string_view rest(at_, left());
+    const std::optional<DatabaseIndex> db = take_database(&rest);
+    if (db && *db <= kFurtherDatabases) [[likely]] {
+      at_ = rest.data();
+      return *db;
+    }
+    db ? refuse(at_, kExpected, *db) : refuse(at_, kExpected, "no number in its shortest form");
+    return 0;
+  }
+
   uint64_t varint(std::string_view expected, uint64_t most) {
     if (left() != 0 && static_cast<uint8_t>(*at_) <= std::min<uint64_t>(most, 127)) [[likely]] {
       return static_cast<uint8_t>(*at_++);
@@ -298,7 +311,7 @@ void read_fact(PartReader& in, const Delta& delta, Fact& fact) {
 
 // Returns how many facts follow.
 uint64_t read_delta_head(PartReader& in, Delta& delta) {
-  delta.db = in.byte("a database from 0 to 15", 0, kDatabaseCount - 1);
+  delta.db = in.database();
   delta.stamp = in.stamp();
   delta.key = in.bytes("a key of at most 512 MB", kStringBytesMax);
   const char* start = in.at();
@@ -324,6 +337,10 @@ void read_facts(PartReader& in, Delta& delta, uint64_t count, std::optional<bool
     const bool is_flush = fact.kind == FactKind::kFlush;
     if (is_flush && is_first && !read_flush_key(delta.key)) {
       in.refuse(start, "a flush whose key is ascending ranges of tokens", delta.key.size());
+    }
+    if (!is_flush && delta.db == kFurtherDatabases) {
+      in.refuse(start, "a flush, since the delta is of all further databases",
+                row_of(fact.kind).name);
     }
     if (is_first) *has_flush = is_flush;
     if (is_flush != **has_flush) {

@@ -104,8 +104,9 @@ std::string shown_subject(const Delta& delta) {
 }  // namespace
 
 std::string describe(const Delta& delta) {
-  std::string out = "db=" + std::to_string(delta.db) + shown_subject(delta) +
-                    " stamp=" + shown(delta.stamp) + "\n";
+  const bool is_of_further = delta.db == kFurtherDatabases;
+  std::string out = "db=" + (is_of_further ? "further" : std::to_string(delta.db)) +
+                    shown_subject(delta) + " stamp=" + shown(delta.stamp) + "\n";
   for (const Fact& fact : delta.facts) out += "  " + shown(fact) + "\n";
   return out;
 }

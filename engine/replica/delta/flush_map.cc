@@ -3,6 +3,7 @@
 
 #include <algorithm>
 #include <cstring>
+#include <iterator>
 #include <utility>
 
 #include "protocol/check.h"
@@ -22,6 +23,13 @@ Number take_number(std::string_view* bytes) {
   std::memcpy(&number, bytes->data(), sizeof number);
   bytes->remove_prefix(sizeof number);
   return number;
+}
+
+// The numbers in the deltas of a flush. Valid as long as that.
+std::span<const int> named_by(const Flush& flush) {
+  if (flush.db == Flush::kAllDatabases) return kFlushGroups;
+  if (flush.db == Flush::kFirstDatabases) return std::span(kFlushGroups).first(kFirstDatabaseCount);
+  return {&flush.db, 1};
 }
 
 }  // namespace
@@ -47,8 +55,8 @@ void write_flush(const Flush& flush, FrameWriter* frame) {
     append(range.first, &key);
     append(range.last, &key);
   }
-  for (int db = 0; db < kDatabaseCount; ++db) {
-    if (flush.concerns(db)) frame->add(db, key, {.kind = FactKind::kFlush, .stamp = flush.stamp});
+  for (const int db : named_by(flush)) {
+    frame->add(db, key, {.kind = FactKind::kFlush, .stamp = flush.stamp});
   }
 }
 
@@ -56,6 +64,21 @@ Flush flush_of(const Delta& delta) {
   std::optional<std::vector<TokenRange>> ranges = read_flush_key(delta.key);
   DYNO_CHECK(ranges.has_value());
   return {.db = delta.db, .stamp = delta.stamp, .ranges = std::move(*ranges)};
+}
+
+std::optional<Flush> joint_flush_of(std::span<const Delta> deltas) {
+  const auto is_part = [&](const Delta& delta, int db) {
+    return is_flush(delta) && delta.db == db && delta.stamp == deltas[0].stamp &&
+           delta.key == deltas[0].key;
+  };
+  for (const int db : {Flush::kAllDatabases, Flush::kFirstDatabases}) {
+    const Flush candidate{.db = db};
+    if (!std::ranges::equal(deltas, named_by(candidate), is_part)) continue;
+    Flush flush = flush_of(deltas[0]);
+    flush.db = db;
+    return flush;
+  }
+  return std::nullopt;
 }
 
 bool Flush::covers(TokenRange tokens) const {
@@ -91,7 +114,7 @@ FlushMap::Steps FlushMap::later_of(const Steps& a, const Steps& b) {
 }
 
 std::vector<FlushMap::Piece> FlushMap::pieces(int db, TokenRange range) const {
-  const Steps& steps = steps_[static_cast<size_t>(db)];
+  const Steps& steps = steps_of(db);
   std::vector<Piece> pieces;
   if (steps.empty()) return pieces;
   for (auto at = step_at(steps, range.first); at != steps.end() && at->first <= range.last; ++at) {
@@ -103,7 +126,7 @@ std::vector<FlushMap::Piece> FlushMap::pieces(int db, TokenRange range) const {
 }
 
 Stamp FlushMap::least(int db, std::span<const TokenRange> ranges) const {
-  const Steps& steps = steps_[static_cast<size_t>(db)];
+  const Steps& steps = steps_of(db);
   if (steps.empty()) return 0;
   Stamp least = UINT64_MAX;
   for (const TokenRange& range : ranges) {
@@ -113,22 +136,55 @@ Stamp FlushMap::least(int db, std::span<const TokenRange> ranges) const {
   return least;
 }
 
+bool FlushMap::has(const Flush& flush) const {
+  return std::ranges::all_of(named_by(flush),
+                             [&](int db) { return least(db, flush.ranges) >= flush.stamp; });
+}
+
+std::vector<int> FlushMap::flushed_in(int group, TokenRange range) const {
+  const std::vector<Piece> of_all = pieces(group, range);
+  std::vector<int> flushed;
+  if (!of_all.empty()) flushed.push_back(group);
+  if (group != kFurtherDatabases) return flushed;
+  for (const auto& [db, steps] : further_) {
+    if (pieces(db, range) != of_all) flushed.push_back(db);
+  }
+  return flushed;
+}
+
+std::vector<int> FlushMap::flushed() const {
+  std::vector<int> all;
+  for (const int group : kFlushGroups) std::ranges::copy(flushed_in(group), back_inserter(all));
+  return all;
+}
+
+void FlushMap::raise(int db, const Steps& steps) {
+  Steps later = later_of(steps_of(db), steps);
+  if (later == steps_of(db)) return;
+  if (db < kFirstDatabaseCount) {
+    first_[static_cast<size_t>(db)] = std::move(later);
+  } else if (db != kFurtherDatabases) {
+    further_[db] = std::move(later);
+  } else {
+    all_further_ = std::move(later);
+    for (auto& [each, own] : further_) own = later_of(own, all_further_);
+    std::erase_if(further_, [this](const auto& each) { return each.second == all_further_; });
+  }
+}
+
 void FlushMap::raise(const Flush& flush) {
   Steps steps = {{0, 0}};
   for (const TokenRange& range : flush.ranges) {
     steps.push_back({range.first, flush.stamp});
     if (range.last != UINT32_MAX) steps.push_back({range.last + 1, 0});
   }
-  for (int db = 0; db < kDatabaseCount; ++db) {
-    Steps& own = steps_[static_cast<size_t>(db)];
-    if (flush.concerns(db)) own = later_of(own, steps);
-  }
+  for (const int db : named_by(flush)) raise(db, steps);
 }
 
 bool FlushMap::keep_only(std::span<const TokenRange> ranges) {
   FlushMap kept;
   bool has_changed = false;
-  for (int db = 0; db < kDatabaseCount; ++db) {
+  for (const int db : flushed()) {
     for (const TokenRange& range : ranges) {
       for (const Piece& piece : pieces(db, range)) kept.raise({db, piece.stamp, {piece.range}});
     }
@@ -139,30 +195,60 @@ bool FlushMap::keep_only(std::span<const TokenRange> ranges) {
 }
 
 void FlushMap::raise(const FlushMap& other) {
-  for (size_t db = 0; db < steps_.size(); ++db) steps_[db] = later_of(steps_[db], other.steps_[db]);
+  for (const int db : other.flushed()) raise(db, other.steps_of(db));
 }
 
-std::string FlushMap::bytes(int db) const {
+std::string FlushMap::bytes_of(const Steps& steps) {
   std::string bytes;
-  for (const Step& step : steps_[static_cast<size_t>(db)]) {
+  for (const Step& step : steps) {
     if (step.first != 0) append(step.first, &bytes);
     append(step.stamp, &bytes);
   }
   return bytes;
 }
 
-bool FlushMap::read(int db, std::string_view bytes) {
+bool FlushMap::read_steps(std::string_view bytes, Steps* steps) {
   if (!bytes.empty() && bytes.size() % (sizeof(Token) + sizeof(Stamp)) != sizeof(Stamp)) {
     return false;
   }
-  Steps steps;
+  Steps read;
   while (!bytes.empty()) {
-    const Token first = steps.empty() ? 0 : take_number<Token>(&bytes);
-    if (!steps.empty() && first <= steps.back().first) return false;
-    steps.push_back({first, take_number<Stamp>(&bytes)});
+    const Token first = read.empty() ? 0 : take_number<Token>(&bytes);
+    if (!read.empty() && first <= read.back().first) return false;
+    read.push_back({first, take_number<Stamp>(&bytes)});
   }
-  steps_[static_cast<size_t>(db)] = later_of(steps, {});
+  *steps = later_of(read, {});
   return true;
+}
+
+std::string FlushMap::bytes(int group) const {
+  if (group != kFurtherDatabases) return bytes_of(steps_of(group));
+  std::string bytes;
+  for (const int db : flushed_in(group)) {
+    const std::string own = bytes_of(steps_of(db));
+    append(static_cast<DatabaseIndex>(db), &bytes);
+    append(static_cast<uint32_t>(own.size()), &bytes);
+    bytes += own;
+  }
+  return bytes;
+}
+
+bool FlushMap::read(int group, std::string_view bytes) {
+  if (group != kFurtherDatabases) return read_steps(bytes, &first_.at(static_cast<size_t>(group)));
+  all_further_.clear();
+  further_.clear();
+  while (bytes.size() >= sizeof(DatabaseIndex) + sizeof(uint32_t)) {
+    const int db = take_number<DatabaseIndex>(&bytes);
+    const auto size = take_number<uint32_t>(&bytes);
+    Steps steps;
+    if (db < kFirstDatabaseCount || db > kFurtherDatabases || size > bytes.size() ||
+        !read_steps(bytes.substr(0, size), &steps)) {
+      return false;
+    }
+    raise(db, steps);
+    bytes.remove_prefix(size);
+  }
+  return bytes.empty();
 }
 
 }  // namespace dyno

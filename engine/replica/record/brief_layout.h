@@ -54,12 +54,15 @@ inline constexpr size_t kAddressBytes = 6;  // As in table.h.
 inline constexpr size_t kWaitingBytesMax =
     2 + kNameBytesMax + 2 * kEvictionsMax * kVarintBytesMax + FewDeadlines::kBytesMax;
 inline constexpr size_t kRecordBytesMax = kHeadBytes + kWaitingBytesMax +
-                                          (kStampCount + 2) * kVarintBytesMax + sizeof(Digest) + 2 +
+                                          (kStampCount + 3) * kVarintBytesMax + sizeof(Digest) + 2 +
                                           4 * kAddressBytes + FewStamps::kBytesMax +
                                           std::max(CounterBytes::kBytesMax, FewCounters::kBytesMax);
 
 inline Type type_in(uint32_t head) {
   return static_cast<Type>(head >> kTypeShift & kTypeMask);
+}
+inline bool db_follows(uint32_t head) {
+  return (head & kDbMask) == kDbMask;
 }
 inline bool is_string(uint32_t head) {
   return type_in(head) == Type::kString;

@@ -246,10 +246,11 @@ BriefRecord* BriefRecord::write(KeyRecord& record, BriefRecord* old, std::string
 BriefRecord* BriefRecord::write(KeyRecord& record, const SharedCounter* counter, BriefRecord* old,
                                 std::string_view name) {
   std::array<uint8_t, kRecordBytesMax> bytes;
-  uint32_t head = static_cast<uint32_t>(record.db) | static_cast<uint32_t>(record.type)
-                                                         << kTypeShift;
+  const auto db = static_cast<uint32_t>(record.db);
+  uint32_t head = std::min(db, kDbMask) | static_cast<uint32_t>(record.type) << kTypeShift;
   uint8_t* at = put(bytes.data() + kBitsBytes, record.latest);
   if (record.awaits_collection) at = write_waiting(at, record, name, &head);
+  if (db_follows(head)) at = write_varint(at, db);
   StampCode code{record.latest, 0};
   unsigned shift = kCodesShift;
   for (const Stamp* stamp : stamp_fields(record)) {
@@ -288,10 +289,15 @@ BriefRecord* BriefRecord::store(std::span<uint8_t> bytes, uint32_t head, BriefRe
   return old;
 }
 
-const uint8_t* BriefRecord::stamps_begin(uint32_t head) const {
+const uint8_t* BriefRecord::db_begin(uint32_t head) const {
   const uint8_t* at = bytes() + kHeadBytes;
   if ((head & kAwaits) != 0) at = read_evictions(at, head, 0, [](Stamp, bool) {});
   return has_few_deadlines(head) ? at + FewDeadlines::bytes_of(at) : at;
+}
+
+const uint8_t* BriefRecord::stamps_begin(uint32_t head) const {
+  uint64_t unused;
+  return db_follows(head) ? read_varint(db_begin(head), &unused) : db_begin(head);
 }
 
 const uint8_t* BriefRecord::parts_begin(uint32_t head) const {
@@ -442,7 +448,10 @@ uint32_t BriefRecord::head() const {
 }
 
 int BriefRecord::db() const {
-  return static_cast<int>(head() & kDbMask);
+  const uint32_t head = this->head();
+  uint64_t db = head & kDbMask;
+  if (db_follows(head)) read_varint(db_begin(head), &db);
+  return static_cast<int>(db);
 }
 
 Stamp BriefRecord::latest() const {

@@ -5,12 +5,12 @@
 // as a whole lately, whether they have been made anew or not. It is small because most of a key's
 // stamps equal that of its last write.
 //
-//   brief   := head:u24 latest:u64 [waiting] [base] [type_stamp] [clear] [deadline_stamp]
-//              [other_stamp] [deadline:varint] [contents] [unlisted:u8] [stamps]
-//              [field deadlines] [list] [counters]
+//   brief   := head:u24 latest:u64 [waiting] [db:varint] [base] [type_stamp] [clear]
+//              [deadline_stamp] [other_stamp] [deadline:varint] [contents] [unlisted:u8]
+//              [stamps] [field deadlines] [list] [counters]
 //   head    := db:4 type:3, the code of each optional stamp (stamp_code.h; near is the base), a bit
 //              each for whether deadline, field deadlines and counters follow, two bits each for
-//              stamps and list: none, small, object
+//              stamps and list: none, small, object. From 15 on, db follows
 //   waiting := notes:u8 size:u8 name distance{dead + dying} [few deadlines]
 //   notes   := list:2 is_gone:1 more:1 dead:2 dying:2
 //              more: a key that is gone has lapsed; of another, few deadlines follow
@@ -100,6 +100,8 @@ class BriefRecord {
   // null; its parts are not released.
   [[nodiscard]] static BriefRecord* store(std::span<uint8_t> bytes, uint32_t head,
                                           BriefRecord* old);
+  // Where the number of a database begins that the head has no room for.
+  [[nodiscard]] const uint8_t* db_begin(uint32_t head) const;
   // Where the optional stamps begin.
   [[nodiscard]] const uint8_t* stamps_begin(uint32_t head) const;
   // Where the parts that it owns begin. REQUIRES: !is_gone().

@@ -9,6 +9,7 @@ and the data from before the upgrade is at every node afterwards. scripts/upgrad
 import os
 import random
 import signal
+import subprocess
 
 import local_ring
 import ring_verify
@@ -87,6 +88,26 @@ def upgrades_under_load(name, mode, old, new):
             same(differences(before, after), "", "%s %s" % (node.dc, node.rack))
 
 
+def further_databases_wait_for_the_last_node(old, new):
+    ring = UpgradedRing("durable", old, new)
+    first, last = ring.nodes[0], ring.nodes[-1]
+    ring.new = new + ["--databases=1024"]
+    ring.builds = {node: old if node is last else ring.new for node in ring.nodes}
+    with ring, ring.client(first) as client:
+        client.must("SET", "k", "v")
+        for words in ["SELECT", 16], ["MOVE", "k", 200], ["COPY", "k", "j", "DB", 16]:
+            require(b"upgrade 127.0.0.1:%d" % last.peer in client.call(*words), words)
+        client.must("FLUSHALL")
+        client.must("SET", "later", "v")
+        ring.await_true("it follows", lambda: ring.call(last, "KEYS", "*") == [b"later"])
+        last.process.send_signal(signal.SIGTERM)
+        local_ring.ended(last.process)
+        ring.builds[last] = ring.new
+        ring.start(last)
+        ring.await_normal(ring.nodes)
+        same(client.call("MOVE", "later", 200), 1)
+
+
 def main():
     parser = tally.arguments(__doc__)
     parser.add_argument("--old", required=True, help="command line of the older server")
@@ -97,6 +118,9 @@ def main():
     count = tally.Tally("ring_upgrade")
     for name, mode in ("durable", "durable"), ("in memory", "off"):
         count.run(name, upgrades_under_load, name, mode, *builds)
+    if subprocess.run(builds[0] + ["--databases=17", "--check-config"], capture_output=True,
+                      check=False).returncode != 0:
+        count.run("further databases", further_databases_wait_for_the_last_node, *builds)
     count.finish()
 
 

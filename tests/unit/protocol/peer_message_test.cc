@@ -250,12 +250,13 @@ TEST_CASE("extensions may be passed over when their tag says so") {
 }
 
 TEST_CASE("a key of a database that does not exist is refused") {
-  for (uint8_t db : {15, 16, 255}) {
+  for (DatabaseIndex db : {15, 127, 128, 16383, 16384}) {
     Hold hold{{{db, "key"}}};
     std::string body;
     BodyWriter writer(&body);
     hold.visit(writer);
-    CHECK(read_body(body, &hold) == (db == 15));
+    CHECK(read_body(body, &hold) == (db != 16384));
+    if (db != 16384) CHECK(hold.keys.at(0).db == db);
   }
 }
 

@@ -186,7 +186,7 @@ TEST_CASE("similar names in different databases have different hashes") {
   for (uint64_t secret : {uint64_t{0}, uint64_t{0x0123456789abcdef}}) {
     const DigestHash hash(secret);
     std::vector<uint64_t> hashes;
-    for (int db = 0; db < kDatabaseCount; ++db) {
+    for (int db = 0; db < kFirstDatabaseCount; ++db) {
       for (int i = 0; i < 20'000; ++i) {
         for (const char* prefix : {"", "id:", "session:"}) {
           hashes.push_back(hash.key(db, prefix + std::to_string(i)) << (64 - KeyMap::kHashBits));

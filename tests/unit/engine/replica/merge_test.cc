@@ -574,7 +574,7 @@ TEST_CASE("a flush of everything that comes late leaves a later one of a databas
   FrameWriter one;
   one.add(3, {}, {.kind = FactKind::kFlush, .stamp = later(2)});
   FrameWriter all;
-  for (int db = 0; db < kDatabaseCount; ++db) {
+  for (int db = 0; db < kFirstDatabaseCount; ++db) {
     all.add(db, {}, {.kind = FactKind::kFlush, .stamp = kS});
   }
   FrameWriter write;

@@ -49,6 +49,17 @@ TEST_CASE("a ledger has each name once, with what was last noted of it") {
         std::map<std::string, std::string>{{"0a", "t"}, {"1a", "d"}, {"0b", ""}});
 }
 
+TEST_CASE("a ledger tells all databases apart, and from the libraries") {
+  const LedgerFolder folder;
+  KeyLedger ledger(folder.file, [] {});
+  std::map<std::string, std::string> noted;
+  for (const int db : {0, 254, 255, 256, kDatabaseCount - 1, int{KeyLedger::kLibraries}}) {
+    ledger.note({.db = static_cast<DatabaseIndex>(db), .name = "a"});
+    noted[std::to_string(db) + "a"] = "";
+  }
+  CHECK(names_in(ledger) == noted);
+}
+
 TEST_CASE("a sweep drops names only when it is confirmed") {
   const LedgerFolder folder;
   KeyLedger ledger(folder.file, [] {});

@@ -117,8 +117,11 @@ TEST_CASE("numbers in their shortest form, of at most 64 bits") {
 TEST_CASE("the head of a delta") {
   const auto clear = [](Bytes& bytes) { return refusal_of(bytes.fact(Kind::kClear)); };
   CHECK(clear(Bytes().delta(1, "k", 15)) == "");
-  CHECK(clear(Bytes().delta(1, "k", 16)) == "byte 8: expected a database from 0 to 15; got 16");
-  CHECK(clear(Bytes().delta(1, "k", 255)) == "byte 8: expected a database from 0 to 15; got 255");
+  CHECK(clear(Bytes().u8(0x80).delta(1, "k", 128)).empty());
+  CHECK(clear(Bytes().u8(0xc0).delta(1, "k", 1)) ==
+        "byte 8: expected a database from 0 to 16384; got 16385");
+  CHECK(clear(Bytes().u8(0x80).delta(1, "k", 1)).ends_with("got no number in its shortest form"));
+  CHECK(clear(Bytes().u8(0xc0).delta(1, "k", 0)).find("expected a flush") != std::string::npos);
   CHECK(clear(Bytes().delta(1, "k", 0, 0)) ==
         "byte 9: expected a stamp with a rack from 1 to 255; got 0");
   CHECK(clear(Bytes().delta(1, "k", 0, 256)) ==

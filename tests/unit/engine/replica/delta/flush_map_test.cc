@@ -152,5 +152,55 @@ TEST_CASE("a node keeps one stamp for a flush of its own tokens, and passes on o
   CHECK(ring.c.replica.flushed(0, ring.high) == 0);
 }
 
+TEST_CASE("a further database has the later of its own flush and that of all") {
+  const std::array all = {kAllTokens};
+  std::vector<Flush> flushes = {{.db = Flush::kFirstDatabases, .stamp = 9},
+                                {.db = Flush::kAllDatabases, .stamp = 5},
+                                {.db = 16, .stamp = 4},
+                                {.db = 300, .stamp = 7, .ranges = {cell(3)}}};
+  const auto by_stamp = [](const Flush& a, const Flush& b) { return a.stamp < b.stamp; };
+  std::ranges::sort(flushes, by_stamp);
+  do {
+    FlushMap raised;
+    for (const Flush& flush : flushes) raised.raise(flush);
+    FlushMap read;
+    for (const int group : kFlushGroups) CHECK(read.read(group, raised.bytes(group)));
+    CHECK(read.least(15, all) == 9);
+    CHECK(read.least(16, all) == 5);
+    CHECK(read.least(kDatabaseCount - 1, all) == 5);
+    CHECK(read.least(300, all) == 5);
+    CHECK(read.least(300, std::array{cell(3)}) == 7);
+    CHECK(read.flushed_in(kFurtherDatabases) == std::vector{kFurtherDatabases, 300});
+    CHECK(read.flushed_in(kFurtherDatabases, cell(2)) == std::vector{kFurtherDatabases});
+    const std::string bytes = raised.bytes(kFurtherDatabases);
+    CHECK(!read.read(kFurtherDatabases, bytes.substr(0, bytes.size() - 1)));
+  } while (std::next_permutation(flushes.begin(), flushes.end(), by_stamp));
+}
+
+TEST_CASE("FLUSHALL names further databases only where they may be used") {
+  Trio ring;
+  const auto flush_all = [&] {
+    ring.advance(1);
+    ring.a("FLUSHALL");
+    const std::vector<std::string> frames = Trio::take(ring.a);
+    Trio::tell(ring.b, frames);
+    std::vector<Delta> deltas;
+    CHECK(read_frame(frames.at(0), &deltas).empty());
+    return deltas.back().db;
+  };
+  ring.b.client.session().db = 1000;
+  ring.b("SET k v");
+  CHECK(flush_all() == 15);
+  CHECK(ring.b("EXISTS k") == ":1\r\n");
+  ring.a.client.limits().databases = 17;
+  CHECK(flush_all() == kFurtherDatabases);
+  CHECK(ring.b("EXISTS k") == ":0\r\n");
+  // The write comes late to a replica that has only learnt of the flush by repair.
+  ring.c.pull(ring.a);
+  Trio::tell(ring.c, Trio::take(ring.b));
+  ring.c.client.session().db = 1000;
+  CHECK(ring.c("EXISTS k") == ":0\r\n");
+}
+
 }  // namespace
 }  // namespace dyno::flush_map_test
