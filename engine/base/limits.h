@@ -15,15 +15,18 @@ enum class EvictionPolicy : uint8_t {
   kVolatileLfu,
   kVolatileRandom,
   kVolatileTtl,
+  kVolatileLrm,
   kAllKeysLru,
   kAllKeysLfu,
   kAllKeysRandom,
+  kAllKeysLrm,
   kNoEviction,
 };
 // The policy takes only keys with a deadline.
 [[nodiscard]] constexpr bool is_volatile(EvictionPolicy policy) {
   return policy == EvictionPolicy::kVolatileLru || policy == EvictionPolicy::kVolatileLfu ||
-         policy == EvictionPolicy::kVolatileRandom || policy == EvictionPolicy::kVolatileTtl;
+         policy == EvictionPolicy::kVolatileRandom || policy == EvictionPolicy::kVolatileTtl ||
+         policy == EvictionPolicy::kVolatileLrm;
 }
 
 // A number that is read on hot paths and changed rarely.
@@ -87,6 +90,10 @@ struct Limits {
   }
   [[nodiscard]] bool policy_is_lfu() const {
     return policy() == EvictionPolicy::kAllKeysLfu || policy() == EvictionPolicy::kVolatileLfu;
+  }
+  // Least recently modified: only changes count as uses of a key.
+  [[nodiscard]] bool policy_is_lrm() const {
+    return policy() == EvictionPolicy::kAllKeysLrm || policy() == EvictionPolicy::kVolatileLrm;
   }
 };
 

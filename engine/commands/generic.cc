@@ -115,7 +115,7 @@ void touch(Context& c) {
     key.count_lookup();
     if (!key.exists()) continue;
     // Marks the key as used, even with CLIENT NO-TOUCH.
-    touch_clock(key.entry(), c.limits, c.now_ms, c.limits.policy_is_lfu() ? c.random() : 0);
+    if (!c.limits.policy_is_lrm()) key.touch();
     ++count;
   }
   c.reply.integer(count);

@@ -94,6 +94,8 @@ void Key::locate(Use use) {
     return;
   }
   if (context_.no_touch || (use != Use::kRead && use != Use::kWrite)) return;
+  if (context_.limits.policy_is_lrm()) [[unlikely]]
+    return;
   if (kHasReplication && ReadSample::is_on() && use == Use::kRead) [[unlikely]]
     return touch_and_sample();
   touch();
@@ -203,6 +205,10 @@ void Key::record_parts(EffectKind kind, std::string_view element, std::string_vi
 
 inline void Key::signal() {
   stats().changes.add();
+  if (context_.limits.policy_is_lrm() && !context_.no_touch) [[unlikely]] {
+    find();  // Another key's change may have moved it.
+    touch();
+  }
   if (context_.keyspace.has_cold_keys()) [[unlikely]] {
     find();  // Another key's change may have moved it.
     context_.keyspace.end_copy(slot_, word_);

@@ -104,6 +104,8 @@ constexpr bool by_name(const Row& a, const Row& b) {
 static_assert(std::is_sorted(std::begin(kRows), std::end(kRows), by_name));
 
 constexpr std::string_view kLetters = "g$lshzxetdnKEm";
+// Redis' arrays and rate limiters: no key here has such events.
+constexpr std::string_view kOfAbsentTypes = "ar";
 constexpr uint32_t kAll = kNewEvent - 1;  // "A" stands for all before it.
 
 }  // namespace
@@ -111,6 +113,7 @@ constexpr uint32_t kAll = kNewEvent - 1;  // "A" stands for all before it.
 std::optional<uint32_t> read_event_letters(std::string_view letters) {
   uint32_t classes = 0;
   for (char letter : letters) {
+    if (kOfAbsentTypes.find(letter) != kOfAbsentTypes.npos) continue;
     const size_t at = kLetters.find(letter);
     if (at == kLetters.npos && letter != 'A') return std::nullopt;
     classes |= letter == 'A' ? kAll : 1u << at;

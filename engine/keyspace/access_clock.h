@@ -2,7 +2,7 @@
 //
 // An entry's 20-bit access clock, from which eviction tells how much a key is used. With an LFU
 // policy it holds Redis' logarithmic counter and the minute of its last decay, otherwise the second
-// of the last access.
+// of the last access. With an LRM policy, only a change is an access.
 //
 // With an LRU clock, the first access to a value that came back from disk is dated a few seconds
 // back. So values that are read once are evicted before those in steady use, even when more of them

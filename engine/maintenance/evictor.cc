@@ -220,6 +220,8 @@ int64_t Evictor::score(const Entry* entry, int64_t now_ms) const {
   switch (policy()) {
     case EvictionPolicy::kVolatileLru:
     case EvictionPolicy::kAllKeysLru:
+    case EvictionPolicy::kVolatileLrm:
+    case EvictionPolicy::kAllKeysLrm:
       return idle_seconds(entry, now_ms);
     case EvictionPolicy::kVolatileLfu:
     case EvictionPolicy::kAllKeysLfu:

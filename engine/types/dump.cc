@@ -137,11 +137,9 @@ void restore(Context& c) {
   if (existed || lives) key.begin_anew();
   if (lives) build_value(key, *value);
   lives = key.exists();
-  if (lives) {
-    if (deadline_ms != 0) key.set_deadline(deadline_ms);
-    restore_access(key, options.idle_s, options.counter);
-  }
+  if (lives && deadline_ms != 0) key.set_deadline(deadline_ms);
   if (existed || lives) key.changed();
+  if (lives) restore_access(key, options.idle_s, options.counter);
   c.reply.ok();
 }
 

@@ -65,6 +65,10 @@ Acl::Acl(const CommandTable& commands, Config& config)
   users_.emplace(kDefaultName, default_);
 }
 
+bool Acl::opens_channels() const {
+  return config_.client.acl_pubsub_default == AclPubsubDefault::kAllChannels;
+}
+
 AclRules Acl::default_rules() const {
   const std::string password = config_.client.requirepass.get();
   const std::string by = password.empty() ? "nopass" : ">" + password;
@@ -151,7 +155,8 @@ std::string Acl::change(std::string_view name, std::span<const std::string_view>
   const std::lock_guard lock(mutex_);
   const auto found = users_.find(name);
   const bool is_new = found == users_.end();
-  AclRules changed = is_new ? AclRules(commands_) : *found->second->rules();
+  AclRules changed = is_new ? AclRules(commands_, opens_channels()) : *found->second->rules();
+  changed.opens_channels = opens_channels();
   if (std::string why = changed.apply(rules); !why.empty()) return why;
   if (is_guarded && name == kDefaultName) {
     if (std::optional<std::string> why = refusal_of_default(changed)) return *why;
@@ -193,7 +198,7 @@ std::optional<std::string> Acl::read(const std::string& text,
     if (words.front() != "user" || words.size() < 2 || !may_be_name(words[1])) {
       return where + "expected a line as ACL LIST has them, 'user name rule ...'" + unseen_in(line);
     }
-    const auto [at, is_new] = found->emplace(words[1], AclRules(commands_));
+    const auto [at, is_new] = found->emplace(words[1], AclRules(commands_, opens_channels()));
     if (!is_new) return where + "user '" + at->first + "' was defined before";
     const std::string why = at->second.apply(std::span(words).subspan(2));
     if (!why.empty()) return where + why + unseen_in(line);

@@ -97,6 +97,7 @@ class Acl {
  private:
   using Users = std::map<std::string, UserPtr, std::less<>>;
 
+  [[nodiscard]] bool opens_channels() const;
   [[nodiscard]] AclRules default_rules() const;
   [[nodiscard]] std::string change(std::string_view name, std::span<const std::string_view> rules,
                                    bool is_guarded);

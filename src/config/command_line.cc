@@ -2,8 +2,11 @@
 #include "src/config/command_line.h"
 
 #include <algorithm>
+#include <optional>
 #include <utility>
 
+#include "protocol/number.h"
+#include "protocol/resp_request.h"
 #include "src/config/config_value.h"
 #include "src/config/redis_names.h"
 #include "src/config/text_file.h"
@@ -66,6 +69,7 @@ bool is_flag(std::string_view arg) {
 
 // A container's command repeats the name of the program that its entry point has started.
 bool is_program_name(std::string_view arg) {
+  if (arg.find("/bin/") != arg.npos) arg.remove_prefix(arg.rfind('/') + 1);
   return arg == "redis-server" || arg == "valkey-server" || arg == "dyno-server";
 }
 
@@ -82,6 +86,29 @@ void read_plain_argument(std::string_view arg, CommandLine& line, std::string& e
                            : "; a file is the first argument, or is given as --config FILE\n");
 }
 
+// The words of a text as a line of redis.conf has them, without their quotes. Nothing if it has
+// quotes that are not closed, or escapes.
+std::optional<std::vector<std::string_view>> unquoted_words(std::string_view text) {
+  std::vector<std::string> words;
+  if (!split_words(text, &words)) return std::nullopt;
+  std::vector<std::string_view> views;
+  for (const std::string& word : words) {
+    const size_t at = text.find(word);
+    if (at == text.npos) return std::nullopt;
+    views.push_back(text.substr(at, word.size()));
+    text.remove_prefix(at + word.size());
+  }
+  return views;
+}
+
+// What follows a flag and a blank in the same argument. No shell has seen its quotes, so
+// redis-server reads them. Several words for a flag that takes one are a text with blanks.
+std::vector<std::string_view> values_behind_blank(std::string_view text, bool takes_several) {
+  const auto words = unquoted_words(text);
+  if (words && (takes_several || words->size() <= 1)) return *words;
+  return {without_margins(text)};
+}
+
 }  // namespace
 
 CommandLine read_command_line(std::span<const char* const> args, std::string& errors) {
@@ -93,18 +120,30 @@ CommandLine read_command_line(std::span<const char* const> args, std::string& er
       continue;
     }
     // Lists in compose files often have a flag and its value in one item.
-    const size_t end = std::min(arg.find_first_of("= "), arg.size());
+    const size_t end = std::min(arg.find_first_of("= \t"), arg.size());
     CommandLine::Flag flag{.name = std::string(arg.substr(2, end - 2))};
     std::ranges::replace(flag.name, '_', '-');
     if (bool* const on = find_switch(line, flag.name); on != nullptr && end == arg.size()) {
       *on = true;
       continue;
     }
-    if (end < arg.size()) flag.values.push_back(arg.substr(end + 1));
-    if (takes_several_words(flag.name)) {
+    const std::string lower = to_lower(flag.name);
+    const bool takes_several = takes_several_words(lower);
+    if (end < arg.size()) {
+      const std::string_view rest = arg.substr(end + 1);
+      flag.values = arg[end] == '=' ? std::vector{rest} : values_behind_blank(rest, takes_several);
+      // A template has had nothing to put there.
+      if (flag.values.empty() && (i + 1 == args.size() || is_flag(args[i + 1]))) {
+        flag.values.emplace_back();
+      }
+    }
+    if (takes_several) {
       while (i + 1 < args.size() && !is_flag(args[i + 1])) flag.values.emplace_back(args[++i]);
       // A shell or a template has dropped the empty text.
-      if (flag.values.empty() && flag.name == "save") flag.values.emplace_back();
+      if (flag.values.empty() && lower == "save") flag.values.emplace_back();
+      if (flag.values.size() == 1 && (flag.values[0] == "\"\"" || flag.values[0] == "''")) {
+        flag.values[0] = {};
+      }
     } else if (flag.values.empty() && i + 1 < args.size()) {
       flag.values.emplace_back(args[++i]);
     }

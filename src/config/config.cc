@@ -230,6 +230,7 @@ std::string_view ConfigTable::name_in_file(std::string_view name) const {
 // every setting that is not named here. Heartbeats carry the consistency levels.
 bool ConfigTable::is_shared(std::string_view name) const {
   static constexpr std::string_view kSharedHeads[] = {"client.acl_log_length",
+                                                      "client.acl_pubsub_default",
                                                       "client.output_buffer_limit",
                                                       "client.proto_max_bulk_len",
                                                       "client.query_buffer_limit",

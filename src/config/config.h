@@ -81,6 +81,7 @@ enum class StorageFsync : uint8_t { kAlways, kEverysec, kNo };
 // The oldest server that must be able to load an RDB file.
 enum class RdbFormat : uint8_t { kAuto, kRedis6, kRedis7, kValkey9 };
 enum class LogLevel : uint8_t { kDebug, kVerbose, kNotice, kWarning, kNothing };
+enum class AclPubsubDefault : uint8_t { kAllChannels, kResetChannels };
 enum class LogFormat : uint8_t { kText, kLogfmt, kJson };
 
 enum class ConfigFormat : uint8_t { kToml, kRedis, kDynomite };
@@ -101,6 +102,7 @@ struct Config {
     ConfigText acl_file;
     std::vector<ConfiguredUser> users;  // Constant after the start.
     std::atomic<int64_t> acl_log_entries_max{0};
+    std::atomic<AclPubsubDefault> acl_pubsub_default{AclPubsubDefault::kResetChannels};
     std::atomic<int64_t> port{0};  // of the first TCP address; the server stores what it was given
     std::atomic<int64_t> unixsocketperm{0};  // 0: as the umask leaves it
     std::atomic<int64_t> maxclients{0};
@@ -242,6 +244,10 @@ struct Config {
     ConfigText file;        // empty: standard error
     ConfigText audit_file;  // empty: where the log goes
     std::atomic<bool> hide_user_data{false};
+    std::atomic<bool> syslog_enabled{false};
+    ConfigText syslog_ident;
+    std::atomic<int> syslog_facility{0};  // 0: user; then local0 to local7
+    ConfigText syslog_socket;
   } log;
 
   struct Notify {

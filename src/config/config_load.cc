@@ -273,8 +273,17 @@ void ConfigTable::load_setting(const ConfigSource& source, ConfigLoad& load) {
   }
   // Files of variables and templates leave blanks and ends of lines; only a text may mean them.
   const bool is_text = row->shape.kind == ConfigKind::kText;
-  const ParsedConfigValue parsed =
-      parse(*row, is_text ? source.text : without_margins(source.text), read(*row).text);
+  const std::string_view text = is_text ? source.text : without_margins(source.text);
+  ParsedConfigValue parsed = parse(*row, text, read(*row).text);
+  if (parsed.refusal && row->is_lowered_at_start) {
+    ConfigShape shape = row->shape;
+    shape.lowers = true;
+    if (const ParsedConfigValue lowered = parse_config_value(shape, text); !lowered.refusal) {
+      parsed = lowered;
+      load.warnings.push_back(start + std::string(text) + " is more than is possible, so " +
+                              format_config_value(shape, lowered.value) + " applies");
+    }
+  }
   if (parsed.refusal) {
     // A fixed row has a whole sentence: "only 'no' is possible: ...".
     load.errors += start + (row->change == ConfigChange::kFixed ? "" : "expected ") +

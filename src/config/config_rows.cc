@@ -25,9 +25,12 @@ constexpr std::array<std::string_view, 5> kLogLevelNames = {"debug", "verbose", 
                                                             "nothing"};
 constexpr std::array<std::string_view, 3> kLogFormatNames = {"text", "logfmt", "json"};
 // In the order of EvictionPolicy.
-constexpr std::array<std::string_view, 8> kPolicyNames = {
-    "volatile-lru", "volatile-lfu", "volatile-random", "volatile-ttl",
-    "allkeys-lru",  "allkeys-lfu",  "allkeys-random",  "noeviction"};
+constexpr std::array<std::string_view, 10> kPolicyNames = {
+    "volatile-lru", "volatile-lfu", "volatile-random", "volatile-ttl", "volatile-lrm",
+    "allkeys-lru",  "allkeys-lfu",  "allkeys-random",  "allkeys-lrm",  "noeviction"};
+constexpr std::array<std::string_view, 2> kPubsubDefaultNames = {"allchannels", "resetchannels"};
+constexpr std::array<std::string_view, 9> kFacilityNames = {
+    "user", "local0", "local1", "local2", "local3", "local4", "local5", "local6", "local7"};
 
 void add_client_rows(std::vector<ConfigRow>& rows, Config::Client& client, Limits& limits) {
   rows.insert(
@@ -68,11 +71,17 @@ void add_client_rows(std::vector<ConfigRow>& rows, Config::Client& client, Limit
                "default user exists at startup."},
        {.name = "client.acl_log_length",
         .alias = "acllog-max-len",
-        .shape = integer(0, 1'000'000),
+        .shape = integer(0, kInt64Max),
         .fallback = "128",
         .change = ConfigChange::kLive,
         .number = bind(client.acl_log_entries_max),
         .doc = "Maximum number of entries in ACL LOG."},
+       {.name = "client.acl_pubsub_default",
+        .shape = one_of(kPubsubDefaultNames),
+        .fallback = "resetchannels",
+        .change = ConfigChange::kLive,
+        .number = bind(client.acl_pubsub_default),
+        .doc = "Whether a new user, or one that is reset, may use all channels or none."},
        {.name = "client.protected_mode",
         .shape = flag(),
         .fallback = "yes",
@@ -126,6 +135,7 @@ void add_client_buffer_rows(std::vector<ConfigRow>& rows, Config::Client& client
         .fallback = "1000000",
         .change = ConfigChange::kLive,
         .number = bind(client.tracked_keys_max),
+        .is_lowered_at_start = true,
         .doc = "Maximum number of keys tracked for client-side caching (CLIENT TRACKING). 0: no "
                "limit."},
        {.name = "client.output_buffer_limit",
@@ -151,6 +161,7 @@ void add_client_buffer_rows(std::vector<ConfigRow>& rows, Config::Client& client
         .fallback = "512mb",
         .change = ConfigChange::kLive,
         .number = bind(limits.bulk_bytes_max),
+        .is_lowered_at_start = true,
         .doc = "Maximum length of a string that a client sends or a command creates."},
        {.name = "client.enable_debug_command",
         .shape = one_of(kGuardedAccessNames),
@@ -227,8 +238,8 @@ void add_memory_rows(std::vector<ConfigRow>& rows, Limits& limits) {
         .change = ConfigChange::kLive,
         .number = bind(limits.maxmemory_policy),
         .doc = "Eviction policy. volatile-* evicts only keys with a TTL, and allkeys-* any key: "
-               "the least recently used, the least frequently used, random ones, or those nearest "
-               "to expiry. noeviction refuses writes."},
+               "the least recently used, the least frequently used, the least recently modified "
+               "(lrm), random ones, or those nearest to expiry. noeviction refuses writes."},
        {.name = "memory.maxmemory_samples",
         .shape = integer(1, kInt32Max),
         .fallback = "5",
@@ -376,6 +387,30 @@ void add_log_rows(std::vector<ConfigRow>& rows, Config::Log& log) {
                        "are never in them."}});
 }
 
+void add_syslog_rows(std::vector<ConfigRow>& rows, Config::Log& log) {
+  rows.insert(rows.end(), {{.name = "log.syslog_enabled",
+                            .shape = flag(),
+                            .fallback = "no",
+                            .number = bind(log.syslog_enabled),
+                            .doc = "Also send each line to syslog. Lines that it does not take at "
+                                   "once are left out there."},
+                           {.name = "log.syslog_ident",
+                            .shape = {.kind = ConfigKind::kText},
+                            .fallback = "dyno",
+                            .text = &log.syslog_ident,
+                            .doc = "The program's name in syslog."},
+                           {.name = "log.syslog_facility",
+                            .shape = one_of(kFacilityNames),
+                            .fallback = "local0",
+                            .number = bind(log.syslog_facility),
+                            .doc = "The facility in syslog."},
+                           {.name = "log.syslog_socket",
+                            .shape = {.kind = ConfigKind::kText},
+                            .fallback = "/dev/log",
+                            .text = &log.syslog_socket,
+                            .doc = "The datagram socket on which syslog listens."}});
+}
+
 void add_notify_rows(std::vector<ConfigRow>& rows, Config::Notify& notify) {
   rows.push_back(
       {.name = "notify.keyspace_events",
@@ -445,6 +480,7 @@ std::vector<ConfigRow> config_rows(Config& config, Limits& limits) {
   add_encoding_rows(rows, limits);
   add_latency_rows(rows, config.latency, limits);
   add_log_rows(rows, config.log);
+  add_syslog_rows(rows, config.log);
   add_notify_rows(rows, config.notify);
   add_redis_rows(rows);
   return rows;

@@ -53,6 +53,8 @@ struct ConfigRow {
   bool is_temporary = false;
   // It is read at the start, but CONFIG SET to the value that it has is accepted.
   bool takes_own_value = false;
+  // At the start, a value above its maximum counts as that, with a warning: Redis takes more.
+  bool is_lowered_at_start = false;
   // Of a fixed row: other values are accepted too, and change nothing.
   bool is_ignored = false;
   // Likewise: where its value comes from, when it is not always the default.

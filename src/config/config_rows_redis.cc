@@ -120,7 +120,6 @@ void add_redis_rows(std::vector<ConfigRow>& rows) {
   fixed("min-replicas-to-write", number, "0", "write_consistency says how many racks have a write")
       .old_alias = "min-slaves-to-write";
   fixed("cluster-require-full-coverage", flag(), "no", "keys whose owners are there are served");
-  fixed("acl-pubsub-default", text, "resetchannels", "new users may use no channels");
   fixed("supervised", text, "no", kNoDaemon);
   fixed("oom-score-adj", text, "no", kNoDaemon);
   add_ignored_rows(rows);

@@ -30,7 +30,7 @@ constexpr std::string_view kMeaningless =
     "replica-announced replica-full-sync-buffer-limit replica-ignore-disk-write-errors "
     "set-proc-title shutdown-timeout slave-announce-ip slave-announce-port "
     "slot-migration-max-failover-repl-bytes slowlog-entry-max-argc slowlog-entry-max-string-len "
-    "stream-idmp-duration stream-idmp-maxsize syslog-facility syslog-ident "
+    "stream-idmp-duration stream-idmp-maxsize "
     "tls-auto-reload-interval tls-dh-params-file tls-prefer-server-ciphers tls-session-cache-size "
     "tls-session-cache-timeout tls-session-caching use-exit-on-panic "
     "vset-force-single-threaded-execution watchdog-period";
@@ -58,7 +58,6 @@ constexpr UnkeptPromise kUnkeptPromises[] = {
     {"shutdown-on-sigint", "default", kOneShutdown},
     {"shutdown-on-sigterm", "default", kOneShutdown},
     {"socket-mark-id", "0", "sockets are not marked; let the firewall match the user or cgroup"},
-    {"syslog-enabled", "no", "use logfile, or let systemd forward standard error"},
     {"tls-auth-clients-user", "off", "a certificate signs no user in; use AUTH"},
     {"tls-ca-cert-dir", "", "use tls-ca-cert-file, with all CAs in one file"},
     {"tls-ciphers", "", kNoCiphers},

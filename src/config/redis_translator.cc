@@ -55,7 +55,7 @@ std::filesystem::path redis_dir(const Config& config, const ConfigPlaces& places
 bool RedisTranslator::takes_flag(std::string_view name) {
   return std::ranges::count(kTranslatedNames, name) != 0 || takes_several_words(name) ||
          is_meaningless_directive(name) || find_unkept_promise(name) != nullptr ||
-         name_in_redis(name) != name;
+         name_in_redis(name) != name || name == "log-format" || name == "hz";
 }
 
 std::string_view RedisTranslator::nearest_directive(std::string_view name) {
@@ -67,6 +67,13 @@ Translation RedisTranslator::read_file(const std::string& path, const RedisConf&
   file_ = path;
   Translation out{.errors = conf.errors};
   if (!places.contains("client.listen")) listen_.read({path, "bind", {"*", "-::*"}}, out);
+  const auto has = [&](std::string_view name) {
+    return std::ranges::count(conf.directives, name, &RedisDirective::name) != 0;
+  };
+  // Rules of syslog sort the lines by it.
+  if (has("syslog-enabled") && !places.contains("log.syslog_ident")) {
+    out.set(path, "log.syslog_ident", "redis");
+  }
   for (const RedisDirective& directive : conf.directives) {
     if (!read_homonym(directive, out)) read(directive, out);
   }
@@ -109,6 +116,10 @@ void RedisTranslator::read(const RedisDirective& directive, Translation& out) {
     // systemd is notified whenever it asks for that.
     if (is_word(text, "no") || is_word(text, "auto") || is_word(text, "systemd")) return;
     out.refuse(place, name, "expected no, auto or systemd; got " + shown_in_quotes(text));
+  } else if (name == "log-format" && is_word(text, "legacy")) {
+    out.set(place, "log.format", "text");
+  } else if (name == "hz" && text == "0") {
+    out.set(place, name, "1");  // As Redis takes it.
   } else if (!read_persistence(directive, out)) {
     const std::string_view path = setting_of_path(name);
     out.settings.push_back(
@@ -162,9 +173,6 @@ bool RedisTranslator::read_homonym(const RedisDirective& directive, Translation&
   const std::string text = words_as_text(directive);
   if (directive.name == "cluster-enabled") {
     cluster_enabled_ = is_word(text, "yes") ? std::optional(directive.place) : std::nullopt;
-  } else if (directive.name == "log-format" && is_word(text, "legacy")) {
-    out.set(directive.place, "log.format", "text");
-    return true;
   } else if (directive.name == "hash-seed") {
     out.ignored.push_back(directive.name);
     return true;

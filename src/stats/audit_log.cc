@@ -65,7 +65,7 @@ std::string audit_line(const AuditEvent& event, int64_t left_out) {
          ",\"user\":" + audit_text(event.user) + ",\"from\":" + audit_text(event.from) +
          ",\"action\":" + audit_text(event.action) + ",\"names\":[" + names +
          "],\"outcome\":" + audit_text(kAuditOutcomes[static_cast<size_t>(event.outcome)]) +
-         (left_out == 0 ? "" : ",\"sign_ins_left_out\":" + std::to_string(left_out)) + "}\n";
+         (left_out == 0 ? "" : ",\"sign_ins_left_out\":" + std::to_string(left_out)) + "}";
 }
 
 // The file is opened for each line, so that it can be rotated without a signal.
@@ -97,11 +97,12 @@ std::optional<std::string> AuditLog::open() const {
 
 void AuditLog::write(const AuditEvent& event) const {
   const std::string path = log_.config().audit_file.get();
-  const auto error = path.empty() ? std::nullopt : append_to_audit_file(path, audit_line(event, 0));
+  const auto error =
+      path.empty() ? std::nullopt : append_to_audit_file(path, audit_line(event, 0) + '\n');
   if (!path.empty() && !error) return;
   if (event.topic == AuditTopic::kSignIn && !has_room_for_sign_in()) return;
   if (error) log_.write(LogLevel::kWarning, *error);
-  log_.write_line(audit_line(event, sign_ins_in_log.left_out.exchange(0)));
+  log_.write_line(LogLevel::kNotice, audit_line(event, sign_ins_in_log.left_out.exchange(0)));
 }
 
 void AuditLog::write_end(AuditTopic topic, std::string_view action, std::string name,

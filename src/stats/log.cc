@@ -16,6 +16,7 @@
 #include <vector>
 
 #include "engine/base/system_clock.h"
+#include "src/stats/system_log.h"
 
 namespace dyno {
 namespace {
@@ -24,7 +25,8 @@ namespace {
 struct LogBacklog {
   std::mutex mutex;
   std::string text;
-  uint64_t dropped = 0;  // Lines that follow the text.
+  uint64_t dropped = 0;          // Lines that follow the text.
+  bool has_lost_syslog = false;  // It did not take the last line.
 } backlog;
 
 // Standard error is shared with other processes, so it stays blocking: a pipe that is ready takes
@@ -141,11 +143,22 @@ void Log::write(LogLevel level, std::string_view message,
       value = name == "key" ? std::string(kRedacted) : without_key_names(value);
     }
   }
-  write_line(line(config_.format.load(), level, unix_time_us(), said, shown) + '\n');
+  write_line(level, line(config_.format.load(), level, unix_time_us(), said, shown));
 }
 
-void Log::write_line(std::string_view text) const {
+void Log::write_line(LogLevel level, std::string text) const {
   const std::lock_guard lock(backlog.mutex);
+  if (config_.syslog_enabled) {
+    const bool is_lost = !send_to_syslog(config_, level, text);
+    if (is_lost && !backlog.has_lost_syslog) {
+      const std::string why = std::strerror(errno);
+      text += '\n' + line(config_.format.load(), LogLevel::kWarning, unix_time_us(),
+                          "syslog does not take lines",
+                          {{"socket", config_.syslog_socket.get()}, {"reason", why}});
+    }
+    backlog.has_lost_syslog = is_lost;
+  }
+  text += '\n';
   (void)open_file();  // Otherwise the former file takes the line.
   if (backlog.dropped == 0 && backlog.text.size() < kBacklogBytesMax) {
     backlog.text += text;

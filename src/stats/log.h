@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The log: one line per event on standard error, as text, logfmt or JSON. Values are escaped, so
-// that nothing a client sends can forge a line. Thread-safe.
+// The log: one line per event on standard error and perhaps in syslog, as text, logfmt or JSON.
+// Values are escaped, so that nothing a client sends can forge a line. Thread-safe.
 //
 // No thread waits for a pipe or socket whose reader stalls. Up to kBacklogBytesMax are kept for it;
 // further lines are dropped, and a later line says how many.
@@ -40,8 +40,8 @@ class Log {
 
   void write(LogLevel level, std::string_view message,
              std::initializer_list<LogField> fields = {}) const;
-  // A line that is complete with its end, at any level.
-  void write_line(std::string_view text) const;
+  // A line that lacks only its end, whatever log.level is. `level` is for syslog.
+  void write_line(LogLevel level, std::string text) const;
   [[nodiscard]] const Config::Log& config() const { return config_; }
 
   // Makes log.file, if there is one, the standard error of the process. Returns why it cannot.

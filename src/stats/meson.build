@@ -5,4 +5,5 @@ dyno_server_sources += files(
   'latency_events.cc',
   'log.cc',
   'slow_log.cc',
+  'system_log.cc',
 )

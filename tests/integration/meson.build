@@ -46,6 +46,7 @@ foreach name : [
   'dynomite',
   'environment',
   'flush_race',
+  'foreign_settings',
   'frameworks',
   'golden',
   'grow',

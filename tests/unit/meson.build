@@ -256,6 +256,7 @@ program_parts = static_library(
     '../../src/stats/latency_events.cc',
     '../../src/stats/log.cc',
     '../../src/stats/slow_log.cc',
+    '../../src/stats/system_log.cc',
     '../../src/storage/memory_budget.cc',
     '../../src/transfer/key_ledger.cc',
     '../../src/transfer/plain_file.cc',

@@ -123,7 +123,7 @@ TEST_CASE("CONFIG GET takes globs, old names and dotted names") {
   CHECK(f.get("client.timeout") == "0");
   CHECK(f.get("maxmemory_policy") == "noeviction");
   const std::string_view dotted[] = {"log.*"};
-  CHECK(f.table.get(dotted).size() == 3);
+  CHECK(f.table.get(dotted).size() == 7);
   const std::string_view all[] = {"*"};
   CHECK(f.table.get(all).size() > 40);
 }
@@ -163,8 +163,8 @@ TEST_CASE("CONFIG SET errors are worded as Redis words them") {
   CHECK(f.set({{"maxmemory-policy", "foo"}}) ==
         failed("maxmemory-policy",
                "argument(s) must be one of the following: volatile-lru, volatile-lfu, "
-               "volatile-random, volatile-ttl, allkeys-lru, allkeys-lfu, allkeys-random, "
-               "noeviction"));
+               "volatile-random, volatile-ttl, volatile-lrm, allkeys-lru, allkeys-lfu, "
+               "allkeys-random, allkeys-lrm, noeviction"));
   CHECK(f.set({{"maxmemory-clients", "x"}}) ==
         failed("maxmemory-clients", "argument must be a memory or percent value"));
   CHECK(f.set({{"latency-tracking-info-percentiles", "50 101"}}) ==
