@@ -9,6 +9,7 @@ namespace dyno {
 namespace {
 
 constexpr char kLibraryType = '\xf5';
+constexpr char kCandidateLibraryType = '\xf6';
 // The first version of the format with functions, that of Redis 7.0.
 constexpr uint16_t kVersion = 10;
 
@@ -26,7 +27,22 @@ std::string merge_into(FunctionSet& set, const FunctionSet& added, RestorePolicy
   return {};
 }
 
+std::optional<std::string> take_candidate_library(std::string_view* bytes) {
+  const auto take = [&] { return take_rdb_string(bytes, FunctionSet::kBytesMax); };
+  const std::optional<std::string> name = take();
+  const std::optional<std::string> engine = take();
+  const std::optional<uint64_t> is_described = take_rdb_length(bytes);
+  if (!name || !engine || !is_described || (*is_described != 0 && !take())) return std::nullopt;
+  const std::optional<std::string> code = take();
+  return code ? std::optional(code_with_shebang(*name, *engine, *code)) : std::nullopt;
+}
+
 }  // namespace
+
+std::string code_with_shebang(std::string_view name, std::string_view engine,
+                              std::string_view code) {
+  return std::string("#!").append(engine).append(" name=").append(name).append("\n").append(code);
+}
 
 std::string dump_functions(const FunctionSet& set) {
   std::string payload;
@@ -44,9 +60,12 @@ std::string restore_functions(std::string_view payload, RestorePolicy policy,
   if (!object) return "ERR DUMP payload version or checksum are wrong";
   FunctionSet added;
   for (std::string_view rest = *object; !rest.empty();) {
-    if (rest.front() != kLibraryType) return "ERR given type is not a function";
+    const bool is_of_candidate = rest.front() == kCandidateLibraryType;
+    if (rest.front() != kLibraryType && !is_of_candidate) return "ERR given type is not a function";
     rest.remove_prefix(1);
-    const std::optional<std::string> code = take_rdb_string(&rest, FunctionSet::kBytesMax);
+    const std::optional<std::string> code = is_of_candidate
+                                                ? take_candidate_library(&rest)
+                                                : take_rdb_string(&rest, FunctionSet::kBytesMax);
     if (!code) return "ERR Failed loading library payload";
     const LuaInterpreter::Loaded loaded = LuaInterpreter::of_thread().load_library(*code, options);
     if (loaded.definition == nullptr) return loaded.error;

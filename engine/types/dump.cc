@@ -31,6 +31,23 @@ namespace {
 constexpr size_t kVersionBytes = 2;
 constexpr size_t kTrailerBytes = kVersionBytes + 8;
 
+// REQUIRES: it has a trailer.
+uint16_t version_of_payload(std::string_view payload) {
+  uint16_t version;
+  std::memcpy(&version, payload.data() + payload.size() - kTrailerBytes, sizeof(version));
+  return version;
+}
+
+// Today's form of an object of a release candidate; nothing for any other.
+std::optional<std::string> renewed_object(std::string_view object, uint16_t version) {
+  if (object.empty()) return std::nullopt;
+  const std::optional<uint8_t> type = type_of_candidate(static_cast<uint8_t>(object[0]), version);
+  if (!type) return std::nullopt;
+  return std::string(1, static_cast<char>(*type))
+      .append(kRdbAbsentMinimum)
+      .append(object.substr(1));
+}
+
 void append_little_endian(std::string* out, uint64_t value, size_t bytes) {
   for (size_t i = 0; i < bytes; ++i) out->push_back(static_cast<char>(value >> (8 * i)));
 }
@@ -123,6 +140,8 @@ void restore(Context& c) {
   if (*ttl_ms < 0) return c.error("ERR Invalid TTL value, must be >= 0");
   auto object = checked_object(c.args[3]);
   if (!object) return c.error("ERR DUMP payload version or checksum are wrong");
+  const std::optional<std::string> renewed = renewed_object(*object, version_of_payload(c.args[3]));
+  if (renewed) object = *renewed;
   auto value = load_rdb_value(*object, static_cast<uint64_t>(int64_t{c.limits.bulk_bytes_max}));
   if (!value) return c.error("ERR Bad data format");
   if (value->type == Type::kStream && !may_create_stream(c)) return;
@@ -190,9 +209,8 @@ void restore_access(Key& key, int64_t idle_s, int64_t counter) {
 std::optional<std::string_view> checked_object(std::string_view payload) {
   if (payload.size() < kTrailerBytes) return std::nullopt;
   std::string_view trailer = payload.substr(payload.size() - kTrailerBytes);
-  uint16_t version;
+  const uint16_t version = version_of_payload(payload);
   uint64_t checksum;
-  std::memcpy(&version, trailer.data(), sizeof(version));
   std::memcpy(&checksum, trailer.data() + kVersionBytes, sizeof(checksum));
   if (version > kRdbVersionRedisMax && version != kRdbVersionValkey) return std::nullopt;
   if (checksum != crc64(payload.substr(0, payload.size() - 8))) return std::nullopt;

@@ -150,7 +150,34 @@ bool read_ziplist_item(Bytes* bytes, BlobItem* item) {
   }
 }
 
+bool read_zipmap_size(Bytes* bytes, uint64_t* size) {
+  return bytes->number(1, size) && *size != kEnd && (*size != 0xfe || bytes->number(4, size));
+}
+
 }  // namespace
+
+bool read_zipmap(std::string_view blob, const VisitBlobItem& visit) {
+  Bytes bytes(blob);
+  uint64_t said;
+  if (!bytes.number(1, &said)) return false;
+  uint64_t count = 0;
+  uint8_t head;
+  for (; bytes.peek(&head) && head != kEnd; ++count) {
+    BlobItem field;
+    BlobItem value;
+    uint64_t size;
+    uint64_t unused;
+    std::string_view padding;
+    if (!read_zipmap_size(&bytes, &size) || !bytes.text(size, &field.text) ||
+        !read_zipmap_size(&bytes, &size) || !bytes.number(1, &unused) ||
+        !bytes.text(size, &value.text) || !bytes.text(unused, &padding)) {
+      return false;
+    }
+    visit(field);
+    visit(value);
+  }
+  return check_end(&bytes, count, said == 0xfe ? kCountUnknown : said);
+}
 
 bool read_listpack(std::string_view blob, const VisitBlobItem& visit) {
   Bytes bytes(blob);

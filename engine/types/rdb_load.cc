@@ -207,6 +207,8 @@ class Loader {
         return blob(Type::kSet, 1, read_intset);
       case kRdbZSetZiplist:
         return blob(Type::kZSet, 2, read_ziplist) && part_scores();
+      case kRdbHashZipmap:
+        return blob(Type::kHash, 2, read_zipmap);
       case kRdbHashZiplist:
         return blob(Type::kHash, 2, read_ziplist);
       case kRdbHashListpack:

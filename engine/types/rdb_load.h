@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // A value as RESTORE reads it: the object format of Redis' RDB files, versions 1 to 14, and of
-// Valkey's version 80: every encoding of the six types that Redis 2.6 or a later one writes.
+// Valkey's version 80: every encoding of the six types that a Redis has written.
 //
 //   object   := type:u8 body
 //   string   := length byte[length] | c0 i8 | c1 i16 | c2 i32 | c3 packed:length size:length lzf
@@ -11,7 +11,7 @@
 //             | length (string double-text)*          type 3; double-text := size:u8 text, or
 //                                                     253 NaN, 254 inf, 255 -inf
 //             | length (string f64)*                  type 5
-//             | blob                                  types 10 to 13, 16, 17, 20; blob := string
+//             | blob                                  types 9 to 13, 16, 17, 20; blob := string
 //             | length (blob)*                        type 14
 //             | length (container:length blob)*       type 18; container := 1 plain, 2 packed
 //             | length (string string deadline:i64)*  type 22 as Valkey has it; -1 for none
@@ -63,6 +63,7 @@ inline constexpr uint8_t kRdbSet = 2;
 inline constexpr uint8_t kRdbZSetText = 3;
 inline constexpr uint8_t kRdbHash = 4;
 inline constexpr uint8_t kRdbZSet = 5;
+inline constexpr uint8_t kRdbHashZipmap = 9;
 inline constexpr uint8_t kRdbListZiplist = 10;
 inline constexpr uint8_t kRdbSetIntset = 11;
 inline constexpr uint8_t kRdbZSetZiplist = 12;
@@ -75,6 +76,14 @@ inline constexpr uint8_t kRdbSetListpack = 20;
 inline constexpr uint8_t kRdbHashTimedValkey = 22;
 inline constexpr uint8_t kRdbHashTimed = 24;
 inline constexpr uint8_t kRdbHashTimedListpack = 25;
+
+// The release candidates of Redis 7.4 wrote the last two as 22 and 23, without the minimum. Returns
+// today's type for one of theirs, whose body then has to begin with kRdbAbsentMinimum.
+[[nodiscard]] constexpr std::optional<uint8_t> type_of_candidate(uint8_t type, int version) {
+  if (version != 12 || (type != 22 && type != 23)) return std::nullopt;
+  return type == 22 ? kRdbHashTimed : kRdbHashTimedListpack;
+}
+inline constexpr std::string_view kRdbAbsentMinimum{"\1\0\0\0\0\0\0\0", 8};
 
 // Nothing when the object is malformed or empty, or has a string of more than `string_bytes_max`.
 [[nodiscard]] std::optional<RdbValue> load_rdb_value(std::string_view object,

@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "engine/commands/function_dump.h"
 #include "engine/types/crc64.h"
 #include "engine/types/dump.h"
 #include "engine/types/rdb_load.h"
@@ -16,12 +17,12 @@ namespace {
 
 constexpr uint8_t kRdbOpKeyMetaOrImport = 0xf3;  // The former in Redis, the latter in Valkey.
 constexpr uint8_t kRdbOpSlot = 0xf4;
+constexpr uint8_t kRdbOpCandidateLibrary = 0xf6;
 constexpr uint8_t kRdbOpModule = 0xf7;
 constexpr uint8_t kRdbOpIdle = 0xf8;
 constexpr uint8_t kRdbOpFrequency = 0xf9;
 constexpr uint8_t kRdbOpDeadlineSeconds = 0xfd;
 constexpr uint8_t kRdbModuleValue = 7;
-constexpr uint8_t kRdbZipmap = 9;
 constexpr uint8_t kRdbArray = 28;
 constexpr int kFirstVersionWithChecksum = 5;
 constexpr uint64_t kRdbStringBytesMax = uint64_t{4} << 30;
@@ -38,7 +39,27 @@ std::string module_type_name(uint64_t id) {
 
 // Old versions of Redis have left collections without elements, which Redis itself skips.
 bool is_empty_collection(uint8_t type, std::string_view body) {
-  return type != kRdbString && body.size() == 1 && body.front() == 0;
+  using namespace std::string_view_literals;
+  constexpr auto kNoZiplist = "\x0b\x0b\0\0\0\x0a\0\0\0\0\0\xff"sv;
+  constexpr auto kNoListpack = "\x07\x07\0\0\0\0\0\xff"sv;
+  switch (type) {
+    case kRdbString:
+      return false;
+    case kRdbListZiplist:
+    case kRdbZSetZiplist:
+    case kRdbHashZiplist:
+      return body == kNoZiplist;
+    case kRdbHashListpack:
+    case kRdbZSetListpack:
+    case kRdbSetListpack:
+      return body == kNoListpack;
+    case kRdbQuicklist:
+      return body == "\0"sv || (body.starts_with('\1') && body.substr(1) == kNoZiplist);
+    case kRdbQuicklist2:
+      return body == "\0"sv || (body.starts_with("\1\2") && body.substr(2) == kNoListpack);
+    default:
+      return body == "\0"sv;
+  }
 }
 
 }  // namespace
@@ -118,6 +139,11 @@ bool RdbReader::read_item(uint8_t code, RdbRecord* record) {
       record->kind = Kind::kLibrary;
       record->body = text_of(skip_string(), &body_);
       return true;
+    case kRdbOpCandidateLibrary:
+      read_candidate_library();
+      record->kind = Kind::kLibrary;
+      record->body = body_;
+      return true;
     case kRdbOpAux: {
       const Extent name = skip_string();
       record->kind = Kind::kAux;
@@ -143,9 +169,23 @@ bool RdbReader::read_key(uint8_t type, RdbRecord* record) {
   record->name = text_of(key, &name_);
   record->type = type;
   record->body = body_.empty() ? bytes_of({begin, at_ - record_at_ - begin}) : body_;
-  if (!is_empty_collection(type, record->body)) return true;
+  if (!is_empty_collection(type, record->body)) {
+    if (const std::optional<uint8_t> renewed = type_of_candidate(type, version_)) {
+      record->type = *renewed;
+      record->body = body_.assign(kRdbAbsentMinimum).append(record->body);
+    }
+    return true;
+  }
   *record = {.offset = offset()};
   return false;
+}
+
+void RdbReader::read_candidate_library() {
+  const auto text = [this] { return std::string(text_of(skip_string(), &body_)); };
+  const std::string name = text();
+  const std::string engine = text();
+  if (length() != 0) skip_string();
+  body_ = code_with_shebang(name, engine, text());
 }
 
 void RdbReader::read_end() {
@@ -166,6 +206,7 @@ std::string RdbReader::skip_body(uint8_t type) {
       skip(8);
       [[fallthrough]];
     case kRdbString:
+    case kRdbHashZipmap:
     case kRdbListZiplist:
     case kRdbSetIntset:
     case kRdbZSetZiplist:
@@ -183,12 +224,10 @@ std::string RdbReader::skip_body(uint8_t type) {
     case kRdbHash:
       return repeat([this] { skip_string(), skip_string(); }), "";
     case kRdbHashTimed:
-      return skip(8), repeat([this] { length(), skip_string(), skip_string(); }), "";
+      return skip(8), skip_timed_fields(), "";
     case kRdbZSet:
     case kRdbZSetText:
       return skip_scored_members(type == kRdbZSet), "";
-    case kRdbZipmap:
-      return skip_string(), "zipmap";
     case kRdbArray:
       return skip_array(), "array";
     case kRdbModuleValue: {
@@ -200,12 +239,18 @@ std::string RdbReader::skip_body(uint8_t type) {
   }
   if (type == kRdbHashTimedValkey && is_valkey_) {
     repeat([this] { skip_string(), skip_string(), skip(8); });
+  } else if (const std::optional<uint8_t> renewed = type_of_candidate(type, version_)) {
+    *renewed == kRdbHashTimed ? skip_timed_fields() : static_cast<void>(skip_string());
   } else if (is_rdb_stream(type)) {
     skip_stream(type);
   } else {
     fail("the type " + std::to_string(type) + " is unknown: the data is damaged, or too new");
   }
   return "";
+}
+
+void RdbReader::skip_timed_fields() {
+  repeat([this] { length(), skip_string(), skip_string(); });
 }
 
 void RdbReader::skip_scored_members(bool is_binary) {

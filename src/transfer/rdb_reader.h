@@ -7,6 +7,7 @@
 //   item   := (fc ms:u64 | fd seconds:u32 | f8 idle:length | f9 frequency:u8)* type:u8 key:string
 //             body
 //           | fe database:length | fa name:string value:string | f5 library:string
+//           | f6 library        as in engine/commands/function_dump.h
 //           | what describes sizes, cluster slots and modules
 //
 // Safe on any bytes.
@@ -77,9 +78,11 @@ class RdbReader {
   // True if the item is a record.
   [[nodiscard]] bool read_item(uint8_t code, RdbRecord* record);
   [[nodiscard]] bool read_key(uint8_t type, RdbRecord* record);
+  void read_candidate_library();  // Into `body_`.
   void read_end();
   // Returns the name of the type if Dyno lacks it.
   [[nodiscard]] std::string skip_body(uint8_t type);
+  void skip_timed_fields();
   void skip_scored_members(bool is_binary);
   void skip_stream(uint8_t type);
   void skip_stream_group(uint8_t type);

@@ -62,6 +62,7 @@ foreach name : [
   'migrate',
   'newer_commands',
   'notifications',
+  'old_encodings',
   'placement',
   'prometheus',
   'protections',
