@@ -74,7 +74,7 @@ Key::Key(Context& context, std::string_view name, Use use, int db)
 }
 
 void Key::find() {
-  word_ = slot_.table.find(position_, {name_, db_});
+  word_ = is_hidden_ ? nullptr : slot_.table.find(position_, {name_, db_});
 }
 
 void Key::locate(Use use) {
@@ -101,7 +101,16 @@ void Key::locate(Use use) {
   touch();
 }
 
+bool Context::leaves_expired() const {
+  return spec != nullptr && (spec->flags & kReadonly) != 0 && keyspace.keeps_expired(now_ms);
+}
+
 void Key::expire() {
+  if (context_.leaves_expired()) {
+    is_hidden_ = true;
+    word_ = nullptr;
+    return;
+  }
   record(EffectKind::kExpired);
   drop();
   stats().expired_keys.add();

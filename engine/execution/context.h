@@ -66,6 +66,8 @@ struct Context {
   }
   // The command's changes are recorded in `effects`.
   [[nodiscard]] bool records() const { return kHasReplication && effects != nullptr; }
+  // What is past its deadline is only hidden from the command: see Keyspace::keep_expired().
+  [[nodiscard]] bool leaves_expired() const;
   // Answers with an error ("ERR ...") and counts it.
   void error(std::string_view text) {
     failed = true;
@@ -189,6 +191,7 @@ class Key {
   uint32_t position_;
   Slot& slot_;
   uint64_t* word_ = nullptr;
+  bool is_hidden_ = false;  // See Context::leaves_expired().
 };
 
 }  // namespace dyno

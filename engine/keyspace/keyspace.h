@@ -241,6 +241,12 @@ class Keyspace {
     deadlines_->bring_forward(index_of(slot), at_ms);
   }
   [[nodiscard]] SlotDeadlines& deadlines() { return *deadlines_; }
+  // Until then, commands that only read leave the data set as it is: they hide what has expired
+  // instead of removing it. Any thread.
+  void keep_expired(int64_t until_ms) { keeps_expired_until_ms_.store(until_ms); }
+  [[nodiscard]] bool keeps_expired(int64_t now_ms) const {
+    return now_ms < keeps_expired_until_ms_.load();
+  }
 
   [[nodiscard]] Reclaimer& reclaimer() { return *reclaimer_; }
 

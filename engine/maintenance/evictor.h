@@ -38,6 +38,8 @@ class Evictor {
   [[nodiscard]] bool take_unfinished() {
     return is_unfinished_.load(std::memory_order_relaxed) && is_unfinished_.exchange(false);
   }
+  // The limit or the policy has changed: there may be work, though no command comes.
+  void note_unfinished() { is_unfinished_.store(true); }
   // As make_room(), for a thread that must not wait for the slots of a script.
   void go_on();
 

@@ -301,7 +301,7 @@ void Hash::make_large() {
 void Hash::drop_due() {
   if (!key_.exists()) return;
   if (fields().find_due(now_ms())) [[unlikely]] {
-    expire_fields(key_, now_ms());
+    if (!key_.context().leaves_expired()) expire_fields(key_, now_ms());
   }
 }
 

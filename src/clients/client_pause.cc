@@ -11,10 +11,12 @@ void ClientPause::begin(int64_t end_ms, bool all) {
   const bool was_on = is_on();
   holds_all_.store(all || (was_on && holds_all_.load()));
   end_ms_.store(was_on ? std::max(end_ms, end_ms_.load()) : end_ms);
+  keyspace_.keep_expired(end_ms_.load());
 }
 
 void ClientPause::end() {
   end_ms_.store(0);
+  keyspace_.keep_expired(0);
   resume_();
 }
 

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// CLIENT PAUSE: which requests are held back, and until when. Thread-safe.
+// CLIENT PAUSE: which requests are held back, and until when. Meanwhile no key is removed for
+// its deadline. Thread-safe.
 #pragma once
 
 #include <atomic>
@@ -14,11 +15,13 @@
 
 namespace dyno {
 
+class Keyspace;
+
 class ClientPause {
  public:
   // `resume` lets the clients that were held back go on.
-  ClientPause(const CommandTable& commands, std::function<void()> resume)
-      : commands_(commands), resume_(std::move(resume)) {}
+  ClientPause(const CommandTable& commands, Keyspace& keyspace, std::function<void()> resume)
+      : commands_(commands), keyspace_(keyspace), resume_(std::move(resume)) {}
 
   // Holds back all commands, or only writes, until `end_ms`. Neither shortens a pause that is on
   // nor releases commands that it holds back.
@@ -39,6 +42,7 @@ class ClientPause {
   [[nodiscard]] bool applies_to(const Session& session, Args args) const;
 
   const CommandTable& commands_;
+  Keyspace& keyspace_;
   const std::function<void()> resume_;
   std::atomic<int64_t> end_ms_{0};
   std::atomic<bool> holds_all_{false};

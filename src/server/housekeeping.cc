@@ -20,6 +20,12 @@ bool Housekeeping::make_room() {
   Evictor& evictor = parts_.evictor;
   Storage* storage = parts_.disks.storage();
   const int64_t limit = parts_.executor.limits().maxmemory_bytes;
+  // A pause leaves the data set as it is, unless peers go on writing to it.
+  if (limit != 0 && ring_ == nullptr && parts_.pause.is_on() && parts_.memory.evicts())
+      [[unlikely]] {
+    evictor.note_unfinished();
+    return true;
+  }
   // No key goes for the buffers that mending takes. Nor does one while the log is full: writes wait
   // then, and a command that only reads would add to the log and wait for the disk, too.
   if (limit != 0 && storage != nullptr && (storage->is_mending() || storage->log().is_full()))
@@ -41,7 +47,7 @@ bool Housekeeping::make_room() {
 }
 
 bool Housekeeping::evict_on() {
-  if (!parts_.evictor.take_unfinished() || parts_.pause.is_on()) return false;
+  if (parts_.pause.is_on() || !parts_.evictor.take_unfinished()) return false;
   // A lane does it in its turn, as far as a replica should, and so does the warm-up.
   if (ring_ != nullptr) return true;
   if (parts_.disks.is_reading()) return false;

@@ -77,7 +77,7 @@ Server::Server(Config& config, ConfigTable& config_table, Limits& limits, Comman
       memory_(config, limits),
       reporter_(config, executor_),
       client_log_(log_),
-      pause_(commands_, [this] { threads_.resume_paused(); }),
+      pause_(commands_, keyspace_, [this] { threads_.resume_paused(); }),
       notifications_(config, config_table, keyspace_, channels_),
       tracking_(executor_, clients_, config.client.tracked_keys_max),
       housekeeping_({config, log_, executor_, evictor_, memory_, pause_, disks_, threads_}),
@@ -102,6 +102,9 @@ Server::Server(Config& config, ConfigTable& config_table, Limits& limits, Comman
       }) {
   executor_.set_observer(this);
   executor_.set_clock(unix_time_ms);
+  for (const std::string_view name : {"memory.maxmemory", "memory.maxmemory_policy"}) {
+    config_table_.after_change(name, [this] { evictor_.note_unfinished(); });
+  }
   executor_.set_make_room(
       [](void* housekeeping) { return static_cast<Housekeeping*>(housekeeping)->make_room(); },
       &housekeeping_);

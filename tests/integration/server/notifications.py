@@ -154,6 +154,45 @@ class NotificationsTest(unittest.TestCase):
         gone = [event.removeprefix("__keyevent@0__:evicted ") for event in events]
         self.assertEqual(client.must("EXISTS", *gone), 0)
 
+    def test_a_lower_limit_evicts_without_a_further_command(self):
+        server = self.start(notify_keyspace_events="Ee", memory_maxmemory_policy="allkeys-lru")
+        listener = Listener(self, server)
+        listener.client.must("SET", "k", "v")
+        listener.client.must("CONFIG", "SET", "maxmemory", 1)
+        self.assertEqual(listener.next(), "__keyevent@0__:evicted k")
+
+    def test_only_a_change_is_a_use_under_lrm(self):
+        server = self.start(memory_maxmemory_policy="allkeys-lrm")
+        client = Listener(self, server).client
+        client.must("RPUSH", "model", "x")
+        for key in "read", "changed":
+            client.must("RESTORE", key, 0, client.must("DUMP", "model"), "IDLETIME", 1000)
+        client.pipeline([["LLEN", "read"], ["TOUCH", "read"], ["LREM", "read", 0, "y"]])
+        client.must("RPUSH", "changed", "y")
+        self.assertGreaterEqual(client.must("OBJECT", "IDLETIME", "read"), 1000)
+        self.assertLess(client.must("OBJECT", "IDLETIME", "changed"), 1000)
+
+    def test_nothing_is_removed_during_a_pause(self):
+        server = self.start(notify_keyspace_events="Exeh", memory_maxmemory_policy="allkeys-lru")
+        listener = Listener(self, server)
+        client = listener.client
+        client.must("HSET", "h", "f", "x", "g", "x")
+        client.pipeline([["MULTI"], ["SET", "k", "v", "PX", 20],
+                         ["HPEXPIRE", "h", 20, "FIELDS", 1, "f"],
+                         ["CLIENT", "PAUSE", 600_000, "WRITE"], ["EXEC"]])
+        client.must("CONFIG", "SET", "maxmemory", 1)
+        until(lambda: client.must("GET", "k") is None, "it counts as gone")
+        self.assertEqual(client.must("MGET", "k", "k"), [None, None])
+        self.assertEqual(client.must("HTTL", "h", "FIELDS", 1, "f"), [-2])
+        stats = resp_client.info(client, "stats")
+        for name in "expired_keys", "expired_hash_fields", "evicted_keys":
+            self.assertEqual(stats[name], "0", name)
+        self.assertEqual(client.must("DBSIZE"), 2)
+        client.must("CONFIG", "SET", "maxmemory", 0)
+        client.must("CLIENT", "UNPAUSE")
+        told = {listener.next().partition(":")[2] for _ in range(4)}
+        self.assertEqual(told, {"hset h", "hexpire h", "expired k", "hexpired h"})
+
     def test_ring(self):
         """A node tells what it does itself; what expires is told wherever it was."""
         with Ring(racks=2, options=["--notify-keyspace-events=KA"]) as ring:

@@ -16,7 +16,8 @@ struct Paused {
 
   EngineClient client{kStringCommands, kTransactionCommands};
   int resumed = 0;
-  ClientPause pause{client.executor().commands(), [this] { ++resumed; }};
+  ClientPause pause{client.executor().commands(), client.executor().keyspace(),
+                    [this] { ++resumed; }};
   const int64_t later_ms = unix_time_ms() + 3'600'000;
 };
 
