@@ -1,12 +1,17 @@
 # SPDX-License-Identifier: Apache-2.0
 #
-# Prometheus alerts for a job named "dyno" that scrapes monitor.listen. The metrics are explained
+# Prometheus alerts for a job that scrapes monitor.listen. The metrics are explained
 # in docs/operating/monitoring.md, and the remedies in docs/operating/troubleshooting.md.
 groups:
   - name: dyno
     rules:
+      # A job may have any name, and other targets. One that has not answered for a day, or never,
+      # is known by its labels: those of a static job, a PodMonitor, or the chart's pod annotations.
       - alert: DynoDown
-        expr: up{job="dyno"} == 0
+        expr: >-
+          up == 0 and on (job, instance) (
+            max_over_time(dyno_build_info[1d])
+            or up{job="dyno"} or up{container="dyno"} or up{app_kubernetes_io_name="dyno"})
         for: 1m
         labels: {severity: critical}
         annotations: {summary: "{{ $labels.instance }} does not answer."}

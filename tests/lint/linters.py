@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
 """Runs flake8 and shellcheck on the Python and shell files that are newer than the first release,
-and mypy on those of the Python files that are not tests."""
+and mypy on those of the Python files that are not tests. make reads the rules of the package."""
 
 import os
 import re
@@ -33,7 +33,11 @@ def main():
         (["shellcheck", "--external-sources"], [p for p in new if is_shell(p, tree[p])]),
         (mypy, [path for path in python if not path.startswith("tests/")]),
     ]
-    ran = [
+    # make only warns of a target that is there twice.
+    rules = ["make", "--dry-run", "--file=packaging/debian/rules", "override_dh_dwz"]
+    warned = subprocess.run(rules, cwd=tidy.ROOT, capture_output=True, text=True, check=True).stderr
+    print(warned, end="")
+    ran = [int(bool(warned))] + [
         subprocess.run(words + paths, cwd=tidy.ROOT, check=False).returncode
         for words, paths in checks
         if paths

@@ -22,6 +22,24 @@ tests:
         eval_time: 70m
         exp_samples: [{labels: '{instance="b"}', value: 1}]
 
+  - name: a dead node is called down under any job's name, and other programs are not
+    interval: 1m
+    input_series:
+      - {series: 'up{job="shop",instance="died"}', values: 1x5 0x60}
+      - {series: 'dyno_build_info{job="shop",instance="died"}', values: 1x5}
+      - {series: 'up{job="shop",instance="well"}', values: 1x65}
+      - {series: 'dyno_build_info{job="shop",instance="well"}', values: 1x65}
+      - {series: 'up{job="default/shop-dyno",container="dyno",instance="monitored"}', values: 0x65}
+      - {series: 'up{job="pods",app_kubernetes_io_name="dyno",instance="annotated"}', values: 0x65}
+      - {series: 'up{job="pods",app_kubernetes_io_name="nginx",instance="other"}', values: 0x65}
+    promql_expr_test:
+      - expr: count by (instance) (ALERTS{alertstate="firing",alertname="DynoDown"})
+        eval_time: 60m
+        exp_samples:
+          - {labels: '{instance="died"}', value: 1}
+          - {labels: '{instance="monitored"}', value: 1}
+          - {labels: '{instance="annotated"}', value: 1}
+
   - name: memory alerts spare a full cache and a node without maxmemory
     interval: 1m
     input_series:
