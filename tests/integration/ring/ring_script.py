@@ -49,6 +49,12 @@ def first_node(server, *shape, port=None):
     same((ring.returncode, rest.splitlines()[-1]), (0, "ring: stopped"), "".join(said))
 
 
+def ordered(server, port, *words):
+    """What add or remove says, and its exit code."""
+    process = started(server, port, *words)
+    return process.communicate(timeout=PATIENCE)[0], process.returncode
+
+
 def starts_and_stops(server):
     with first_node(server) as client:
         same(client.must("PING"), b"PONG")
@@ -68,8 +74,7 @@ def has_the_shape_asked_for(server):
 
 def keeps_its_changes_with_the_data(server):
     def order(*words):
-        ordered = started(server, port, *words)
-        return ordered.communicate(timeout=PATIENCE)[0], ordered.returncode
+        return ordered(server, port, *words)
 
     port = base_port()
     with tempfile.TemporaryDirectory() as data:
@@ -77,14 +82,35 @@ def keeps_its_changes_with_the_data(server):
         require("no scripts/ring runs" in order("add", "rack1")[0], "there is no ring yet")
         with first_node(server, *shape, port=port) as client:
             client.must("SET", "k", "v")
-            refusal = "ring: failed: expected one of the racks dc1/rack1\n"
-            same(order("add", "rack2"), (refusal, 1))
+            same(order("add", "a:b")[1], 1)
             require("last copy" in order("remove", str(port))[0], "the last node stays")
             same(order("add", "rack1")[1], 0)
         with first_node(server, *shape, port=port):
             same(order("remove", str(port))[1], 0)
             with resp_client.Client(port + 1) as client:
                 same(client.must("GET", "k"), b"v")
+
+
+def grows_from_one_node_with_a_password(server):
+    """The second rack gets keys by itself, and another data center by a plan."""
+    port = base_port()
+    with first_node(server, "--racks", "1", "--", "--requirepass", "a wörd", port=port) as client:
+        require(client.call("GET", "k").startswith(b"NOAUTH"), "the password holds")
+        client.must("AUTH", "a wörd".encode())
+        for rack in ("rack2", "far/rack1", "rack1"):
+            said, code = ordered(server, port, "add", rack)
+            same(code, 0, said)
+        said, code = ordered(server, port, "remove", str(port + 3))
+        same(code, 0, said)
+        racks = re.findall(r"rack (\w+ of \w+)", client.must("RING", "DESCRIBE").decode())
+        same(racks, ["rack1 of dc1", "rack2 of dc1", "rack1 of far"])
+
+
+def starts_with_a_password_in_a_file(server):
+    with tempfile.NamedTemporaryFile("w", suffix=".conf") as file:
+        print("requirepass word", file=file, flush=True)
+        with first_node(server, "--racks", "1", "--", "--config", file.name) as client:
+            same(client.must("AUTH", "word"), b"OK")
 
 
 def taken_port(server):
@@ -102,6 +128,7 @@ def main():
     options = tally.arguments(__doc__).parse_args()
     count = tally.Tally("ring_script")
     cases = starts_and_stops, has_the_shape_asked_for, keeps_its_changes_with_the_data, taken_port
+    cases += grows_from_one_node_with_a_password, starts_with_a_password_in_a_file
     for case in cases:
         count.run(case.__name__, case, options.server)
     count.finish()
