@@ -30,6 +30,7 @@ enum Feature : uint64_t {
   kKeepsCatalog = 1024,  // Has ring.scope = "ring", and exchanges kCatalog.
   kLocksKeys = 2048,     // Takes part in transactions over several owners.
 
+  kReusesNumbers = 4096,      // Reads documents in which a member has a departed one's number.
   kTellsFigures = 8192,       // Exchanges the messages of figure_messages.h.
   kChangesMembers = 16384,    // Knows the messages of change_messages.h.
   kTakesSparseLinks = 32768,  // Does not count on a link from each lane, and knows kPaceTag.

@@ -17,12 +17,23 @@ Handled with_body(const PeerMessage& message, const auto& handle) {
   return Handled::kDone;
 }
 
+// For a node that was removed so long ago that the `latest` document has another under its number:
+// the removal that it has missed. It must not take that one's place.
+SharedDocument removal_of(NodeIndex self, const RingDocument& present, const RingDocument& latest) {
+  RingDocument removal = present.successor(latest.ring_id);
+  removal.epoch = latest.epoch;
+  Role& role = removal.members[self].role;
+  role = role == Role::kLeft ? Role::kDeparted : Role::kDead;
+  return std::make_shared<const RingDocument>(std::move(removal));
+}
+
 }  // namespace
 
 ChangeControl::ChangeControl(const Topology& topology, NodeIndex self, const ProcessId& process,
                              const ChangeOptions& options, const Membership& members,
                              AddressGossip& addresses, const OwnProgress& own, Outbox& outbox)
     : topology_(topology),
+      self_(self),
       own_(own),
       outbox_(outbox),
       members_(topology, self, members, addresses, own),
@@ -61,7 +72,10 @@ void ChangeControl::fetch_from(NodeIndex node) {
 }
 
 void ChangeControl::offer(SharedDocument document) {
-  if (document->follows(has_news() ? *news_ : topology_.document())) news_ = std::move(document);
+  const RingDocument& present = topology_.document();
+  if (!document->follows(has_news() ? *news_ : present)) return;
+  const bool is_member = document->members[self_].succeeded == present.members[self_].succeeded;
+  news_ = is_member ? std::move(document) : removal_of(self_, present, *document);
 }
 
 bool ChangeControl::is_question(MessageKind kind) {

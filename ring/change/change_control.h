@@ -53,6 +53,7 @@ class ChangeControl {
   void take_chosen();
 
   const Topology& topology_;
+  const NodeIndex self_;
   const OwnProgress& own_;
   Outbox& outbox_;
   MemberWatch members_;

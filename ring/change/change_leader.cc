@@ -92,13 +92,13 @@ bool ChangeLeader::apply_petitions(RingDocument* wanted) {
   for (const MemberEdit& edit : std::exchange(petitions_, {})) {
     RingDocument edited = *wanted;
     if (apply_edit(edit, facts, &edited)) continue;
-    if (!members_.obstacle_among(members_.voters_on(edited)).empty()) continue;
+    if (!members_.obstacle_to(edited).empty()) continue;
     *wanted = std::move(edited);
     if (wanted->phase != topology_.phase() || !edit.remove.empty()) break;
-    for (size_t node = facts.is_up.size(); node < wanted->members.size(); ++node) {
-      facts.is_up.push_back(true);
-      facts.memory.emplace_back();
-      facts.addresses.push_back(wanted->members[node].address);
+    for (NodeIndex node = 0; node < wanted->members.size(); ++node) {
+      const RingDocument::Member& member = wanted->members[node];
+      const bool is_new = node >= facts.is_up.size() || member.succeeded == wanted->epoch;
+      if (is_new) facts.admit(node, member.address);
     }
   }
   return wanted->bytes() != before;
@@ -173,7 +173,7 @@ void ChangeLeader::poll(Now now) {
 
 void ChangeLeader::propose(Now now, RingDocument wanted, bool ends_phase) {
   std::vector<NodeIndex> voters = members_.voters_on(wanted);
-  if (!contains(voters, self_) || !members_.obstacle_among(voters).empty()) return;
+  if (!contains(voters, self_) || !members_.obstacle_to(wanted).empty()) return;
   proposer_.propose(now, {std::move(wanted), std::move(voters), ends_phase});
 }
 

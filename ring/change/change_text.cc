@@ -37,21 +37,6 @@ size_t racks_in(const RingDocument& document, const Layout& layout, size_t dc) {
   return racks.size();
 }
 
-// Empty for a member that has ranges, and keeps some.
-std::string_view role_text(const RingDocument::Member& member) {
-  switch (member.role) {
-    case Role::kSpare:
-      return "spare";
-    case Role::kActive:
-      return member.tokens.empty() ? "joining" : "";
-    case Role::kLeaving:
-    case Role::kLeft:
-      return "leaving";
-    default:
-      return "removed";
-  }
-}
-
 class PlanText {
  public:
   PlanText(const RingDocument& present, const RingDocument& edited, const MemberFacts& facts)
@@ -140,6 +125,28 @@ class PlanText {
 
 }  // namespace
 
+std::string_view role_text(const RingDocument::Member& member) {
+  switch (member.role) {
+    case Role::kSpare:
+      return "spare";
+    case Role::kActive:
+      return member.tokens.empty() ? "joining" : "";
+    case Role::kLeaving:
+    case Role::kLeft:
+      return "leaving";
+    default:
+      return "removed";
+  }
+}
+
+std::string command_to_add(const Topology& topology, NodeIndex spare, const PeerAddress& address) {
+  const Topology::Node& node = topology.node(spare);
+  const std::string command = "RING PLAN ADD ";
+  if (topology.dcs()[node.dc_index].racks.empty()) return command + "DC " + node.dc;
+  if (!topology.rack(node.rack_number).nodes.empty()) return command + address.text();
+  return command + "RACK " + node.dc + ":" + node.rack;
+}
+
 std::string describe_plan(const RingDocument& present, const RingDocument& edited,
                           const MemberFacts& facts) {
   return PlanText(present, edited, facts).make();
@@ -168,6 +175,9 @@ void add_member_remarks(const Topology& topology, NodeIndex self,
     const RingDocument::Member& member = topology.member(node);
     std::vector<std::string>& remarks = statuses[node].remarks;
     if (!role_text(member).empty()) remarks.emplace_back(role_text(member));
+    if (member.role == Role::kSpare) {
+      remarks.push_back(command_to_add(topology, node, addresses[node]) + " makes it a replica");
+    }
     if (target[node] != topology.node(node).ranges) {
       remarks.push_back("will own " + share_text(target[node]));
     }

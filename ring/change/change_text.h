@@ -4,6 +4,7 @@
 #pragma once
 
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "ring/change/member_edit.h"
@@ -16,6 +17,11 @@ namespace dyno {
                                         const MemberFacts& facts);
 // "2 nodes join, 1 node leaves"; empty if the layouts are equal.
 [[nodiscard]] std::string describe_moves(const Layout& from, const Layout& to);
+// "spare", "joining", "leaving" or "removed"; empty for a member that has ranges, and keeps some.
+[[nodiscard]] std::string_view role_text(const RingDocument::Member& member);
+// The command that makes a replica of a spare, which is reached at `address`.
+[[nodiscard]] std::string command_to_add(const Topology& topology, NodeIndex spare,
+                                         const PeerAddress& address);
 // Adds names, roles, future shares and the epoch, unless that is 0. The spans are by node.
 void add_member_remarks(const Topology& topology, NodeIndex self,
                         std::span<const PeerAddress> addresses, std::span<NodeStatus> statuses);

@@ -4,9 +4,9 @@
 #include <strings.h>
 
 #include <algorithm>
+#include <set>
 #include <utility>
 
-#include "protocol/contains.h"
 #include "ring/change/layout.h"
 
 namespace dyno {
@@ -14,8 +14,18 @@ namespace {
 
 using Member = RingDocument::Member;
 
+// A majority of so many survives the loss of one.
+constexpr size_t kUsualRacks = 3;
+
 bool has_ranges(const RangeSet& ranges) {
   return !ranges.empty();
+}
+
+// Replaces an item, or appends one.
+template <class Item>
+void put(Item item, size_t index, std::vector<Item>* items) {
+  items->resize(std::max(items->size(), index + 1));
+  (*items)[index] = std::move(item);
 }
 
 // In SWITCH, ranges whose new holders have all been removed go back to their former ones, which
@@ -116,33 +126,76 @@ class Editor {
         return refusal;
       }
     }
-    if (document_.racks.size() == kRacksMax) {
-      return {"the ring has had " + std::to_string(kRacksMax) + " racks, and can have no further"};
-    }
-    if (!contains(document_.dcs, applicant.dc)) document_.dcs.push_back(applicant.dc);
-    const auto dc = std::ranges::find(document_.dcs, applicant.dc) - document_.dcs.begin();
-    document_.racks.push_back({applicant.rack, static_cast<uint16_t>(dc)});
+    const RackNumber number = free_rack();
+    if (number == 0)
+      return {"the ring has " + std::to_string(kRacksMax) + " racks, which is the limit"};
+    const uint16_t dc = place_dc(applicant.dc, number);
+    put(RingDocument::Rack{applicant.rack, dc}, number - 1, &document_.racks);
     return {};
   }
 
-  [[nodiscard]] EditRefusal add_member(const Applicant& applicant) {
+  // 0: all numbers are in use.
+  [[nodiscard]] RackNumber free_rack() const {
+    RackSet used;
+    for (const RingDocument* each : {&before_, &std::as_const(document_)}) {
+      for (const Member& member : each->members) {
+        if (member.role != Role::kDeparted) used.insert(member.rack);
+      }
+    }
+    const size_t count = document_.racks.size();
+    for (size_t number = count < kRacksMax ? count + 1 : 1; number <= kRacksMax; ++number) {
+      if (!used.contains(static_cast<RackNumber>(number))) return static_cast<RackNumber>(number);
+    }
+    return 0;
+  }
+
+  // The number of the data center of a new rack. The list has room for as many as there are other
+  // racks, and one more.
+  [[nodiscard]] uint16_t place_dc(const std::string& name, RackNumber rack) {
+    std::vector<std::string>& dcs = document_.dcs;
+    auto dc = static_cast<size_t>(std::ranges::find(dcs, name) - dcs.begin());
+    if (dc == kRacksMax) {
+      std::vector<bool> is_used(dcs.size());
+      for (size_t i = 0; i < document_.racks.size(); ++i) {
+        if (i + 1 != rack) is_used[document_.racks[i].dc] = true;
+      }
+      dc = static_cast<size_t>(std::find(is_used.begin(), is_used.end(), false) - is_used.begin());
+    }
+    put(name, dc, &dcs);
+    return static_cast<uint16_t>(dc);
+  }
+
+  // Numbers are taken in turn, so that each rests for long. kNoNode: all are in use.
+  [[nodiscard]] NodeIndex free_node() const {
+    const std::vector<Member>& members = document_.members;
+    if (members.size() < kNodesMax) return static_cast<NodeIndex>(members.size());
+    NodeIndex found = kNoNode;
+    for (NodeIndex node = 0; node < before_.members.size(); ++node) {
+      if (before_.members[node].role != Role::kDeparted || members[node].role != Role::kDeparted)
+        continue;
+      if (found == kNoNode || members[node].succeeded < members[found].succeeded) found = node;
+    }
+    return found;
+  }
+
+  [[nodiscard]] EditRefusal add_member(const Applicant& applicant, NodeIndex* node) {
     if (std::string why = bad_name("data center", applicant.dc); !why.empty()) return {why};
     if (std::string why = bad_name("rack", applicant.rack); !why.empty()) return {why};
     if (!may_be_host(applicant.name) || !may_be_host(applicant.host) || applicant.port == 0) {
       return {"expected a name and a host without blanks and quotes, and a port"};
     }
-    if (document_.members.size() == kNodesMax) {
-      return {"the ring has had " + std::to_string(kNodesMax) + " nodes, and can have no further"};
-    }
+    *node = free_node();
+    if (*node == kNoNode)
+      return {"the ring has " + std::to_string(kNodesMax) + " nodes, which is the limit"};
     if (document_.find_rack(applicant.dc, applicant.rack) == 0) {
       if (EditRefusal refusal = add_rack(applicant)) return refusal;
     }
-    const PeerAddress address{applicant.host, applicant.port};
-    document_.members.push_back(
-        {applicant.name, document_.find_rack(applicant.dc, applicant.rack), address});
-    facts_.is_up.push_back(true);
-    facts_.memory.emplace_back();
-    facts_.addresses.push_back(address);
+    Member member{applicant.name,
+                  document_.find_rack(applicant.dc, applicant.rack),
+                  {applicant.host, applicant.port}};
+    if (*node < document_.members.size()) member.succeeded = document_.epoch;
+    facts_.admit(*node, member.address);
+    put(std::move(member), *node, &document_.members);
     return {};
   }
 
@@ -152,7 +205,19 @@ class Editor {
            member.rack != document_.find_rack(applicant.dc, applicant.rack);
   }
 
-  // A new rack waits for an operator, so that a typing mistake adds no copy.
+  // A data center whose racks are single nodes grows to the usual number by itself. Any other new
+  // rack waits for an operator: it may need more nodes first, or be a typing mistake.
+  [[nodiscard]] bool takes_ranges_at_once(RackNumber rack) const {
+    if (has_active(rack)) return true;
+    std::multiset<RackNumber> racks;  // Of each active member of the data center.
+    for (const Member& member : before_.members) {
+      const bool is_near = document_.racks[member.rack - 1].dc == document_.racks[rack - 1].dc;
+      if (is_near && member.role == Role::kActive) racks.insert(member.rack);
+    }
+    return !racks.empty() && racks.size() < kUsualRacks &&
+           std::ranges::adjacent_find(racks) == racks.end();
+  }
+
   [[nodiscard]] EditRefusal join(const Applicant& applicant) {
     NodeIndex node = member_for(applicant, facts_, document_);
     if (node != kNoNode && moves_without_keys(document_.members[node], applicant)) {
@@ -164,8 +229,7 @@ class Editor {
       document_.members[std::exchange(node, kNoNode)].role = Role::kDeparted;
     }
     if (node == kNoNode) {
-      if (EditRefusal refusal = add_member(applicant)) return refusal;
-      node = static_cast<NodeIndex>(document_.members.size() - 1);
+      if (EditRefusal refusal = add_member(applicant, &node)) return refusal;
     }
     Member& member = document_.members[node];
     if (member.role == Role::kDead) {
@@ -176,7 +240,8 @@ class Editor {
               ": expected that place, or another name"};
     }
     if (member.role != Role::kSpare && member.role != Role::kLeft) return {};
-    member.role = applicant.wants_ranges && has_active(member.rack) ? Role::kActive : Role::kSpare;
+    member.role =
+        applicant.wants_ranges && takes_ranges_at_once(member.rack) ? Role::kActive : Role::kSpare;
     facts_.memory[node] = {0, applicant.limit_bytes};
     return {};
   }
@@ -280,6 +345,12 @@ class Editor {
 };
 
 }  // namespace
+
+void MemberFacts::admit(NodeIndex node, const PeerAddress& address) {
+  put(true, node, &is_up);
+  put({}, node, &memory);
+  put(address, node, &addresses);
+}
 
 EditRefusal apply_edit(const MemberEdit& edit, MemberFacts facts, RingDocument* document) {
   return Editor(edit, std::move(facts), document).run();

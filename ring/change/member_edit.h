@@ -20,6 +20,9 @@ struct MemberFacts {
   std::vector<MemoryUse> memory;
   // For messages, and to recognize a node that replaces another: where they were reached last.
   std::vector<PeerAddress> addresses;
+
+  // A new member has got the number.
+  void admit(NodeIndex node, const PeerAddress& address);
 };
 
 struct EditRefusal {

@@ -52,13 +52,14 @@ class MemberWatch {
   [[nodiscard]] std::vector<NodeIndex> voters_on(const RingDocument& wanted) const {
     return electorate(topology_.document(), wanted, [this](NodeIndex node) { return is_up(node); });
   }
-  // Why these cannot agree at present; empty if they can.
-  [[nodiscard]] std::string obstacle_among(const std::vector<NodeIndex>& voters) const {
-    for (const NodeIndex node : voters) {
+  // Why its voters cannot agree on the document at present; empty if they can.
+  [[nodiscard]] std::string obstacle_to(const RingDocument& wanted) const {
+    const uint64_t needed = kChangesMembers | (wanted.reuses_numbers() ? kReusesNumbers : 0ULL);
+    for (const NodeIndex node : voters_on(wanted)) {
       if (node == self_) continue;
       const PeerReports::Report& report = members_.reports.of(node);
       const char* why = !is_linked(node) ? " is down: start it, replace it, or REMOVE it"
-                        : (report.features & kChangesMembers) == 0 ? " runs an older version"
+                        : (report.features & needed) != needed ? " runs an older version"
                         : topology_.epoch() == 0 && report.lacks_dcs
                             ? " lacks a data center in its ring.seeds"
                             : nullptr;

@@ -15,7 +15,7 @@ Petitions::Verdict Petitions::pursue(const MemberEdit& edit) {
     return {.refusal = std::move(refusal)};
   }
   if (wanted.bytes() == topology_.document().bytes()) return {.is_made = true};
-  std::string obstacle = members_.obstacle_among(members_.voters_on(wanted));
+  std::string obstacle = members_.obstacle_to(wanted);
   const NodeIndex leader = members_.leader();
   if (obstacle.empty() && leader == kNoNode) obstacle = "no node that has data is up";
   if (!obstacle.empty()) return {.refusal = {std::move(obstacle), /*may_pass=*/true}};

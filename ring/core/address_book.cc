@@ -31,14 +31,23 @@ AddressBook::AddressBook(const Topology& topology, NodeIndex self, const Process
   entries_[self].process = own;
   entries_[self].listens = claim.listens;
   entries_[self].clients = claim.clients;
-  for (NodeIndex node = 0; node < entries_.size(); ++node) renew(node);
+  for (NodeIndex node = 0; node < entries_.size(); ++node) {
+    entries_[node].succeeded = topology.member(node).succeeded;
+    renew(node);
+  }
 }
 
 void AddressBook::follow() {
   const auto first = static_cast<NodeIndex>(entries_.size());
   entries_.resize(topology_.nodes().size());
   addresses_.resize(entries_.size());
-  for (NodeIndex node = first; node < entries_.size(); ++node) renew(node);
+  for (NodeIndex node = 0; node < entries_.size(); ++node) {
+    const uint32_t succeeded = topology_.member(node).succeeded;
+    if (node < first && entries_[node].succeeded == succeeded) continue;
+    entries_[node] = {};
+    entries_[node].succeeded = succeeded;
+    renew(node);
+  }
 }
 
 void AddressBook::suggest(NodeIndex node, const PeerAddress& address) {

@@ -115,6 +115,7 @@ class AddressBook {
     uint64_t version = 0;            // version_ when this process was reached; 0: it was not.
     std::vector<PeerAddress> heard;  // Where it may have moved to.
     ProcessId reached_by_others;
+    uint32_t succeeded = 0;  // Of the member that all this is about.
   };
   void hear(Entry* entry, const PeerAddress& address);
   void renew(NodeIndex node);

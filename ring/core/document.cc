@@ -12,6 +12,16 @@
 #include "protocol/peer_codec.h"
 
 namespace dyno {
+namespace {
+
+// Nodes that do not know the tag refuse the document.
+constexpr uint8_t kSuccessionsTag = 1;
+struct Successions {
+  std::vector<uint32_t> epochs;  // By member.
+  void visit(auto& codec) { codec(epochs); }
+};
+
+}  // namespace
 
 std::string_view phase_name(ChangePhase phase) {
   static constexpr std::string_view kNames[] = {"STABLE", "PREPARE", "COPY", "JOINT", "SWITCH"};
@@ -20,12 +30,36 @@ std::string_view phase_name(ChangePhase phase) {
 
 std::optional<RingDocument> RingDocument::read(std::string_view bytes) {
   RingDocument document;
-  if (!read_body(bytes, &document) || !document.is_valid()) return std::nullopt;
+  BodyReader reader(bytes);
+  document.visit(reader);
+  std::string_view extensions;
+  reader.rest(extensions);
+  Successions successions;
+  if (extensions.starts_with(char{kSuccessionsTag})) {
+    uint8_t tag = 0;
+    std::string_view value;
+    reader.require(reader.next_extension(&tag, &value) && read_body(value, &successions) &&
+                   successions.epochs.size() == document.members.size());
+  }
+  if (!reader.finish()) return std::nullopt;
+  for (size_t node = 0; node < successions.epochs.size(); ++node) {
+    document.members[node].succeeded = successions.epochs[node];
+  }
+  if (!document.is_valid()) return std::nullopt;
   return document;
 }
 
 std::string RingDocument::bytes() const {
-  return body_bytes(*this);
+  std::string bytes = body_bytes(*this);
+  if (!reuses_numbers()) return bytes;
+  Successions successions;
+  for (const Member& member : members) successions.epochs.push_back(member.succeeded);
+  append_extension(kSuccessionsTag, successions, &bytes);
+  return bytes;
+}
+
+bool RingDocument::reuses_numbers() const {
+  return std::ranges::any_of(members, [](const Member& member) { return member.succeeded != 0; });
 }
 
 bool RingDocument::is_valid() const {
@@ -45,7 +79,8 @@ bool RingDocument::is_valid() const {
     const bool may_have_ranges = member.role != Role::kLeft && member.role != Role::kDeparted;
     return member.rack != 0 && member.rack <= racks.size() && member.role <= Role::kDeparted &&
            may_be_host(member.name) && may_be_host(member.address.host) &&
-           member.address.port != 0 && member.founded_with.size() <= kTokensMax &&
+           member.succeeded <= epoch && member.address.port != 0 &&
+           member.founded_with.size() <= kTokensMax &&
            (may_have_ranges || (member.tokens.empty() && member.next.empty())) &&
            add(member, member.tokens, &starts) && add(member, member.next, &next_starts);
   };
@@ -85,7 +120,9 @@ bool RingDocument::may_descend_from(uint32_t earlier, uint64_t earlier_hash) con
 }
 
 bool RingDocument::follows(const RingDocument& earlier) const {
-  const auto is_same = [](const Member& a, const Member& b) { return a.rack == b.rack; };
+  const auto is_same = [&](const Member& was, const Member& is) {
+    return is.succeeded > earlier.epoch || (is.succeeded == was.succeeded && is.rack == was.rack);
+  };
   return epoch > earlier.epoch && founding == earlier.founding &&
          (earlier.epoch == 0 || ring_id == earlier.ring_id) && dcs.size() >= earlier.dcs.size() &&
          racks.size() >= earlier.racks.size() && members.size() >= earlier.members.size() &&

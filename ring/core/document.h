@@ -3,9 +3,9 @@
 // The members of a ring and their tokens, in one epoch. Epoch 0 follows from ring.seeds; the nodes
 // agree on each later one (docs/internals/membership.md). Whether a node is up is no part of it.
 //
-// Members, racks and data centers are only ever appended, so their numbers never change. The roles
-// say what operators want. While the tokens do not match them, a change leads from `tokens` to
-// `next` through its phases.
+// Members, racks and data centers keep their numbers. New ones are appended, and once a list is
+// full they take the numbers of departed ones. The roles say what operators want. While the tokens
+// do not match them, a change leads from `tokens` to `next` through its phases.
 #pragma once
 
 #include <cstdint>
@@ -27,7 +27,7 @@ enum class Role : uint8_t {
   kLeaving = 2,   // Is to hand its ranges over.
   kLeft = 3,      // Has done so, and is a spare until it is stopped.
   kDead = 4,      // Was removed, and is refused. Others are to take its ranges.
-  kDeparted = 5,  // Only keeps its number.
+  kDeparted = 5,  // Only keeps its number, until a new member needs it.
 };
 
 enum class ChangePhase : uint8_t {
@@ -62,6 +62,8 @@ struct RingDocument {
     // Ascending. It has the tokens from each up to the rack's next one, around the ring.
     std::vector<Token> tokens = {};
     std::vector<Token> next = {};  // The same after the change; none while there is no change.
+    // The epoch in which it took the number of a departed member; 0: it is the first to have it.
+    uint32_t succeeded = 0;
 
     [[nodiscard]] bool is_gone() const { return role == Role::kDead || role == Role::kDeparted; }
     void visit(auto& codec) {
@@ -89,7 +91,9 @@ struct RingDocument {
   // Departed members are not found. 0 and kNoNode: there is none.
   [[nodiscard]] NodeIndex find_member(std::string_view name) const;
   [[nodiscard]] RackNumber find_rack(std::string_view dc, std::string_view rack) const;
+  [[nodiscard]] bool reuses_numbers() const;
 
+  // Without Member::succeeded, which bytes() adds.
   void visit(auto& codec) {
     codec(ring_id, founding, epoch, ancestors, dcs, racks, members);
     codec(phase, is_aborting, began, switched);

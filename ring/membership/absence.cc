@@ -15,7 +15,21 @@ bool is_among_sorted(const std::vector<uint16_t>& nodes, NodeIndex node) {
 }  // namespace
 
 Absence::Absence(const Topology& topology, NodeIndex self, const AbsenceOptions& options)
-    : topology_(topology), self_(self), options_(options), peers_(topology.nodes().size()) {}
+    : topology_(topology), self_(self), options_(options), peers_(topology.nodes().size()) {
+  for (NodeIndex node = 0; node < peers_.size(); ++node) {
+    peers_[node].succeeded = topology.member(node).succeeded;
+  }
+}
+
+void Absence::follow(Now now) {
+  const size_t known = peers_.size();
+  peers_.resize(topology_.nodes().size());
+  for (NodeIndex node = 0; node < peers_.size(); ++node) {
+    const uint32_t succeeded = topology_.member(node).succeeded;
+    if (node < known && peers_[node].succeeded == succeeded) continue;
+    peers_[node] = {.heard_us = now.mono_us, .said = {}, .succeeded = succeeded};
+  }
+}
 
 // Silence while this node itself was stopped says nothing about the others.
 void Absence::look(Now now, const std::vector<bool>& is_there, bool is_crowded) {

@@ -86,9 +86,7 @@ class Absence {
   [[nodiscard]] const Missing& missing() const { return missing_; }
 
   // The topology may have further nodes.
-  void follow(Now now) {
-    peers_.resize(topology_.nodes().size(), {.heard_us = now.mono_us, .said = {}});
-  }
+  void follow(Now now);
 
  private:
   [[nodiscard]] bool is_removed(NodeIndex node) const {
@@ -102,6 +100,7 @@ class Absence {
     bool is_given_up = false;
     bool was_given_up = false;  // Since its last answer, even if it is waited for again by now.
     int64_t returned_us = 0;
+    uint32_t succeeded = 0;  // Of the member that all this is about.
   };
 
   void look_for(Now now, const std::vector<bool>& is_there, bool is_crowded);

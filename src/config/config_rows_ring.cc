@@ -108,8 +108,8 @@ void add_place_rows(std::vector<ConfigRow>& rows, Config& config) {
                  "The datacenters in the order in which they joined, if that is not alphabetical. "
                  "The order numbers their racks, and must never change."),
        ring_text("ring.retired", "ring-retired", ConfigKind::kList, "", ring.retired,
-                 "Retired datacenters. Their nodes stay in ring.seeds, because rack numbers are "
-                 "never reused."),
+                 "Retired datacenters. Their nodes stay in ring.seeds, because the list numbers "
+                 "the racks."),
        ring_text(
            "ring.key_groups", "ring-key-groups", ConfigKind::kList, "", ring.key_groups,
            "Prefixes whose keys share an owner, as if the prefix were a hash tag. In "

@@ -55,7 +55,8 @@ void log_epoch(const Log& log, const Topology& before, const Topology& now, Node
   const std::string epoch = std::to_string(now.epoch());
   for (NodeIndex index = 0; index < now.nodes().size(); ++index) {
     const Topology::Node& node = now.node(index);
-    const bool is_known = index < before.nodes().size();
+    const bool is_known = index < before.nodes().size() &&
+                          before.member(index).succeeded == now.member(index).succeeded;
     const std::string_view news = news_of_role(
         is_known ? std::optional(before.member(index).role) : std::nullopt, now.member(index).role);
     if (news.empty()) continue;

@@ -12,6 +12,7 @@
 #include <utility>
 
 #include "engine/disk/folder.h"
+#include "ring/change/change_text.h"
 #include "src/config/certificate_names.h"
 #include "src/config/certificates.h"
 #include "src/config/member_record.h"
@@ -212,7 +213,9 @@ class RingFinder {
     const RingDocument::Member& own = record.document.members[record.self];
     log_.write(LogLevel::kNotice,
                own.role == Role::kSpare
-                   ? "this node has joined the ring as a spare: RING PLAN ADD gives it ranges"
+                   ? "this node has joined the ring as a spare, without keys: " +
+                         command_to_add(membership_.topology, record.self, own.address) +
+                         " makes it a replica"
                : own.tokens.empty() ? "this node has joined the ring"
                                     : "this node takes the place of a member",
                {{"contact", outcome.contact}, {"name", own.name}});

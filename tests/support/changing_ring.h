@@ -54,8 +54,9 @@ struct ChangingRing {
     return {"n" + std::to_string(port), dc, rack, "host", port};
   }
   NodeIndex join(const std::string& rack, const std::string& dc = "dc") {
-    DYNO_CHECK(edit({.joins = {applicant(rack, dc)}}).empty());
-    return static_cast<NodeIndex>(document.members.size() - 1);
+    const Applicant joining = applicant(rack, dc);
+    DYNO_CHECK(edit({.joins = {joining}}).empty());
+    return document.find_member(joining.name);
   }
   // Takes the steps of a leader until the phase is reached.
   void go_to(ChangePhase phase) {

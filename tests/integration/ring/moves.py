@@ -353,7 +353,7 @@ class Plans(MoveTest):
             self.assertEqual(ring.text(first, "PLAN", "REBALANCE"), "nothing would change\n")
             outdated = ring.text(first, "PLAN", "LEAVE", "RACK", "rack1").split()[-1]
 
-            ring.own_options.append("--maxmemory=8mb")
+            ring.own_options += ["--maxmemory=8mb", "--ring-tokens=none"]
             [spare] = ring.join("rack2")
             self.assertIn("spare", ring.own_line(spare))
             self.assert_refused(ring, "would need about", "PLAN", "ADD", "RACK", "rack2")

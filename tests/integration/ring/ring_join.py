@@ -367,11 +367,53 @@ class DurableTest(Case):
             self.assertEqual(ring.setting(second, "storage.mode"), "durable")
             self.assertEqual(ring.setting(ring.join("--storage-mode=off"), "storage.mode"), "off")
 
+    def test_one_node_grows_to_three_racks_by_starting_two(self):
+        with GrowingRing(racks=1) as ring:
+            ring.write(ring.nodes[0], "kept")
+            added = [ring.add(ring.newcomer(rack=rack)) for rack in ("rack1", "rack2")]
+            ring.await_stable()
+            self.assertEqual([ring.share(node) for node in added], [100, 100])
+            self.assertEqual([ring.own_keys(node) for node in added], [len(KEYS)] * 2)
+
+    def test_new_members_take_the_numbers_of_departed_ones(self):
+        """A retired data center stands for the history that has used up all numbers."""
+
+        class AgedRing(GrowingRing):
+            def seeds(self, dialer):
+                departed = ["127.0.0.1:%d:r%d:old:%d" % (1 + n, n % 252, n) for n in range(1021)]
+                return super().seeds(dialer) + departed
+
+        with AgedRing(racks=3, storage=DURABLE, options=["--ring-retired=old"]) as ring:
+            first, _, removed = ring.founders
+            ring.write(first, "old")
+            ring.kill(removed)
+            ring.nodes.remove(removed)
+            words = "RING", "PLAN", "REMOVE", "127.0.0.1:%d" % removed.peer
+            ring.await_true("it is down", lambda: b"COMMIT" in ring.call(first, *words))
+            ring.call(first, "RING", "COMMIT", ring.call(first, *words).split()[-1])
+            ring.await_true("gone", lambda: b"rack2" not in ring.call(first, "RING", "STATUS"))
+            ring.await_stable()
+            ring.write(first, "new")
+            heir = ring.join(rack="new")
+            self.assertIn(b"rack new of dc0, number 3", ring.call(first, "RING", "DESCRIBE"))
+            self.assertEqual(ring.own_keys(heir), len(KEYS))
+            self.assertEqual(ring.share(ring.join(rack="rack0")), 50)
+
+            # It has the number of the heir, whose place is free.
+            ring.stop(heir)
+            self.assertIn("no member of its ring any more", ring.refusal(removed))
+            ring.start(heir)
+            ring.await_stable()
+            self.assert_everywhere(ring, b"new")
+
     def test_a_mistyped_place_is_corrected_by_a_restart(self):
-        with GrowingRing(racks=1, storage=DURABLE) as ring:
+        with GrowingRing(racks=3, storage=DURABLE) as ring:
             first = ring.nodes[0]
             ring.write(first, "kept")
             node = ring.join(rack="rakc0")
+            advice = "RING PLAN ADD RACK dc0:rakc0 makes it a replica"
+            self.assertIn("spare, " + advice, ring.status_line(first, node).decode())
+            self.assertIn(advice, ring.log(node))
             ring.stop(node)
             node.rack = "rack0"
             ring.own_options[node].append("--ring-rack=rack0")

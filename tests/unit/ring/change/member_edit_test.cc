@@ -5,6 +5,10 @@
 
 #include <doctest/doctest.h>
 
+#include <optional>
+#include <set>
+#include <string>
+
 #include "tests/support/changing_ring.h"
 
 namespace dyno::member_edit_test {
@@ -26,8 +30,57 @@ TEST_CASE("a node of a known name or address replaces that member") {
   CHECK(says(ring.edit({.joins = {{"host:2", "dc", "r1", "host", 2}}}), "in rack r2 of dc"));
 }
 
-TEST_CASE("a node of a new rack is a spare, and a misspelt rack is refused") {
+TEST_CASE("one node grows to three racks by joins alone") {
+  ChangingRing ring(std::vector<std::vector<Token>>{{0}});
+  const NodeIndex second = ring.join("r2");
+  SUBCASE("together") {}
+  SUBCASE("one after the other") {
+    ring.settle();
+  }
+  const NodeIndex third = ring.join("r3");
+  const NodeIndex fourth = ring.join("r4");
+  ring.settle();
+  CHECK(ring.share(second) == 1);
+  CHECK(ring.share(third) == 1);
+  CHECK(ring.document.members[fourth].role == Role::kSpare);
+}
+
+TEST_CASE("a ring that grows and shrinks does not run out of numbers") {
   ChangingRing ring({{0}, {0}});
+  const RingDocument founded = ring.document;
+  std::set<NodeIndex> latest;
+  for (size_t day = 0; day < kNodesMax + 100; ++day) {
+    const RingDocument before = ring.document;
+    const NodeIndex node = ring.join("r" + std::to_string(day), "dc" + std::to_string(day));
+    const std::optional<RingDocument> read = RingDocument::read(ring.document.bytes());
+    REQUIRE(read.has_value());
+    REQUIRE(read->follows(before));
+    const RingDocument::Rack& rack = read->racks[read->members[node].rack - 1];
+    REQUIRE(read->dcs[rack.dc] + rack.name ==
+            "dc" + std::to_string(day) + "r" + std::to_string(day));
+    if (day >= kNodesMax) latest.insert(node);
+    ring.down = {node};
+    REQUIRE(ring.edit({.remove = {node}}) == "");
+  }
+  CHECK(latest.size() == 100);
+  CHECK(ring.document.follows(founded));
+  ring.down = {};
+  const NodeIndex last = ring.join("r1");
+  ring.settle();
+  CHECK(ring.share(last) == 0.5);
+  CHECK(ring.topology().node(1).dc + ring.topology().node(1).rack == "dcr2");
+}
+
+TEST_CASE("the numbers of members and their racks are not taken from them") {
+  ChangingRing ring({{0}, {0}, {0}});
+  while (ring.document.racks.size() < kRacksMax) ring.join("r" + std::to_string(ring.port + 1));
+  CHECK(says(ring.edit({.joins = {ring.applicant("new")}}), "255 racks, which is the limit"));
+  while (ring.document.members.size() < kNodesMax) ring.join("r9");
+  CHECK(says(ring.edit({.joins = {ring.applicant("r9")}}), "1024 nodes, which is the limit"));
+}
+
+TEST_CASE("a node of a new rack is a spare if racks have several, and a misspelt rack is refused") {
+  ChangingRing ring({{0, kHalf}, {0}});
   CHECK(ring.document.members[ring.join("r9")].role == Role::kSpare);
   CHECK(ring.document.members[ring.join("r1", "far")].role == Role::kSpare);
   CHECK(says(ring.edit({.joins = {ring.applicant("R1")}}), "spelling"));
@@ -36,17 +89,17 @@ TEST_CASE("a node of a new rack is a spare, and a misspelt rack is refused") {
 }
 
 TEST_CASE("a spare that returns in another rack is a new member") {
-  ChangingRing ring({{0}, {0}});
+  ChangingRing ring({{0}, {0}, {0}});
   Applicant applicant = ring.applicant("typo");
   REQUIRE(ring.edit({.joins = {applicant}}) == "");
   applicant.rack = "r1";
   CHECK(says(ring.edit({.joins = {applicant}}), "still up in rack typo"));
-  ring.down = {2};
+  ring.down = {3};
   REQUIRE(ring.edit({.joins = {applicant, applicant}}) == "");
-  REQUIRE(ring.document.members.size() == 4);
-  CHECK(ring.topology().is_retired(2));
+  REQUIRE(ring.document.members.size() == 5);
+  CHECK(ring.topology().is_retired(3));
   ring.settle();
-  CHECK(ring.share(3) == 0.5);
+  CHECK(ring.share(4) == 0.5);
 }
 
 TEST_CASE("the last node of a rack leaves only by a plan, and the last of the ring never") {
