@@ -75,6 +75,18 @@ struct ReportedTask {
   }
 };
 
+// Of a report with the past: the histories of other nodes that cannot be asked for theirs.
+inline constexpr uint8_t kHistoriesTag = 128;
+struct ReportedHistories {
+  struct History {
+    uint16_t node = 0;
+    std::vector<ReportedPoint> points;
+    void visit(auto& codec) { codec(node, points); }
+  };
+  std::vector<History> histories;
+  void visit(auto& codec) { codec(histories); }
+};
+
 struct NodeReport {
   std::string_view version;
   std::string_view commit;
@@ -88,10 +100,12 @@ struct NodeReport {
   bool has_past = false;
   std::vector<ReportedPoint> past_points;
   std::vector<ReportedEvent> past_events;
+  std::string_view extensions;
 
   void visit(auto& codec) {
     codec(version, commit, started_ms, state_since_ms, disk_error, figures, tasks, points, has_past,
           past_points, past_events);
+    codec.rest(extensions);
   }
 };
 
@@ -111,7 +125,7 @@ struct Diagnosis {
     int64_t duration_us = 0;
     std::string_view name;  // As in the table of commands, so no text of a user.
     std::vector<std::string_view> words;
-    std::string_view client;
+    std::string_view client;  // Empty: the sender has run it for the ring, which does not tell.
     void visit(auto& codec) { codec(at_s, duration_us, name, words, client); }
   };
   struct Key {

@@ -148,6 +148,7 @@ class Steward {
   // For previews of edits (member_edit.h).
   [[nodiscard]] MemberFacts member_facts() const { return changes_.facts(); }
   [[nodiscard]] const ChangeSummary& change_summary() const { return changes_.summary(); }
+  [[nodiscard]] const CopyCounts& copied() const { return progress_.report().copied; }
   // It still erases keys that it does not hold.
   [[nodiscard]] bool is_cleaning() const { return progress_.is_cleaning(); }
   [[nodiscard]] NodeState own_state() const;

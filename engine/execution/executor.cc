@@ -122,7 +122,8 @@ bool Executor::refuse(Session& session, const CommandSpec* spec, Args args, Repl
   }
   count_error(text);
   reply.error(text);
-  if (spec != nullptr && observer_ != nullptr) observer_->on_rejected(*spec);
+  if (observer_ != nullptr)
+    spec != nullptr ? observer_->on_rejected(*spec) : observer_->on_unknown();
   return true;
 }
 

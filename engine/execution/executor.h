@@ -46,6 +46,8 @@ class CommandObserver {
                        bool failed) = 0;
   // A command was refused before it ran.
   virtual void on_rejected(const CommandSpec& spec) = 0;
+  // A request has named no command.
+  virtual void on_unknown() {}
   // A script called redis.log; `level` is 0 (debug) to 3 (warning).
   virtual void on_script_log(int level, std::string_view text) {
     static_cast<void>(level);

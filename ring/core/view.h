@@ -84,6 +84,7 @@ struct View {
     // lacks its last writes. See ring/change/handoff.h.
     bool owes_handoff = false;
     bool needs_all_links = false;  // Its last process was of a version without sparse links.
+    int64_t heard_us = 0;          // If it is down: when it fell silent, on the monotonic clock.
 
     [[nodiscard]] ProcessId process() const { return {incarnation, draw}; }
     [[nodiscard]] bool is_candidate() const { return primary_rank != kNoCandidate; }

@@ -65,6 +65,9 @@ class FailureDetector {
   [[nodiscard]] int64_t next_timeout() const { return next_look_us_; }
 
   [[nodiscard]] NodeState state_of(NodeIndex node) const { return peers_[node].state; }
+  [[nodiscard]] int64_t heard_us(NodeIndex node) const {
+    return peers_[node].heard_us + peers_[node].traffic_us;
+  }
   // The peer is up, but its own link to this node is not: its writes do not arrive.
   [[nodiscard]] bool cannot_reach(NodeIndex node) const {
     return looked_us_ - peers_[node].asked_us > kReachUs;

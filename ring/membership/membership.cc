@@ -53,7 +53,8 @@ View::NodeView Membership::view_of(NodeIndex node) const {
           .survives = report.survives,
           .former = report.former,
           .round_trip_us = detector.least_round_trip_us(node),
-          .needs_all_links = report.needs_all_links()};
+          .needs_all_links = report.needs_all_links(),
+          .heard_us = detector.heard_us(node)};
 }
 
 }  // namespace dyno

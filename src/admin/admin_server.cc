@@ -127,8 +127,9 @@ HttpResponse AdminServer::console_data(const HttpRequest& request, bool is_read_
     server_.log().write(LogLevel::kWarning, "a wrong password is refused at the console",
                         {{"caller", std::string(request.caller)}});
     audit_wrong_password(request);
-    // With Basic, a browser would ask for the password in a dialog of its own.
-    return {.status = 401,
+    // With Basic, a browser would ask for the password in a dialog of its own. And after any 401,
+    // it forgets the password that it has for a proxy.
+    return {.status = request.header(Credentials::kOwnHeader) ? 403 : 401,
             .body = "expected admin.password, or a user and its password\n",
             .headers = {{"WWW-Authenticate", "Bearer realm=\"dyno\""}}};
   }

@@ -2,11 +2,15 @@
 #include "src/admin/console_data.h"
 
 #include <algorithm>
+#include <set>
 #include <vector>
 
 #include "engine/base/system_clock.h"
 #include "protocol/words.h"
+#include "ring/change/change_text.h"
+#include "ring/change/layout.h"
 #include "src/admin/json_writer.h"
+#include "src/admin/outages.h"
 #include "src/config/setup_review.h"
 #include "src/peers/ring_node.h"
 #include "src/server/server.h"
@@ -30,7 +34,9 @@ void add_report(const RingRecord& record, NodeIndex node, std::string_view silen
   if (silence.empty() && (!is_known || monotonic_us() - heard->second.at_us > record.fresh_us)) {
     silence = "silent";
   }
-  json.add("since_ms", silence.empty() ? report.state_since_ms : record.events.changed_ms(node));
+  // A node does not know that it was cut off.
+  json.add("since_ms",
+           std::max(silence.empty() ? report.state_since_ms : 0, record.events.changed_ms(node)));
   if (is_known && silence != "older")
     json.add("version", report.version).add("commit", report.commit);
   if (!silence.empty()) {
@@ -45,23 +51,35 @@ void add_report(const RingRecord& record, NodeIndex node, std::string_view silen
   json.close(']');
 }
 
+void add_ranges(std::string_view name, const RangeSet& ranges, JsonWriter& json) {
+  json.name(name).open('[');
+  for (const TokenRange& range : ranges) {
+    json.open('[').value(range.first).value(range.last).close(']');
+  }
+  json.close(']');
+}
+
 void add_ring_nodes(const RingNode& ring, const RingRecord& record, JsonWriter& json) {
   const SharedView view = ring.view();
-  const std::vector<NodeStatus> statuses = ring.statuses(*view);
   const std::vector<HeldWrites> backlogs = ring.figure_exchange().backlogs(*view);
   const Topology& topology = *view->epoch;
+  const Layout target = target_layout(topology.document());
   for (NodeIndex index = 0; index < view->nodes.size(); ++index) {
     if (!topology.is_listed(index)) continue;
     const Topology::Node& node = topology.node(index);
     const View::NodeView& seen = view->nodes[index];
     json.open('{').add("number", index).add("dc", node.dc).add("rack", node.rack);
-    json.add("address", (*view->addresses)[index].dialed.front().text());
-    json.add("state", node_state_name(seen.state)).add_list("remarks", statuses[index].remarks);
-    json.add("round_trip_us", seen.round_trip_us).name("ranges").open('[');
-    for (const TokenRange& range : node.ranges) {
-      json.open('[').value(range.first).value(range.last).close(']');
+    const PeerAddress& address = (*view->addresses)[index].dialed.front();
+    json.add("address", address.text()).add("role", role_text(topology.member(index)));
+    if (topology.member(index).role == Role::kSpare) {
+      json.add("command_to_add", command_to_add(topology, index, address));
     }
-    json.close(']').name("behind").open('{').add("writes", backlogs[index].writes);
+    json.add("state", node_state_name(seen.state)).add_list("warnings", warnings_about(seen));
+    json.add("round_trip_us", seen.round_trip_us);
+    add_ranges("ranges", node.ranges, json);
+    add_ranges("next_ranges", target[index], json);
+    add_ranges("gained_ranges", without(target[index], node.ranges), json);
+    json.name("behind").open('{').add("writes", backlogs[index].writes);
     json.add("bytes", backlogs[index].bytes).add("slots", backlogs[index].slots).close('}');
     const bool is_down = seen.state == NodeState::kDown;
     const bool is_older = ring.figure_exchange().is_older(index);
@@ -96,6 +114,21 @@ int64_t complete_until_s(const RingRecord& record) {
   return until_s;
 }
 
+// Of one node, or of all that are listed or have points.
+void add_outages(const RingRecord& record, std::optional<NodeIndex> only, JsonWriter& json) {
+  std::set<NodeIndex> nodes;
+  for (const auto& [node, state] : record.events.ring().states) nodes.insert(node);
+  for (const auto& [node, points] : record.history.all()) nodes.insert(node);
+  json.name("outages").open('[');
+  for (const NodeIndex node : nodes) {
+    if (only.value_or(node) != node) continue;
+    for (const Outage& outage : outages_of(node, record.history, record.events, unix_time_ms())) {
+      json.open('{').add("from_ms", outage.from_ms).add("to_ms", outage.to_ms).close('}');
+    }
+  }
+  json.close(']');
+}
+
 }  // namespace
 
 std::string overview_json(Server& server, const RingRecord& record) {
@@ -113,7 +146,7 @@ std::string overview_json(Server& server, const RingRecord& record) {
   json.close(']');
   if (ring != nullptr) {
     const SharedLevels& levels = server.config().ring.levels;
-    json.add("cluster", ring->identity().cluster);
+    json.add("cluster", ring->identity().cluster).add("slots", kSlotCount);
     json.add("read_level", to_lower(level_name(levels.read.get())));
     json.add("write_level", to_lower(level_name(levels.write.get())));
   }
@@ -126,21 +159,16 @@ std::string overview_json(Server& server, const RingRecord& record) {
 
 std::string history_json(const RingRecord& record, std::optional<NodeIndex> node) {
   std::vector<History::Point> points;
-  std::vector<size_t> missing;
   if (node) {
     points.assign(record.history.of(*node).begin(), record.history.of(*node).end());
-    missing.resize(points.size());
   } else {
+    points = record.history.totals();
     const int64_t until_s = complete_until_s(record);
-    for (const History::Total& total : record.history.totals()) {
-      if (total.point.at_s > until_s) break;
-      points.push_back(total.point);
-      const size_t nodes = record.events.nodes_at(total.point.at_s * 1000);
-      missing.push_back(nodes - std::min(nodes, total.nodes));
-    }
+    std::erase_if(points, [&](const History::Point& point) { return point.at_s > until_s; });
   }
   JsonWriter json;
-  json.open('{').add("step_s", History::kStepS).add_list("missing", missing);
+  json.open('{').add("step_s", History::kStepS);
+  add_outages(record, node, json);
   json.name("at_s").open('[');
   for (const History::Point& point : points) json.value(point.at_s);
   json.close(']');

@@ -12,6 +12,7 @@
 #include "protocol/peer_message.h"
 #include "src/admin/console_data.h"
 #include "src/admin/json_writer.h"
+#include "src/admin/slow_rows.h"
 
 namespace dyno {
 namespace {
@@ -19,6 +20,7 @@ namespace {
 using Diagnoses = std::map<NodeIndex, Diagnosis>;
 
 // Bytes that are no text are written as redis-cli does, so that different names look different.
+// The page does the same for characters that do not show.
 std::string legible(std::string_view bytes) {
   std::string text;
   while (!bytes.empty()) {
@@ -26,6 +28,7 @@ std::string legible(std::string_view bytes) {
     const size_t length = first < ' ' || first == 0x7f ? 0 : utf8_length(bytes);
     char code[8];
     std::snprintf(code, sizeof(code), "\\x%02x", first);
+    if (first == '\\') text += '\\';
     text += length == 0 ? code : bytes.substr(0, length);
     bytes.remove_prefix(std::max<size_t>(length, 1));
   }
@@ -60,19 +63,16 @@ void add_merged_commands(const Diagnoses& diagnoses, JsonWriter& json) {
 }
 
 void add_slow_commands(const Diagnoses& diagnoses, const Viewer& viewer, JsonWriter& json) {
-  using Row = std::pair<NodeIndex, const Diagnosis::SlowCommand*>;
-  std::vector<Row> rows;
-  for (const auto& [node, diagnosis] : diagnoses) {
-    for (const Diagnosis::SlowCommand& command : diagnosis.slow) rows.emplace_back(node, &command);
-  }
-  keep_heaviest(&rows, [](const Row& row) { return row.second->duration_us; });
+  std::vector<SlowRow> rows = slow_rows(diagnoses);
+  keep_heaviest(&rows, [](const SlowRow& row) { return row.command.duration_us; });
   json.name("slow").open('[');
-  for (const auto& [node, command] : rows) {
-    json.open('{').add("node", node).add("at_s", command->at_s).add("name", command->name);
-    json.add("duration_us", command->duration_us);
+  for (const auto& [command, node, through] : rows) {
+    json.open('{').add("node", node).add("at_s", command.at_s).add("name", command.name);
+    json.add("duration_us", command.duration_us);
+    if (through != kNoNode) json.add("through", through);
     if (viewer.may_see_slow_log()) {
-      json.add("client", command->client).name("words").open('[');
-      for (const std::string_view word : command->words) json.value(legible(word));
+      json.add("client", command.client).name("words").open('[');
+      for (const std::string_view word : command.words) json.value(legible(word));
       json.close(']');
     }
     json.close('}');
@@ -104,7 +104,7 @@ void add_keys(const Diagnoses& diagnoses, bool are_hot, const Viewer& viewer, Js
     json.open('{').add("db", key.db).add("kind", key.kind).add("size", key.size);
     json.add("length", key.length).add_list("nodes", nodes);
     if (viewer.may_see_key(key.db, key.name, key.is_cut)) {
-      json.add("name", legible(key.name) + (key.is_cut ? "..." : ""));
+      json.add("name", legible(key.name)).add("is_cut", key.is_cut);
     }
     json.close('}');
   }
@@ -122,7 +122,7 @@ void add_differing_settings(const Diagnoses& diagnoses, JsonWriter& json) {
     if (values.size() == 1) continue;
     json.open('{').add("name", name).name("values").open('[');
     for (const auto& [value, nodes] : values) {
-      json.open('{').add("value", value).add_list("nodes", nodes).close('}');
+      json.open('{').add("value", legible(value)).add_list("nodes", nodes).close('}');
     }
     json.close(']').close('}');
   }

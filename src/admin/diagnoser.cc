@@ -83,7 +83,11 @@ Diagnoser::Diagnoser(Server& server, NodeSampler& sampler)
 std::string Diagnoser::diagnose() {
   // A longer first search gives a small data set its answer at once.
   if (std::exchange(works_until_us_, monotonic_us() + kLingerUs) == 0) work(4 * kSearchUs);
-  const std::vector<SlowLog::Item> slow = slowest_items(server_.reporter().slow_log());
+  std::vector<SlowLog::Item> slow = slowest_items(server_.reporter().slow_log());
+  for (SlowLog::Item& run : slowest_items(server_.reporter().slow_runs())) {
+    run.address.clear();
+    slow.push_back(std::move(run));
+  }
   const std::vector<HotKeys::Key> hot = server_.reporter().hot_keys().hottest(kDiagnosedRowsMax);
   const std::vector<ConfigTable::Pair> settings = all_settings(server_.config_table());
   if (private_settings_.empty()) private_settings_ = private_settings(server_.config_table());

@@ -17,8 +17,11 @@ void EventLog::look(int64_t now_ms, const Ring& ring) {
       add({now_ms, node, "joined", ""});
     } else if (before->second != state && were_up_.contains(node)) {
       // Otherwise only this process is new, and has met the node for the first time.
-      add({now_ms, node, "state", std::string(node_state_name(state))});
+      const auto silent = ring.silent_ms.find(node);
+      add_state(silent == ring.silent_ms.end() ? now_ms : silent->second, node, state);
     }
+    if (ring.overrun.contains(node) && !ring_.overrun.contains(node))
+      add({now_ms, node, "overrun", ""});
     if (state != NodeState::kDown) were_up_.insert(node);
   }
   for (const auto& [node, state] : ring_.states) {
@@ -26,6 +29,25 @@ void EventLog::look(int64_t now_ms, const Ring& ring) {
   }
   if (ring.levels != ring_.levels) add({now_ms, kNoNode, "levels", ring.levels});
   ring_ = ring;
+  last_look_ms_ = now_ms;
+}
+
+// A node may have fallen silent before its last state was noted.
+void EventLog::add_state(int64_t at_ms, NodeIndex node, NodeState state) {
+  add({std::max(at_ms, changed_ms(node) + 1), node, "state", std::string(node_state_name(state))});
+}
+
+void EventLog::note_pause(NodeIndex self, int64_t now_ms) {
+  const auto own = ring_.states.find(self);
+  if (own == ring_.states.end()) return;
+  add_state(last_look_ms_, self, NodeState::kDown);
+  add_state(now_ms, self, own->second);
+}
+
+void EventLog::forget(NodeIndex node) {
+  std::erase_if(events_, [node](const Event& event) { return event.node == node; });
+  ring_.states.erase(node);
+  were_up_.erase(node);
 }
 
 void EventLog::note_start(NodeIndex node, int64_t started_ms, std::string_view version) {
@@ -68,15 +90,6 @@ int64_t EventLog::changed_ms(NodeIndex node) const {
   const bool is_current = found != events_.rend() && now != ring_.states.end() &&
                           found->detail == node_state_name(now->second);
   return is_current ? found->at_ms : 0;
-}
-
-size_t EventLog::nodes_at(int64_t at_ms) const {
-  size_t nodes = ring_.states.size();
-  for (auto event = events_.rbegin(); event != events_.rend() && event->at_ms > at_ms; ++event) {
-    if (event->kind == "left") ++nodes;
-    if (event->kind == "joined" && nodes > 0) --nodes;
-  }
-  return nodes;
 }
 
 }  // namespace dyno

@@ -49,21 +49,20 @@ int64_t History::newest_s(NodeIndex node) const {
   return of(node).empty() ? 0 : of(node).back().at_s;
 }
 
-std::vector<History::Total> History::totals() const {
-  std::map<int64_t, Total> by_time;
+std::vector<History::Point> History::totals() const {
+  std::map<int64_t, Point> by_time;
   for (const auto& [node, points] : points_) {
     for (const Point& point : points) {
-      const auto [entry, is_first] = by_time.try_emplace(point.at_s, Total{point});
-      ++entry->second.nodes;
+      const auto [entry, is_first] = by_time.try_emplace(point.at_s, point);
       for (size_t i = 0; i < point.values.size() && !is_first; ++i) {
-        float& total = entry->second.point.values[i];
+        float& total = entry->second.values[i];
         const float value = point.values[i];
         const bool adds = kSeries[i].adds_up && !std::isnan(total) && !std::isnan(value);
         total = adds ? total + value : std::fmax(total, value);
       }
     }
   }
-  std::vector<Total> totals;
+  std::vector<Point> totals;
   for (const auto& [at_s, total] : by_time) totals.push_back(total);
   return totals;
 }

@@ -40,18 +40,16 @@ class History {
   // Ignores a point that it has, or whose time is no step of the last hour.
   void add(NodeIndex node, const ReportedPoint& point, int64_t now_s);
   void forget_old(int64_t now_s);
+  void forget(NodeIndex node) { points_.erase(node); }
 
+  [[nodiscard]] const std::map<NodeIndex, Points>& all() const { return points_; }
   [[nodiscard]] const Points& of(NodeIndex node) const;
   [[nodiscard]] std::vector<ReportedPoint> after(NodeIndex node, int64_t after_s) const;
   // 0: there is none.
   [[nodiscard]] int64_t newest_s(NodeIndex node) const;
 
   // The nodes together, for each step at which any has a point.
-  struct Total {
-    Point point;
-    size_t nodes = 0;  // Those that have one.
-  };
-  [[nodiscard]] std::vector<Total> totals() const;
+  [[nodiscard]] std::vector<Point> totals() const;
 
  private:
   std::map<NodeIndex, Points> points_;

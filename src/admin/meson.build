@@ -15,7 +15,9 @@ dyno_server_sources += files(
   'large_keys.cc',
   'metrics.cc',
   'node_sampler.cc',
+  'outages.cc',
   'ring_monitor.cc',
+  'slow_rows.cc',
   'viewer.cc',
 )
 dyno_server_sources += custom_target(

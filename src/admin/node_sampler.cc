@@ -8,6 +8,7 @@
 #include "engine/base/system_clock.h"
 #include "engine/keyspace/shown_keys.h"
 #include "protocol/number.h"
+#include "src/admin/history.h"
 #include "src/commands/info.h"
 #include "src/commands/info_section.h"
 #include "src/config/setup_review.h"
@@ -115,6 +116,9 @@ NodeSampler::Reading NodeSampler::read() {
   if (RingNode* ring = server_.ring()) add("held_writes", ring->figure_exchange().own_writes());
   add_findings(&reading.gauges);
   reading.counts["cores"] = process_seconds();
+  // between() adds the requests that have named a command.
+  reading.counts["requests"] = reading.counts["errors"] =
+      static_cast<double>(server_.reporter().stats().unknown_count());
   for (const CommandSpec& spec : server_.commands().all()) {
     const CommandStats& stats = server_.reporter().stats();
     const CommandStats::Sum sum = stats.sum(spec, /*with_histogram=*/false);
@@ -149,8 +153,8 @@ void NodeSampler::add_crossings(const CommandSpec& spec, Figures* counts) {
   add("crossing:", CrossingCounts::locked());
 }
 
-NodeSampler::Recent NodeSampler::between(const Reading& from, const Reading& to) {
-  const double seconds = static_cast<double>(std::max<int64_t>(to.at_us - from.at_us, 1)) / 1e6;
+NodeSampler::Recent NodeSampler::between(const Reading& from, const Reading& to, int64_t least_us) {
+  const double seconds = static_cast<double>(std::max(to.at_us - from.at_us, least_us)) / 1e6;
   const auto rate = [seconds](auto count) { return static_cast<double>(count) / seconds; };
   Recent recent{.figures = to.gauges, .disk_error = to.disk_error};
   for (const auto& [name, count] : to.counts) {
@@ -181,7 +185,7 @@ NodeSampler::Recent NodeSampler::between(const Reading& from, const Reading& to)
 NodeSampler::Figures NodeSampler::end_step() {
   if (disk_ != nullptr) disk_->renew();
   former_step_ = std::exchange(step_, read());
-  return between(former_step_, step_).figures;
+  return between(former_step_, step_, History::kStepS * 1'000'000).figures;
 }
 
 const NodeSampler::Recent& NodeSampler::recent() {

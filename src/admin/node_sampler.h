@@ -27,7 +27,8 @@ class NodeSampler {
 
   explicit NodeSampler(Server& server);
 
-  // The figures since the last call, for a point of the history.
+  // The figures since the last call, for a point of the history. If the process has run only for a
+  // part of the step, its rates are still those over the whole.
   [[nodiscard]] Figures end_step();
 
   // Those of the last 5 to 15 seconds, up to at most a second ago.
@@ -50,7 +51,7 @@ class NodeSampler {
   [[nodiscard]] Reading read();
   void add_crossings(const CommandSpec& spec, Figures* counts);
   void add_findings(Figures* gauges);
-  [[nodiscard]] static Recent between(const Reading& from, const Reading& to);
+  [[nodiscard]] static Recent between(const Reading& from, const Reading& to, int64_t least_us = 1);
 
   Server& server_;
   const int64_t snapshot_ms_;  // The last one before the start.

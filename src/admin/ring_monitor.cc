@@ -84,10 +84,11 @@ void RingMonitor::read(Interest interest, const std::function<void(const RingRec
   if (is_new) {
     next_ask_us_ = 0;
     wake();
-    has_answers_.wait_for(lock, kPatience, [&] { return next_ask_us_ != 0 && unanswered_ == 0; });
+    has_answers_.wait_for(lock, kPatience,
+                          [&] { return next_ask_us_ != 0 && unanswered_.empty(); });
   }
   // The page must not show a state without its event.
-  record_.events.look(unix_time_ms(), ring_now());
+  look_at_ring();
   show(record_);
 }
 
@@ -113,14 +114,32 @@ void RingMonitor::run() {
   }
 }
 
+void RingMonitor::look_at_ring() {
+  constexpr int64_t kPauseUs = 3 * kMonitorSecondUs;
+  const int64_t now_us = monotonic_us();
+  const int64_t looked_us = std::exchange(looked_us_, now_us);
+  if (looked_us != 0 && now_us - looked_us > kPauseUs)
+    record_.events.note_pause(self(), unix_time_ms());
+  if (server_.ring() != nullptr) {
+    const SharedTopology topology = server_.ring()->topology();
+    for (NodeIndex node = 0; node < topology->nodes().size(); ++node) {
+      const uint32_t succeeded = topology->member(node).succeeded;
+      if (std::exchange(succeeded_[node], succeeded) == succeeded) continue;
+      record_.events.forget(node);
+      record_.history.forget(node);
+    }
+  }
+  record_.events.look(unix_time_ms(), ring_now());
+}
+
 void RingMonitor::look() {
-  const int64_t now_ms = unix_time_ms();
-  const int64_t now_s = now_ms / 1000;
-  const EventLog::Ring ring = ring_now();
-  record_.events.look(now_ms, ring);
+  const int64_t now_s = unix_time_ms() / 1000;
+  look_at_ring();
+  const EventLog::Ring& ring = record_.events.ring();
   diagnoser_->look();
   if (std::exchange(step_, now_s / History::kStepS) == now_s / History::kStepS) return;
-  take_point(now_s);
+  // Otherwise the process stood still when the step ended, and its counts go into the next one.
+  if (now_s % History::kStepS < History::kStepS / 2) take_point(now_s);
   record_.history.forget_old(now_s);
   std::erase_if(record_.reports,
                 [&](const auto& each) { return !ring.states.contains(each.first); });
@@ -136,6 +155,17 @@ void RingMonitor::take_point(int64_t now_s) {
                                                   : static_cast<float>(found->second));
   }
   record_.history.add(self(), point, now_s);
+  const std::map<NodeIndex, NodeState>& states = record_.events.ring().states;
+  if (states.size() < 2 || !states.contains(self())) return;
+  const std::string report = report_for(kNoNode, {.after_s = point.at_s - 1});
+  for (const auto& [node, state] : states) {
+    if (node != self() && state != NodeState::kDown) send(node, MessageKind::kReport, report);
+  }
+}
+
+void RingMonitor::ask(NodeIndex node, ReportWanted wanted) {
+  unanswered_.insert(node);
+  send(node, MessageKind::kReportWanted, body_of(wanted));
 }
 
 void RingMonitor::ask_all(int64_t now_us) {
@@ -144,15 +174,13 @@ void RingMonitor::ask_all(int64_t now_us) {
   // The thread wakes at full seconds, and must not miss one narrowly.
   next_ask_us_ = now_us + every_us - kMonitorSecondUs / 2;
   record_.fresh_us = 2 * ask_every_us(ring.states.size(), true) + kMonitorSecondUs;
-  unanswered_ = 0;
+  unanswered_.clear();
   for (const auto& [node, state] : ring.states) {
     const bool is_mute = node != self() && (state == NodeState::kDown ||
                                             server_.ring()->figure_exchange().is_older(node));
     if (is_mute) continue;
-    ReportWanted wanted{.after_s = record_.history.newest_s(node),
-                        .wants_diagnosis = now_us < diagnosed_until_us_};
-    ++unanswered_;
-    send(node, MessageKind::kReportWanted, body_of(wanted));
+    ask(node, {.after_s = record_.history.newest_s(node),
+               .wants_diagnosis = now_us < diagnosed_until_us_});
   }
 }
 
@@ -174,6 +202,10 @@ void RingMonitor::handle(const Outbox::Figures& message) {
 void RingMonitor::answer(NodeIndex to, const ReportWanted& wanted) {
   // It goes first, since the asker waits only for the report.
   if (wanted.wants_diagnosis) send(to, MessageKind::kDiagnosis, diagnoser_->diagnose());
+  send(to, MessageKind::kReport, report_for(to, wanted));
+}
+
+std::string RingMonitor::report_for(NodeIndex to, const ReportWanted& wanted) {
   const NodeSampler::Recent& recent = sampler_->recent();
   NodeReport report;
   report.version = DYNO_VERSION;
@@ -186,11 +218,44 @@ void RingMonitor::answer(NodeIndex to, const ReportWanted& wanted) {
   for (const RingTask& task : tasks) report.tasks.push_back(reported_task(task));
   report.points = record_.history.after(self(), wanted.after_s);
   report.has_past = wanted.wants_past;
+  std::string extensions;
   if (wanted.wants_past) {
     report.past_points = record_.history.after(to, 0);
     report.past_events = record_.events.reported();
+    ReportedHistories histories = histories_for(to);
+    append_extension(kHistoriesTag, histories, &extensions);
+    report.extensions = extensions;
   }
-  send(to, MessageKind::kReport, body_of(report));
+  return body_of(report);
+}
+
+// A node that is up, and has been for longer than this one, knows its own history best.
+ReportedHistories RingMonitor::histories_for(NodeIndex to) const {
+  const int64_t since_ms = std::max(server_.started_ms(), unix_time_ms() - History::kSpanS * 1000);
+  std::set<NodeIndex> unsteady;
+  for (const EventLog::Event& event : record_.events.events()) {
+    if (event.at_ms > since_ms) unsteady.insert(event.node);
+  }
+  const std::map<NodeIndex, NodeState>& states = record_.events.ring().states;
+  ReportedHistories reported;
+  for (const auto& [node, points] : record_.history.all()) {
+    const bool is_up = states.contains(node) && states.at(node) != NodeState::kDown;
+    if (node == to || node == self() || (is_up && !unsteady.contains(node))) continue;
+    reported.histories.push_back({node, record_.history.after(node, 0)});
+  }
+  return reported;
+}
+
+void RingMonitor::take_past(NodeIndex from, const NodeReport& report) {
+  const int64_t now_s = unix_time_ms() / 1000;
+  ReportedHistories others;
+  if (!read_extension(report.extensions, kHistoriesTag, &others)) others = {};
+  others.histories.push_back({self(), report.past_points});
+  for (const auto& [node, points] : others.histories) {
+    for (const ReportedPoint& point : points) record_.history.add(node, point, now_s);
+  }
+  if (told_past_.empty()) record_.events.inherit(report.past_events);
+  told_past_.insert(from);
 }
 
 void RingMonitor::take_report(NodeIndex from, std::string_view body) {
@@ -198,25 +263,30 @@ void RingMonitor::take_report(NodeIndex from, std::string_view body) {
   if (!read_body(body, &report)) return;
   const int64_t now_us = monotonic_us();
   const int64_t now_s = unix_time_ms() / 1000;
-  if (unanswered_ > 0) --unanswered_;
+  unanswered_.erase(from);
+  const int64_t known_s = record_.history.newest_s(from);
   for (const ReportedPoint& point : report.points) record_.history.add(from, point, now_s);
-  for (const ReportedPoint& point : report.past_points) record_.history.add(self(), point, now_s);
-  if (report.has_past && told_past_.insert(from).second && told_past_.size() == 1)
-    record_.events.inherit(report.past_events);
+  // A single point may have come unasked, and after others that were lost.
+  const bool may_lack_points =
+      report.points.size() == 1 && record_.history.newest_s(from) > known_s + History::kStepS;
+  if (may_lack_points && from != self()) ask(from, {.after_s = known_s});
+  if (report.has_past) take_past(from, report);
   record_.events.note_start(from, report.started_ms, report.version);
   report.points.clear();
   report.past_points.clear();
   report.past_events.clear();
+  report.extensions = {};
   record_.reports[from] = {now_us, body_of(report)};
 
-  // A node that has started together with this one knows no more. Of the others, one whose console
-  // was open knows the most.
+  // A node that has started together with this one knows no more. One of the others may have been
+  // cut off for a while, so several are asked.
+  constexpr size_t kEldersMax = 3;
   const bool is_elder = report.started_ms + 1000 < server_.started_ms();
-  if (told_past_.contains(from) || !is_elder || now_us < next_past_us_) return;
+  if (told_past_.contains(from) || told_past_.size() >= kEldersMax || !is_elder ||
+      now_us < next_past_us_)
+    return;
   next_past_us_ = now_us + kMonitorSecondUs;
-  ReportWanted wanted{.after_s = record_.history.newest_s(from), .wants_past = true};
-  ++unanswered_;
-  send(from, MessageKind::kReportWanted, body_of(wanted));
+  ask(from, {.after_s = record_.history.newest_s(from), .wants_past = true});
 }
 
 EventLog::Ring RingMonitor::ring_now() const {
@@ -227,8 +297,14 @@ EventLog::Ring RingMonitor::ring_now() const {
                                 to_lower(level_name(levels.write.get()))};
   const SharedView view = node->view();
   const Topology& topology = *view->epoch;
+  const std::vector<HeldWrites> backlogs = node->figure_exchange().backlogs(*view);
   for (NodeIndex index = 0; index < view->nodes.size(); ++index) {
-    if (topology.is_listed(index)) ring.states[index] = view->nodes[index].state;
+    if (!topology.is_listed(index)) continue;
+    const View::NodeView& seen = view->nodes[index];
+    ring.states[index] = seen.state;
+    if (seen.state != NodeState::kDown) continue;
+    ring.silent_ms[index] = unix_time_ms() - (monotonic_us() - seen.heard_us) / 1000;
+    if (backlogs[index].slots != 0) ring.overrun.insert(index);
   }
   return ring;
 }

@@ -3,13 +3,15 @@
 // Keeps the console's record of the ring, on a thread of its own: takes this node's history,
 // answers the questions of other nodes, and asks them.
 //
-// While a console is open it asks every two seconds. Otherwise it asks twice a minute, so that the
-// history of a node outlives it. Large rings are asked less often. Thread-safe.
+// It tells all nodes each point of its history at once, so that the history outlives it. While a
+// console is open it asks every two seconds, and otherwise twice a minute. Large rings are asked
+// less often. Thread-safe.
 #pragma once
 
 #include <condition_variable>
 #include <cstdint>
 #include <functional>
+#include <map>
 #include <mutex>
 #include <optional>
 #include <set>
@@ -45,10 +47,15 @@ class RingMonitor {
   void wake();
   // The rest needs mutex_.
   void look();
+  void look_at_ring();
   void take_point(int64_t now_s);
+  void ask(NodeIndex node, ReportWanted wanted);
   void ask_all(int64_t now_us);
   void handle(const Outbox::Figures& message);
   void answer(NodeIndex to, const ReportWanted& wanted);
+  [[nodiscard]] std::string report_for(NodeIndex to, const ReportWanted& wanted);
+  [[nodiscard]] ReportedHistories histories_for(NodeIndex to) const;
+  void take_past(NodeIndex from, const NodeReport& report);
   void take_report(NodeIndex from, std::string_view body);
   void send(NodeIndex to, MessageKind kind, std::string body);
   [[nodiscard]] EventLog::Ring ring_now() const;
@@ -71,8 +78,10 @@ class RingMonitor {
   int64_t watched_until_us_ = 0;
   int64_t diagnosed_until_us_ = 0;
   int64_t next_ask_us_ = 0;
-  size_t unanswered_ = 0;  // Of the last questions.
-  int64_t step_ = 0;       // The present one of the history, counted from the epoch.
+  std::set<NodeIndex> unanswered_;  // Of the last questions.
+  int64_t looked_us_ = 0;
+  std::map<NodeIndex, uint32_t> succeeded_;  // See RingDocument::Member, as of the last look.
+  int64_t step_ = 0;  // The present one of the history, counted from the epoch.
   std::set<NodeIndex> told_past_;
   int64_t next_past_us_ = 0;
 

@@ -31,7 +31,8 @@ bool is_local(const HttpRequest& request) {
 }  // namespace
 
 std::optional<Credentials> Credentials::of(const HttpRequest& request) {
-  const std::string_view value = request.header("Authorization").value_or("");
+  const std::string_view value =
+      request.header(kOwnHeader).value_or(request.header("Authorization").value_or(""));
   const std::string_view scheme = value.substr(0, value.find(' '));
   const std::string_view text = without_margins(value.substr(scheme.size()));
   if (is_word(scheme, "Bearer")) return Credentials{"", std::string(text)};

@@ -18,6 +18,9 @@ class Server;
 
 // Of an Authorization header: basic authentication, or a bearer token, which has no user.
 struct Credentials {
+  // Outranks the usual one, which a proxy in front of the console may need for its own sign-in.
+  static constexpr std::string_view kOwnHeader = "Dyno-Authorization";
+
   std::string user;
   std::string password;
 

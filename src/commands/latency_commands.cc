@@ -44,6 +44,7 @@ void slowlog_len(Context& c) {
 
 void slowlog_reset(Context& c) {
   server_of(c).reporter().slow_log().reset();
+  server_of(c).reporter().slow_runs().reset();
   c.reply.ok();
 }
 

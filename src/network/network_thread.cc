@@ -23,6 +23,7 @@
 #include "src/peers/ring_node.h"
 #include "src/peers/written_frames.h"
 #include "src/routing/ring_gate.h"
+#include "src/stats/command_stats.h"
 #include "src/storage/disk_tier.h"
 #include "src/storage/spill.h"
 #include "src/storage/storage.h"
@@ -560,6 +561,7 @@ void NetworkThread::after_command(Client& client) {
 }
 
 void NetworkThread::fail_protocol(Client& client, const std::string& error) {
+  context_.stats.unknown();
   client.reply.error("ERR " + error);
   context_.client_log.log_protocol_error(client, error);
   client.close_after_reply = true;

@@ -24,11 +24,20 @@ std::string phase_in_words(const RingDocument& document) {
   }
 }
 
+void measure_copy(int64_t now_us, const CopyCounts& copied, TaskMeter& meter, RingTask* task) {
+  task->total = copied.slots;
+  task->done = task->total - std::min(copied.slots_left, task->total);
+  meter.measure(now_us, copied.keys, copied.bytes, task);
+}
+
 }  // namespace
 
 void ChangeTasks::follow(const RingDocument& document) {
   epoch_ = document.epoch;
-  if (document.phase != ChangePhase::kCopy) meter_.reset();
+  if (document.phase != ChangePhase::kCopy) {
+    meter_.reset();
+    own_meter_.reset();
+  }
   target_ =
       document.phase == ChangePhase::kStable ? target_layout(document) : document.next_layout();
   moves_ = describe_moves(document.layout(), target_);
@@ -43,6 +52,10 @@ void ChangeTasks::look(int64_t now_us, const Topology& topology, const Facts& fa
     tasks->push_back(running(now_us, document, facts));
   } else if (!moves_.empty()) {
     tasks->push_back(waiting(document, facts));
+  }
+  if (document.phase == ChangePhase::kCopy && !document.is_aborting && facts.copied.slots != 0) {
+    tasks->push_back({.what = "copy", .phase = "fetching its new keys"});
+    measure_copy(now_us, facts.copied, own_meter_, &tasks->back());
   }
   if (facts.is_erasing && document.phase == ChangePhase::kStable) {
     tasks->push_back({.what = "cleanup", .phase = "erasing keys that other nodes have taken over"});
@@ -68,9 +81,7 @@ RingTask ChangeTasks::running(int64_t now_us, const RingDocument& document, cons
   if (is_stalled) task.phase += ", stalled while a node is down";
   if (!is_stalled && summary.wait != ChangeSummary::Wait::kNone) task.waits_for = {summary.node};
   if (document.phase != ChangePhase::kCopy || document.is_aborting) return task;
-  task.total = summary.copied.slots;
-  task.done = task.total - std::min(summary.copied.slots_left, task.total);
-  meter_.measure(now_us, summary.copied.keys, summary.copied.bytes, &task);
+  measure_copy(now_us, summary.copied, meter_, &task);
   if (is_stalled) task.seconds_left = -1;
   return task;
 }

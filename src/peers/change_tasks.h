@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // A change of the ring's members as tasks that operators watch (ring_tasks.h). All nodes show the
-// same change, as its leader reports it. For the steward's thread.
+// same change, as its leader reports it, and each its own part of the copying. For the
+// steward's thread.
 #pragma once
 
 #include <cstdint>
@@ -18,6 +19,7 @@ class ChangeTasks {
     ChangeSummary summary;
     std::vector<bool> is_up;  // By node.
     bool is_erasing = false;  // This node has keys that it no longer holds.
+    CopyCounts copied;        // By this node.
   };
 
   // Appends the tasks that there are.
@@ -30,6 +32,7 @@ class ChangeTasks {
   [[nodiscard]] RingTask waiting(const RingDocument& document, const Facts& facts) const;
 
   TaskMeter meter_;
+  TaskMeter own_meter_;
   // Of this epoch.
   uint32_t epoch_ = 0;
   Layout target_;

@@ -34,7 +34,8 @@ std::optional<RingTask> PullTasks::look(int64_t now_us, const Steward& steward,
                                         const Topology::Node& own) {
   const bool is_filled = steward.bootstrap().is_filled();
   const std::vector<AntiEntropy::Demand> demands = steward.anti_entropy().demands();
-  const bool is_idle = is_filled && demands.empty();
+  // The pulls of ranges that it is to get are a task of the change.
+  const bool is_idle = is_filled && (demands.empty() || own.held != own.complete);
   if (std::exchange(was_filled_, is_filled) != is_filled || is_idle) {
     slots_.clear();
     meter_.reset();

@@ -267,7 +267,8 @@ void RingNode::note_changes(const SharedView& changed) {
   bool redraws = now.epoch != before->epoch || now.addresses != before->addresses ||
                  now.has_primaries != before->has_primaries;
   for (NodeIndex node = 0; node < before->nodes.size(); ++node) {
-    if (topology.is_gone(node)) continue;
+    const bool is_new = topology.member(node).succeeded != before->epoch->member(node).succeeded;
+    if (topology.is_gone(node) || is_new) continue;
     const PeerAddress& address = (*now.addresses)[node].dialed.front();
     const PeerAddress& old_address = (*before->addresses)[node].dialed.front();
     if (address != old_address) {
@@ -611,10 +612,10 @@ void RingNode::publish_steward() {
   std::string text = steward_->describe();
   std::vector<RingTask> tasks;
   own_keys_.follow(*topology(), steward_->is_cleaning());
-  change_tasks_.look(
-      monotonic_us(), steward_->topology(),
-      {steward_->change_summary(), steward_->member_facts().is_up, steward_->is_cleaning()},
-      &tasks);
+  change_tasks_.look(monotonic_us(), steward_->topology(),
+                     {steward_->change_summary(), steward_->member_facts().is_up,
+                      steward_->is_cleaning(), steward_->copied()},
+                     &tasks);
   if (auto task = pull_tasks_.look(monotonic_us(), *steward_, place)) {
     tasks.push_back(std::move(*task));
   }
@@ -739,26 +740,29 @@ std::vector<PeerAddress> addresses_in(const View& view) {
   return addresses;
 }
 
+std::vector<std::string> warnings_about(const View::NodeView& node) {
+  std::vector<std::string> warnings;
+  if (std::abs(node.clock_offset_ms) > FailureDetector::kOffsetWarnMs) {
+    warnings.push_back("clock off by " + std::to_string(node.clock_offset_ms) + " ms");
+  }
+  if (node.is_given_up) warnings.emplace_back("given up");
+  if (node.cannot_reach) warnings.emplace_back("does not reach this node");
+  if (node.lacks_dcs) warnings.emplace_back("lacks a data center in its ring.seeds");
+  return warnings;
+}
+
 std::vector<NodeStatus> RingNode::statuses(const View& view) const {
   const std::vector<HeldWrites> backlogs = figure_exchange_.backlogs(view);
   std::vector<NodeStatus> statuses;
   for (NodeIndex node = 0; node < view.nodes.size(); ++node) {
-    NodeStatus status{node_state_name(view.nodes[node].state), "", {}};
+    NodeStatus status{node_state_name(view.nodes[node].state), "",
+                      warnings_about(view.nodes[node])};
     const HeldWrites& lacks = backlogs[node];
     status.note = lacks.slots > 0 ? "behind by " + std::to_string(lacks.slots) + " slots"
                                   : "behind by " + std::to_string(lacks.writes) + " writes, " +
                                         std::to_string(lacks.bytes) + " bytes";
     if (node == self()) {
       status.note = lacks.slots + lacks.writes == 0 ? "this node" : "this node, " + status.note;
-    }
-    int64_t off_ms = view.nodes[node].clock_offset_ms;
-    if (off_ms > FailureDetector::kOffsetWarnMs || off_ms < -FailureDetector::kOffsetWarnMs) {
-      status.remarks.push_back("clock off by " + std::to_string(off_ms) + " ms");
-    }
-    if (view.nodes[node].is_given_up) status.remarks.emplace_back("given up");
-    if (view.nodes[node].cannot_reach) status.remarks.emplace_back("does not reach this node");
-    if (view.nodes[node].lacks_dcs) {
-      status.remarks.emplace_back("lacks a data center in its ring.seeds");
     }
     statuses.push_back(std::move(status));
   }

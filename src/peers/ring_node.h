@@ -221,5 +221,7 @@ class RingNode final : public RingListener, public RingState {
 
 // By node of the view: where they are reached.
 [[nodiscard]] std::vector<PeerAddress> addresses_in(const View& view);
+// The remarks of RING STATUS that tell of a fault.
+[[nodiscard]] std::vector<std::string> warnings_about(const View::NodeView& node);
 
 }  // namespace dyno

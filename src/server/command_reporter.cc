@@ -30,9 +30,10 @@ void CommandReporter::note_done(const Client& client, const CommandSpec& spec, A
   int64_t threshold_ms = limits_.latency_threshold_ms;
   if (slower_us < 0 && threshold_ms <= 0) return;
   auto us = static_cast<int64_t>(ns / 1000);
-  if (slower_us >= 0 && us >= slower_us && is_own && !(spec.flags & kNoSlowlog)) [[unlikely]] {
-    slow_log_.add(us, SlowLog::shortened(without_passwords(args)), client.facts.address,
-                  client.name.substr(0, SlowLog::kNameBytesMax), limits_.slowlog_entries);
+  if (slower_us >= 0 && us >= slower_us && !(spec.flags & kNoSlowlog)) [[unlikely]] {
+    SlowLog& log = is_own ? slow_log_ : slow_runs_;
+    log.add(us, SlowLog::shortened(without_passwords(args)), client.facts.address,
+            client.name.substr(0, SlowLog::kNameBytesMax), limits_.slowlog_entries);
   }
   if (threshold_ms > 0 && us / 1000 >= threshold_ms) [[unlikely]] {
     latency_events_.add(spec.flags & kFast ? "fast-command" : "command", us / 1000,

@@ -34,6 +34,8 @@ class CommandReporter {
   [[nodiscard]] CommandStats& stats() { return stats_; }
   [[nodiscard]] HotKeys& hot_keys() { return hot_keys_; }
   [[nodiscard]] SlowLog& slow_log() { return slow_log_; }
+  // What has run here for the ring. The slow log of the client's node has it, too.
+  [[nodiscard]] SlowLog& slow_runs() { return slow_runs_; }
   [[nodiscard]] LatencyEvents& latency_events() { return latency_events_; }
   [[nodiscard]] Monitors& monitors() { return monitors_; }
 
@@ -43,6 +45,7 @@ class CommandReporter {
   CommandStats stats_;
   HotKeys hot_keys_;
   SlowLog slow_log_;
+  SlowLog slow_runs_;
   LatencyEvents latency_events_;
   Monitors monitors_;
 };

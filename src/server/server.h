@@ -120,6 +120,7 @@ class Server final : public CommandObserver {
   void on_done(const Session& session, const CommandSpec& spec, Args args, uint64_t cycles,
                bool failed) override;
   void on_rejected(const CommandSpec& spec) override;
+  void on_unknown() override { reporter_.stats().unknown(); }
   void on_script_log(int level, std::string_view text) override;
   void on_event(const KeyEvent& event, int db, std::string_view key, Session* by) override;
 

@@ -55,6 +55,9 @@ class CommandStats {
   void done(const CommandSpec& spec, uint64_t cycles, uint64_t ns, bool failed,
             bool with_histogram);
   void rejected(const CommandSpec& spec);
+  // A request has named no command, or has broken the protocol. reset() keeps this count.
+  void unknown() { unknown_.fetch_add(1, std::memory_order_relaxed); }
+  [[nodiscard]] int64_t unknown_count() const { return unknown_.load(std::memory_order_relaxed); }
   [[nodiscard]] Sum sum(const CommandSpec& spec, bool with_histogram) const;
   void reset();
 
@@ -93,6 +96,7 @@ class CommandStats {
   // from double.
   static constexpr int kFractionBits = 32;
   uint64_t ns_per_cycle_;
+  std::atomic<int64_t> unknown_{0};
   mutable std::mutex mutex_;
   std::vector<std::unique_ptr<PerThread>> threads_;
 };

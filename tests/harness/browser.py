@@ -114,6 +114,15 @@ class Browser:
     def click(self, selector):
         self.run("document.querySelector(%s).click()" % json.dumps(selector))
 
+    def tap(self, selector, across=0.5):
+        """With a finger, at that share of the element's width."""
+        element = "document.querySelector(%s)" % json.dumps(selector)
+        self.run(element + ".scrollIntoView({block: 'center'})")
+        box = self.run(element + ".getBoundingClientRect().toJSON()")
+        point = {"x": box["x"] + across * box["width"], "y": box["y"] + box["height"] / 2}
+        self.call("Input.dispatchTouchEvent", type="touchStart", touchPoints=[point])
+        self.call("Input.dispatchTouchEvent", type="touchEnd", touchPoints=[])
+
     def screenshot(self, path, height=None):
         width, whole = self.run("[innerWidth, document.documentElement.scrollHeight]")
         clip = {"x": 0, "y": 0, "width": width, "height": height or whole, "scale": 1}

@@ -53,7 +53,7 @@ def enlarged(recording, dcs=2, racks=3, nodes=8):
         node = dict(copy.deepcopy(model), number=number, dc="dc%d" % dc, rack="rack%d" % rack)
         node["address"] = "10.%d.%d.%d:8101" % (dc, rack, place + 1)
         node["ranges"] = [[(place << 32) // nodes, ((place + 1) << 32) // nodes - 1]]
-        node["tasks"] = []
+        node.update(tasks=[], next_ranges=node["ranges"])
         large["history/%d" % number] = recording["history/%d" % model["number"]]
         copies.append(node)
     task = {"what": "bootstrap", "phase": "copying from replicas", "done": 42, "total": 100}

@@ -37,6 +37,7 @@ foreach name : [
   'configuration_page',
   'config_as_typed',
   'console',
+  'console_visitors',
   'cross_owner',
   'cut_over',
   'databases',

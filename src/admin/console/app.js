@@ -8,14 +8,21 @@ const view = { order: 'place', span_s: Number(sessionStorage.getItem('span_s')) 
 const data = {};
 let poll_timer, polls = 0;
 
+// A proxy may serve the page below a prefix, which a visitor may give without the last slash.
+const url_of = path => `${location.origin}${location.pathname.replace(/\/?$/, '/')}${path}`;
+
+// `history` tells which one the page needs of a ring, if any.
 function route() {
   const [, page = '', number] = location.hash.split('/');
   if (page === 'node') {
-    return { draw: () => node_page(data, Number(number)), history: `history/${Number(number) || 0}` };
+    const node = ring => /^\d+$/.test(number) ? ring.node(Number(number)) : undefined;
+    return { draw: () => node_page(data, node(data.ring)),
+      history: ring => node(ring) && `history/${node(ring).number}` };
   }
   if (page === 'slow') return { page, draw: () => slow_page(data) };
   if (page === 'events') return { page, draw: () => events_page(data) };
-  return { page: '', draw: () => overview_page(data), history: 'history' };
+  if (page !== '') return { draw: () => headline('No such page') };
+  return { page, draw: () => overview_page(data), history: () => 'history' };
 }
 
 function frame(content) {
@@ -34,35 +41,39 @@ function frame(content) {
     h('div.failure', { role: 'alert' }, failure,
       failure && ring && ` What follows is from ${clock(ring.now_ms)}.`),
     h(`main.${failure ? 'stale' : ''}`, content),
-    h('footer', paths.map(path => h('a', { href: path }, `/${path}`))));
+    h('footer', paths.map(path => h('a', { href: url_of(path) }, `/${path}`))));
 }
 
 function draw() {
   const { ring, failure } = data;
-  const is_ill = failure || (ring && troubles(ring).some(({ tone }) => tone !== 'busy'));
+  const is_ill = failure || (ring && troubles(ring).some(is_warning));
   document.title = `${is_ill ? '(!) ' : ''}${ring?.cluster ?? location.host} – Dyno`;
   patch(document.getElementById('console'), frame(ring && route().draw()));
 }
 
 async function ask(path, headers) {
-  const answer = await fetch(`console/${path}`, { headers, signal: AbortSignal.timeout(5000) });
+  const answer = await fetch(url_of(`console/${path}`),
+    { headers, signal: AbortSignal.timeout(5000) });
   if (!answer.ok) throw Object.assign(new Error(path), { status: answer.status });
   return answer.json();
 }
 
+// The header Authorization is left to a proxy that asks for a password of its own.
 async function ask_diagnosis() {
+  const ask_as = (who = 'None') => ask('diagnosis', { 'Dyno-Authorization': who });
   try {
-    return await ask('diagnosis', view.authorization && { Authorization: view.authorization });
+    return await ask_as(view.authorization);
   } catch (error) {
-    if (error.status !== 401 || !view.authorization) throw error;
+    if (error.status !== 403 || !view.authorization) throw error;
     Object.assign(view, { authorization: undefined, is_refused: true });
-    return ask('diagnosis');
+    return ask_as();
   }
 }
 
 async function ask_all() {
-  const { page, history } = route();
+  const { page, history: history_of } = route();
   const news = { ring: new Ring(await ask('overview')), failure: undefined };
+  const history = history_of?.(news.ring);
   if (page === 'slow') news.diagnosis = await ask_diagnosis();
   if (history && !(data.history && Date.now() - data.history_ms < kHistoryPollMs)) {
     Object.assign(news, { history: await ask(history), history_ms: Date.now() });
@@ -111,12 +122,38 @@ addEventListener('submit', event => {
   password.value = '';
   poll();
 });
-addEventListener('pointermove', event => {
+
+// A mouse points at a chart while it is over it. A finger does from one tap to the next, and moves
+// the pointer by sliding sideways.
+const kSlidePixels = 8;
+let touch;
+
+function place_in_plot(event) {
   const box = event.target.closest?.('.plot')?.getBoundingClientRect();
-  const pointed = box && Math.max(0, Math.min(1, (event.clientX - box.left) / box.width));
-  if (pointed === view.pointed) return;
-  view.pointed = pointed;
+  return box && Math.max(0, Math.min(1, (event.clientX - box.left) / box.width));
+}
+
+function point_at(place) {
+  if (place === view.pointed) return;
+  view.pointed = place;
   draw();
+}
+
+addEventListener('pointerdown', event => { touch = { x: event.clientX, slides: false }; });
+addEventListener('pointermove', event => {
+  if (event.pointerType === 'mouse') return point_at(place_in_plot(event));
+  if (!touch) return;
+  touch.slides ||= Math.abs(event.clientX - touch.x) > kSlidePixels;
+  if (touch.slides) point_at(place_in_plot(event));
+});
+addEventListener('pointerup', event => {
+  if (event.pointerType !== 'mouse' && !touch?.slides) {
+    point_at(view.pointed === undefined ? place_in_plot(event) : undefined);
+  }
+  touch = undefined;
+});
+document.documentElement.addEventListener('pointerleave', event => {
+  if (event.pointerType === 'mouse') point_at(undefined);
 });
 addEventListener('hashchange', () => {
   data.history = view.shows_all = view.pointed = undefined;

@@ -27,15 +27,13 @@ function stretches(history, figure, from_s) {
 }
 
 // The times, as pairs, for which some node's figures are missing.
-function gaps(history, until_s) {
-  const { at_s, missing, step_s } = history;
+function gaps({ outages }) {
   const all = [];
-  const add = (from, to) => all.at(-1)?.[1] === from ? all.at(-1)[1] = to : all.push([from, to]);
-  at_s.forEach((at, i) => {
-    if (i > 0 && at - at_s[i - 1] > step_s) add(at_s[i - 1], at - step_s);
-    if (missing[i] > 0) add(at - step_s, at);
-  });
-  if (until_s - at_s.at(-1) > 3 * step_s) add(at_s.at(-1), until_s);
+  for (const { from_ms, to_ms } of [...outages].sort((a, b) => a.from_ms - b.from_ms)) {
+    const last = all.at(-1);
+    if (last?.[1] >= from_ms / 1000) last[1] = Math.max(last[1], to_ms / 1000);
+    else all.push([from_ms / 1000, to_ms / 1000]);
+  }
   return all;
 }
 
@@ -46,19 +44,30 @@ class Timeline {
     const is_young = !(this.to_s - history.at_s[0] > 2 * kSpans[0][0]);
     this.span_s = view.span_s ?? kSpans[is_young ? 0 : 1][0];
     this.from_s = this.to_s - this.span_s;
-    this.gaps = gaps(history, this.to_s).filter(([, to]) => to > this.from_s);
+    this.gaps = gaps(history).filter(([, to]) => to > this.from_s);
     this.events = events.filter(event => event.at_ms / 1000 >= this.from_s);
     // Events that would overlap share a mark, in the colour of the worst.
     this.marks = grouped(this.events, event => Math.round(event.at_ms / 20 / this.span_s))
       .map(([, near]) => near.find(event => event_tone(event) === 'bad') ?? near[0])
       .map(event => ({ event, title: this.near(event.at_ms / 1000).map(each =>
         ring.event_text(each)).slice(0, 12).join('\n') }));
-    this.pointed_s = this.from_s + (view.pointed ?? NaN) * this.span_s;
-    this.pointed = history.at_s.findIndex(at => Math.abs(at - this.pointed_s) <= history.step_s / 2);
+    // No finger hits a point exactly, so the pointer goes to one that is near.
+    const aimed_s = this.from_s + (view.pointed ?? NaN) * this.span_s;
+    const reach_s = this.missing_at(aimed_s) ? history.step_s / 2 : this.span_s / 25;
+    const distances = history.at_s.map(at => Math.abs(at - aimed_s));
+    const least_s = Math.min(...distances);
+    this.pointed = least_s <= reach_s ? distances.indexOf(least_s) : -1;
+    this.pointed_s = history.at_s[this.pointed] ?? aimed_s;
   }
 
   x(at_s) { return Math.max(0, Math.min(100, 100 * (at_s - this.from_s) / this.span_s)); }
   left(at_s) { return { style: `left:${this.x(at_s).toFixed(2)}%` }; }
+
+  // How many nodes the figures of that time lack.
+  missing_at(at_s) {
+    return this.history.outages.filter(each =>
+      each.from_ms <= 1000 * at_s && 1000 * at_s <= each.to_ms).length;
+  }
 
   near(at_s) {
     return this.events.filter(event => Math.abs(event.at_ms / 1000 - at_s) <= this.span_s / 50);
@@ -103,7 +112,8 @@ function chart(time, { title, lines, format, axis = format }) {
         points.map((each, i) => line_paths(time, each, top, i))),
       time.marks.map(({ event, title }) => h(`div.mark.${event_tone(event)}`,
         { ...time.left(event.at_ms / 1000), title })),
-      is_pointed && h('div.pointer', time.left(time.pointed_s))));
+      is_pointed && h('div.pointer', time.left(time.pointed_s),
+        h(`span.${time.x(time.pointed_s) > 50 ? 'before' : ''}`, clock(1000 * time.pointed_s)))));
 }
 
 // What happened at the time that is pointed at; otherwise what the marks mean.
@@ -115,7 +125,7 @@ function chart_legend(ring, time) {
   }
   const distance = event => Math.abs(event.at_ms / 1000 - time.pointed_s);
   const near = time.near(time.pointed_s).sort((a, b) => distance(a) - distance(b));
-  const missing = time.history.missing[time.pointed];
+  const missing = time.missing_at(time.pointed_s);
   return h('span.pointed', h('b', clock(1000 * time.pointed_s)),
     near.length > 0 && ` ${ring.event_text(near[0])}`,
     near.length > 1 && `, and ${counted(near.length - 1, 'more event')}`,

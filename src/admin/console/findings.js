@@ -2,7 +2,8 @@
 // on from the node's name, if there is one.
 
 const kFarBehindBytes = 16 << 20;
-const kTones = ['bad', 'care', 'busy'];
+const kTones = ['bad', 'care', 'busy', 'idle'];
+const is_warning = ({ tone }) => tone === 'bad' || tone === 'care';
 
 const by_urgency = findings =>
   findings.filter(Boolean).sort((a, b) => kTones.indexOf(a.tone) - kTones.indexOf(b.tone));
@@ -10,16 +11,20 @@ const by_urgency = findings =>
 function node_troubles(ring, node) {
   const found = [];
   const add = (tone, text) => found.push({ tone, text, node });
-  const behind = behind_text(node);
+  const behind = behind_text(node), note = behind_note(ring, node);
   if (node.state !== 'NORMAL') {
     const since = node.since_ms ? ` for ${ring.age(node.since_ms)}` : '';
     add(tone_of(node.state), (node.state === 'DOWN' ? `has been down${since || ' so far'}`
       : kStates[node.state]?.[1] ?? `is ${node.state}`) +
-      (behind ? `, and is ${behind} behind.` : '.'));
+      (behind ? `, and is ${behind} behind. ` : '. ') + note);
   } else if (node.behind?.slots || node.behind?.bytes > kFarBehindBytes) {
-    add('care', `is ${behind} behind.`);
+    add('care', `is ${behind} behind. ${note}`);
   }
-  if (node.remarks.length) add('care', `needs a look: ${node.remarks.join(', ')}.`);
+  if (node.warnings.length) add('care', `needs a look: ${node.warnings.join(', ')}.`);
+  if (node.role === 'spare') {
+    add('idle', ['is a spare, and has no keys. ', h('code', node.command_to_add),
+      ' makes it a replica.']);
+  }
   const figures = node.figures;
   if (!figures) return found;
   const memory = memory_of(figures);
@@ -77,10 +82,11 @@ function brakes(ring, diagnosis) {
   const slow = diagnosis.slow.find(row => ring.now_ms / 1000 - row.at_s < 300);
   const crossing = ring.total('crossing');
   return by_urgency([
-    ...troubles(ring),
+    ...troubles(ring).filter(({ tone }) => tone !== 'idle'),
     ...ring.reporting.flatMap(node => node_brakes(ring, node)),
     slow && care(`took ${micros(slow.duration_us)} for ${command_name(slow.name)}, ` +
-      `${ring.age(1000 * slow.at_s)} ago.`, ring.node(slow.node)),
+      `${ring.age(1000 * slow.at_s)} ago${slow.client ? `, sent by ${slow.client}` : ''}.`,
+    ring.node(slow.node)),
     hot?.size > 50 + 0.1 * executed && care(`One key gets ` +
       `${percent(Math.min(1, hot.size / executed))} of all commands. More nodes would not share ` +
       'that load.'),

@@ -29,4 +29,16 @@ const clock = (ms, timeStyle = 'medium') => new Date(ms).toLocaleTimeString('en-
 const date_and_clock = ms =>
   `${new Date(ms).toLocaleDateString('en-GB', { day: 'numeric', month: 'short' })} ${clock(ms)}`;
 const capital = text => text.charAt(0).toUpperCase() + text.slice(1);
+
+// A user's text, which the server has freed of control bytes, written so that it looks like no
+// other: with codes for what shows nothing, for blanks that cannot be counted, and for letters that
+// are usually composed in another way.
+function visible(text) {
+  const code = letter => letter === ' ' ? '\\x20' : `\\u{${letter.codePointAt(0).toString(16)}}`;
+  const unseen = /^ +| +$| {2,}|(?! )[\p{C}\p{Z}\p{Default_Ignorable_Code_Point}\u2800]/gu;
+  const shown = (text === text.normalize() ? text : text.replace(/[^ -~]/gu, code))
+    .replace(unseen, letters => [...letters].map(code).join(''));
+  return /^[^ "]+$/.test(shown) ? shown : `"${shown.replaceAll('"', '\\"')}"`;
+}
+
 const command_name = name => name.replace('|', ' ');

@@ -36,23 +36,22 @@ function node_facts(ring, node) {
       ? `${bytes(figures.disk)} used, ${bytes(figures.disk_free)} free` : 'not used'),
     'Values only on disk': figures?.cold_keys && whole(figures.cold_keys),
     'No backup since': figures?.is_durable && date_and_clock(1000 * figures.saved_s),
-    'Behind the ring': ring.is_ring && (behind_text(node) || 'no'),
+    'Behind the ring': ring.is_ring && (behind_text(node) || (behind_note(ring, node) ? 'unknown' : 'no')),
     'Round trip': node.state !== 'DOWN' && node.round_trip_us && micros(node.round_trip_us),
-    'Tokens': ranges &&
+    'Tokens': ranges?.length > 0 &&
       [ranges.slice(0, 8), ranges.length > 8 && soft(`and ${ranges.length - 8} more ranges`)],
   };
   return h('dl.card', Object.entries(facts).filter(([, value]) => value)
     .map(([name, value]) => h('div', h('dt', name), h('dd', value))));
 }
 
-function node_page({ ring, history }, number) {
-  const node = ring.node(number);
+function node_page({ ring, history }, node) {
   if (!node) return headline('No such node', 'It may have left the ring.');
-  const events = ring.events.filter(event => (event.node ?? number) === number);
+  const events = ring.events.filter(event => (event.node ?? node.number) === node.number);
   const place = !ring.is_ring ? ['a single node'] : [node.dc, node.rack,
-    `${percent(owned_share(node))} of the keys`];
+    `${share_text(node)} of the keys`];
   return [
-    headline([node.address, ' ', badge(node.state)], ...place,
+    headline([node.address, ' ', badge(node)], ...place,
       node.since_ms && `${state_name(node.state).toLowerCase()} for ${ring.age(node.since_ms)}`),
     finding_list(by_urgency(node_troubles(ring, node))), node_tiles(node),
     node.tasks.length > 0 && section('Tasks', null,

@@ -10,6 +10,8 @@ function ring_headline(ring) {
   return headline(
     normal < all ? `${normal} of ${counted(all, 'node')} ${normal === 1 ? 'is' : 'are'} normal`
       : all === 1 ? 'The node is normal' : `All ${all} nodes are normal`,
+    ...grouped(ring.nodes.filter(node => node.role), node => node.role).map(([role, nodes]) =>
+      role === 'spare' ? counted(nodes.length, role) : `${nodes.length} ${role}`),
     counted(new Set(ring.nodes.map(node => node.dc)).size, 'datacenter'),
     counted(ring.racks.length, 'rack'), levels,
     versions.size > 0 && `version ${[...versions].sort().join(' and ')}`);
@@ -39,11 +41,13 @@ function ring_tiles(ring) {
       fullest && `fullest node at ${percent(memory_of(fullest.figures).share)}`, { gap }),
     tile('Not yet replicated', behind_text({ behind }) || '0',
       late.length ? `for ${counted(late.length, 'node')}` : 'no replica is late',
-      { tone: late.length ? 'care' : '' }));
+      { tone: late.length ? 'care' : '',
+        gap: behind.slots > 0 ? 'writes are no longer counted'
+          : ring.nodes.some(node => behind_note(ring, node)) && 'not all writes are counted' }));
 }
 
 function overview_page({ ring, history }) {
-  if (!ring.is_ring) return node_page({ ring, history }, ring.self);
+  if (!ring.is_ring) return node_page({ ring, history }, ring.node(ring.self));
   return [ring_headline(ring), finding_list(troubles(ring)), ring_tiles(ring), ring_picture(ring),
     chart_section(ring, history, ring.events, usual_charts(ring, which => `, ${which} node`)),
     node_table(ring), review_section(ring, ring.nodes),

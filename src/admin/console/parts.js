@@ -4,7 +4,7 @@ const node_href = node => `#/node/${node.number}`;
 const node_link = node => node ? h('a', { href: node_href(node) }, node.address) : 'a former node';
 const soft = (...content) => h('span.soft', ...content);
 const empty = text => h('p.empty', text);
-const badge = state => h(`span.badge.${tone_of(state)}`, state_name(state));
+const badge = node => h(`span.badge.${standing_of(node).tone}`, standing_of(node).name);
 
 const meter = (share, tone = '') =>
   h(`span.meter.${tone}`, h('i', { style: `width:${Math.min(100, 100 * share).toFixed(1)}%` }));
@@ -36,6 +36,7 @@ function finding_list(findings, most = 5) {
       `Show ${findings.length - most} more`)));
 }
 
+// Without a node, the task is the ring's.
 function task_row(ring, node, task) {
   const share = task_share(task);
   const facts = [
@@ -45,7 +46,8 @@ function task_row(ring, node, task) {
     task.seconds_left >= 0 && `about ${duration(task.seconds_left)} left`,
     task.waits_for.length > 0 && ['waits for ', node_links(ring, task.waits_for)]];
   return h('div.task',
-    h('span', h('b', capital(task.what)), ' of ', node_link(node), `: ${task.phase}`),
+    h('span', h('b', capital(task.what)), ' of ', node ? node_link(node) : 'the ring',
+      `: ${task.phase}`),
     meter(share ?? 0), h('span.facts', facts.filter(Boolean).map(fact => h('span', fact))));
 }
 

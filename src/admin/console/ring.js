@@ -11,6 +11,10 @@ const kStates = {
   STANDBY: ['care', 'runs no commands'],
   WRITES_ONLY: ['care', 'serves no reads'],
 };
+// Of a member that has keys and keeps them, the role is empty.
+const kRoleTones = { spare: 'idle', joining: 'busy', leaving: 'busy', removed: 'bad' };
+// Each node reports these, but they are the ring's.
+const kRingTasks = new Set(['change', 'spares']);
 const kWhyMissing = {
   down: 'No figures: the node is down',
   older: 'No figures: it runs an older version',
@@ -34,10 +38,13 @@ class Ring {
     Object.assign(this, overview);
     for (const node of this.nodes) {
       node.address ??= location.hostname + (node.figures ? `:${node.figures.port}` : '');
-      node.tasks ??= [];
-      node.remarks ??= [];
+      node.ring_tasks = (node.tasks ?? []).filter(task => kRingTasks.has(task.what));
+      node.tasks = (node.tasks ?? []).filter(task => !kRingTasks.has(task.what));
+      node.warnings ??= [];
     }
     this.reporting = this.nodes.filter(node => node.figures);
+    this.change = (this.reporting.find(node => node.number === this.self) ?? this.reporting[0])
+      ?.ring_tasks.find(task => task.what === 'change');
     // A spare, and a node that is still joining, own no keys.
     const owners = this.nodes.filter(node => !this.is_ring || node.ranges.length > 0);
     this.racks = grouped(owners, node => `${node.dc}:${node.rack}`).map(([, nodes]) => nodes);
@@ -78,15 +85,30 @@ class Ring {
       case 'joined': return `${name} joined the ring`;
       case 'left': return `${name} left the ring`;
       case 'levels': return `Levels changed: reads at ${read}, writes at ${write}`;
+      case 'overrun': return `${name} has missed too many writes to keep: slots will be compared`;
       case 'state': return `${name} is ${state_name(event.detail).toLowerCase()}`;
       default: return `${name}: ${event.kind} ${event.detail}`;
     }
   }
 }
 
-const event_tone = event => event.kind === 'state' ? tone_of(event.detail) : 'busy';
-const owned_share = node => sum(node.ranges, ([first, last]) => last - first + 1) / kTokens;
+const event_tone = event =>
+  event.kind === 'state' ? tone_of(event.detail) : event.kind === 'overrun' ? 'care' : 'busy';
+const share_of = ranges => sum(ranges, ([first, last]) => last - first + 1) / kTokens;
+// What it owns, and will.
+const share_text = node => [...new Set([node.ranges, node.next_ranges].map(ranges =>
+  percent(share_of(ranges))))].join(' → ');
+// A node that serves is described by its role, if that is not the usual one.
+const standing_of = node => node.state === 'NORMAL' && node.role
+  ? { name: capital(node.role), tone: kRoleTones[node.role] }
+  : { name: state_name(node.state), tone: tone_of(node.state) };
 const task_share = task => task.total ? Math.min(task.done / task.total, 0.99) : undefined;
+
+// How much a node has of the keys that it is to get. The change's own task has the steps around it.
+function copied_share(ring, node) {
+  const copy = node.tasks.find(task => task.what === 'copy');
+  return copy ? task_share(copy) : /step [34]/.test(ring.change?.phase) ? 0.99 : 0;
+}
 
 // Without maxmemory, the machine is the limit.
 function memory_of({ maxmemory, machine_memory, memory, memory_uncounted, makes_room }) {
@@ -94,6 +116,19 @@ function memory_of({ maxmemory, machine_memory, memory, memory_uncounted, makes_
   const share = (memory - (maxmemory ? memory_uncounted : 0)) / limit;
   const is_tight = share > 0.9 && !(maxmemory && makes_room);
   return { limit, share, tone: !is_tight ? '' : share < 1 ? 'care' : 'bad' };
+}
+
+// Why the count of writes that a node lacks has fallen, or is too low.
+function behind_note(ring, node) {
+  if (node.behind?.slots) {
+    return 'The writes that it has missed are no longer kept or counted: it will compare ' +
+      `${whole(node.behind.slots)} of ${counted(ring.slots, 'slot')} with its replicas.`;
+  }
+  if (node.state !== 'DOWN') return '';
+  const has_forgotten = other => other !== node && (other.rack !== node.rack || other.dc !== node.dc) &&
+    (other.state === 'DOWN' || (node.since_ms > 0 && other.started_ms > node.since_ms));
+  return ring.nodes.some(has_forgotten)
+    ? 'What it has missed from nodes that are down, or have restarted since, is not counted.' : '';
 }
 
 function behind_text({ behind }) {

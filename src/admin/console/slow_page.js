@@ -31,20 +31,20 @@ function ranking(title, aside, columns, rows, nothing) {
 }
 
 const key_cell = (ring, key) => [
-  'name' in key ? h('code', key.name) : hidden('name'),
+  'name' in key ? [h('code', visible(key.name)), key.is_cut && soft(' …')] : hidden('name'),
   h('small', key.db > 0 && `database ${key.db} · `, node_links(ring, key.nodes, 1))];
 const with_meter = (text, share) => h('div.memory', h('span', text), meter(share));
 
 function slow_commands(ring, { slow }) {
-  const words = row => row.words ? h('code', row.words.map(word =>
-    /^[^\s"]+$/.test(word) ? word : `"${word}"`).join(' '))
+  const words = row => row.words ? h('code', row.words.map(visible).join(' '))
     : [h('code', command_name(row.name)), ' ', hidden('arguments')];
   return ranking('Slow commands', 'The slowest of the last hour, from the slow logs', [
     ['Command', words, 'lead'],
     ['Took', row => micros(row.duration_us), 'number'],
     ['When', row => `${ring.age(1000 * row.at_s)} ago`, 'number'],
     ['Node', row => node_link(ring.node(row.node)), 'tight.host'],
-    ['Client', row => row.client ?? soft(kDash), 'tight.host'],
+    ['Client', row => [row.client || soft(kDash),
+      'through' in row && h('small', 'through ', node_link(ring.node(row.through)))], 'tight.host'],
   ], slow, 'No command was slower than latency.slowlog_log_slower_than.');
 }
 
@@ -103,7 +103,7 @@ function detours(ring) {
 
 function differing_settings(ring, { settings }) {
   const values = setting => [...setting.values].sort((a, b) => b.nodes.length - a.nodes.length)
-    .map(({ value, nodes }) => h('div.setting', h('code', value || '""'),
+    .map(({ value, nodes }) => h('div.setting', h('code', visible(value)),
       soft(' on ', nodes.length > 3 ? counted(nodes.length, 'node') : node_links(ring, nodes, 3))));
   return ranking('Settings that differ', 'Without addresses, paths and secrets', [
     ['Setting', setting => h('code', setting.name), 'lead'], ['Values', values, 'wide'],

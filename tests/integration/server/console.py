@@ -10,6 +10,8 @@ import itertools
 import json
 import os
 import re
+import socket
+import time
 import unittest
 import urllib.error
 import urllib.request
@@ -17,6 +19,7 @@ import urllib.request
 import browser
 import console_mock
 import local_ring
+from changing_ring import ChangingRing
 from server_process import ServerProcess, free_port
 
 # A rack may be called so: names hold no quotes, colons and blanks, but all else.
@@ -45,6 +48,17 @@ def get(port, path, **headers):
 
 def data(port, path, **headers):
     return json.loads(get(port, "console/" + path, **headers)[1])
+
+
+def count_of(node, figure):
+    """What a rate comes to in the ring's chart."""
+    history = data(node.admin, "history")
+    return sum(history[figure]) * history["step_s"]
+
+
+def is_about(count, wanted):
+    """A step is not exactly as long as it should be."""
+    return 0.8 * wanted < count < 1.001 * wanted
 
 
 def signed(user, password):
@@ -85,6 +99,78 @@ class FiguresTest(unittest.TestCase):
                 return named == {"split:MGET", "crossing:RENAME", "crossing:EXEC"}
 
             ring.await_true("they are named", are_named)
+
+    def test_what_names_no_command_is_an_error(self):
+        with local_ring.Ring(racks=1) as ring:
+            node = ring.nodes[0]
+
+            def figures():
+                return data(node.admin, "overview")["nodes"][0].get("figures", {})
+
+            with ring.client(node) as client:
+                client.pipeline([("NOSUCH", i) for i in range(500)])
+            with socket.create_connection(("127.0.0.1", node.port)) as broken:
+                broken.sendall(b"*x\r\n")
+                self.assertIn(b"Protocol error", broken.recv(100))
+            ring.await_true("they count", lambda: figures().get("errors", 0) > 0)
+            self.assertGreaterEqual(figures()["requests"], figures()["errors"])
+            ring.await_true("all, once", lambda: is_about(count_of(node, "errors"), 501))
+
+
+class PastTest(unittest.TestCase):
+    def test_a_paused_node_is_down_from_then_until_it_goes_on(self):
+        with local_ring.Ring(racks=2) as ring:
+            first, paused = ring.nodes
+
+            def seen(observer):
+                return data(observer.admin, "overview")["nodes"][1]
+
+            seen(first)
+            ring.pause(paused)
+            paused_ms = time.time() * 1000
+            ring.await_true("it is down", lambda: seen(first)["state"] == "DOWN")
+            # It cannot have been heard any later, however long it has taken to notice.
+            self.assertLess(seen(first)["since_ms"], paused_ms + 250)
+            self.assertGreater(seen(first)["since_ms"], paused_ms - 3000)
+            time.sleep(3)
+            resumed_ms = time.time() * 1000
+            ring.resume(paused)
+            for observer in ring.nodes:
+                ring.await_true("it is back", lambda each=observer: "figures" in seen(each))
+                ring.await_true("since", lambda each=observer: seen(each)["since_ms"] >= resumed_ms)
+
+    def test_new_processes_have_the_whole_past(self):
+        """One node restarts, one has left, and one joins, while no console is open."""
+        with ChangingRing(racks=2, nodes=2) as ring:
+            first, _, restarted, left = ring.founders
+            for node in restarted, left:
+                with ring.client(node) as client:
+                    client.pipeline([("NOSUCH",)] * 1000)
+            time.sleep(11.5 - time.time() % 10)  # The step ends.
+            ring.leave(left)
+            ring.stop(left)
+            ring.kill(restarted)
+            killed_ms = time.time() * 1000
+            ring.await_nodes_up(first, 2)
+            data(first.admin, "overview")
+            started_ms = time.time() * 1000
+            ring.start(restarted)
+            ring.await_normal(ring.nodes)
+            serves_ms = time.time() * 1000
+            [added] = ring.join("rack1")
+            for node in first, restarted, added:
+
+                def has_past(node=node):
+                    events = data(node.admin, "overview")["events"]
+                    starts = [each["node"] for each in events if each["kind"] == "started"]
+                    return is_about(count_of(node, "errors"), 2000) and starts.count(2) == 2
+
+                ring.await_true("it has the past", has_past)
+                [outage] = data(node.admin, "history")["outages"]
+                self.assertTrue(killed_ms - 3000 < outage["from_ms"] < killed_ms + 250, outage)
+                self.assertTrue(started_ms <= outage["to_ms"] <= serves_ms, outage)
+                self.assertEqual(data(node.admin, "history/2")["outages"], [outage])
+                self.assertEqual(data(node.admin, "history/4")["outages"], [])
 
 
 class SettingsTest(unittest.TestCase):
@@ -173,6 +259,10 @@ class PageTest(unittest.TestCase):
         own = r"http://127\.0\.0\.1:\d+/(console/.*)?|data:.*|about:blank"
         self.assertEqual([url for url in self.page.urls if not re.fullmatch(own, url)], [])
 
+    def shoot(self, name):
+        if folder := os.environ.get("DYNO_SCREENSHOTS"):
+            self.page.screenshot(os.path.join(folder, name + ".png"))
+
     def check_looks(self, name, url):
         """Each page, light and dark, at a desk and on a phone."""
         page = self.page
@@ -184,9 +274,8 @@ class PageTest(unittest.TestCase):
                 self.assertEqual(page.run(STICKING_OUT), [], (path, width))
                 paper = page.run("getComputedStyle(document.body).backgroundColor")
                 self.assertEqual(int(re.findall(r"\d+", paper)[0]) > 128, scheme == "light")
-                if folder := os.environ.get("DYNO_SCREENSHOTS"):
-                    words = (name, path.partition("/")[0] or "overview", width, scheme)
-                    page.screenshot(os.path.join(folder, "%s-%s-%d-%s.png" % words))
+                words = (name, path.partition("/")[0] or "overview", width, scheme)
+                self.shoot("%s-%s-%d-%s" % words)
             self.assertNotRegex(page.texts("main")[0], "undefined|NaN|null|\\[object|false")
             self.assertEqual(page.texts("main img, main script"), [])
 
@@ -196,7 +285,10 @@ class PageTest(unittest.TestCase):
     def test_a_ring(self):
         with local_ring.Ring(racks=2, nodes=2, place=name_evil) as ring:
             self.check_a_whole_ring(ring)
+            self.check_a_phone(ring)
+            self.check_wrong_addresses(ring)
             self.check_why_it_is_slow(ring)
+            self.check_who_ran_a_script(ring)
             self.check_a_node_that_is_down(ring)
             recording = console_mock.record(url_of(ring.nodes[0].admin).rstrip("/"))
             self.check_looks("down", url_of(ring.nodes[0].admin))
@@ -213,7 +305,7 @@ class PageTest(unittest.TestCase):
         page.await_text("All 4 nodes are normal", "h1")
         page.await_text("Keys 1,500 in each of 2 racks", ".tile")
         page.await_text("of 200 MiB", ".nodes")
-        self.assertRegex(self.row_of(last), r"Normal for \d+ \w+ \d\.\d.* of 200 MiB")
+        self.assertRegex(self.row_of(last), r"Normal for \d+ \w+ 50% \d\.\d.* of 200 MiB")
         self.assertIn(EVIL, self.row_of(last))
         self.assertEqual(len(page.texts(".range")), 4)
         page.await_text("Fewer than three racks", ".review")
@@ -230,6 +322,40 @@ class PageTest(unittest.TestCase):
         self.assertRegex(page.texts(".plot")[0], r"^0 [\d.]+k? [\d.]+k? \d\d:\d\d \d\d:\d\d")
         page.click("[data-action=span][value='3600']")
         self.assertEqual(page.texts("[aria-pressed=true]"), ["1 hour"])
+
+    def check_a_phone(self, ring):
+        page = self.page
+        page.set_screen(browser.PHONE)
+        page.open(url_of(ring.nodes[0].admin))
+        page.await_text("Requests per second", ".chart")
+        self.assertEqual(page.texts(".range"), ["50%"] * 4)
+        for _ in range(2):
+            page.tap(".plot", 0.98)
+            page.await_text(":", ".pointer")
+            self.assertRegex(page.texts("figcaption")[0], r"^Requests per second \d")
+            self.shoot("tapped")
+            page.tap(".plot", 0.5)
+            ring.await_true("it is hidden", lambda: page.texts(".pointer") == [])
+        page.set_screen()
+
+    def check_wrong_addresses(self, ring):
+        nodes = ["node/" + number for number in ("99999", "4", "-1", "1.5", "x", "")]
+        for path in (*nodes, "nowhere"):
+            self.page.open(url_of(ring.nodes[0].admin, "#/" + path))
+            self.page.await_text("No such node" if path in nodes else "No such page", "h1")
+            self.assertEqual(self.page.texts(".failure"), [""])
+
+    def check_who_ran_a_script(self, ring):
+        page, receiver, owner = self.page, ring.nodes[0], ring.nodes[1]
+        [key] = ring.keys_of(owner, 1)
+        with ring.client(receiver) as client:
+            client.must("CLIENT", "CONSISTENCY", "WRITE", "DC_ONE")
+            client.must("CLIENT", "CONSISTENCY", "READ", "DC_ONE")
+            client.must("EVAL", "for i = 1, 3e7 do end", 1, key)
+            sender = re.search(r" addr=(\S+)", client.must("CLIENT", "INFO").decode())[1]
+        told = "%s %s through %s" % (address(owner), sender, address(receiver))
+        page.await_text(told, "tr")
+        self.assertEqual([told in row for row in page.texts("tr") if "3e7" in row], [True])
 
     def check_why_it_is_slow(self, ring):
         page, first, last = self.page, ring.nodes[0], ring.nodes[-1]
@@ -274,7 +400,7 @@ class PageTest(unittest.TestCase):
         page.await_text("3 of 4 nodes are normal", "h1")
         self.assertRegex(self.row_of(dead), "Down for .* No figures: the node is down 7 writes")
         self.assertIn("without 1 node", page.texts(".tile")[0])
-        self.assertEqual(page.texts(".range.bad"), [address(dead) + " down"])
+        self.assertEqual(page.texts(".range.bad"), [address(dead) + " 50% down"])
         marks = page.run("[...document.querySelectorAll('.mark')].map(each => each.title)")
         marks = "\n".join(marks).splitlines()
         self.assertIn(address(dead) + " is down", marks)
@@ -311,8 +437,8 @@ class PageTest(unittest.TestCase):
     def check_spares(self, recording):
         """One is down in a complete rack, and one is the first node of a new rack."""
         nodes = recording["overview"]["nodes"]
-        down = dict(nodes[-1], number=4, rack=nodes[0]["rack"], ranges=[])
-        new = dict(nodes[0], number=5, rack="new", ranges=[])
+        down = dict(nodes[-1], number=4, rack=nodes[0]["rack"], ranges=[], next_ranges=[])
+        new = dict(nodes[0], number=5, rack="new", ranges=[], next_ranges=[])
         new["figures"] = dict(new["figures"], keys=0)
         keys = nodes[0]["figures"]["keys"] + nodes[1]["figures"]["keys"]
         nodes += [down, new]
@@ -320,6 +446,86 @@ class PageTest(unittest.TestCase):
             self.page.open(mock.url)
             self.page.await_text("4 of 6 nodes are normal", "h1")
             self.assertIn("Keys {:,} in each of 2 racks".format(keys), self.page.texts(".tile"))
+
+    def test_a_join_and_a_spare(self):
+        page = self.page
+        with ChangingRing(racks=3, options=["--ring-move-rate=20kb"]) as ring:
+            first = ring.nodes[0]
+            with ring.client(first) as client:
+                client.pipeline([("SET", "key%d" % i, os.urandom(500)) for i in range(6000)])
+            joiner, spare = ring.join("rack0", "rack3")
+            page.open(url_of(first.admin))
+
+            def shows_progress():
+                return re.search(r" 50% [1-9]\d?% copied", " ".join(page.texts(".range.busy")))
+
+            ring.await_true("the joiner has a bar", shows_progress)
+            bars = [bar.split()[0] for bar in page.texts(".range.busy")]
+            self.assertEqual(bars, [address(joiner)])
+            self.assertEqual(len(page.texts(".range.good")), 3)
+            tasks = [task.partition(":")[0] for task in page.texts(".task")]
+            self.assertEqual(tasks, ["Change of the ring", "Copy of 127.0.0.1"])
+            self.assertRegex(self.row_of(joiner), "Joining .*0% → 50%")
+            self.check_looks("join", url_of(first.admin))
+
+            ring.call(joiner, "CONFIG", "SET", "ring.move_rate", 0)
+            ring.await_changed()
+            page.open(url_of(first.admin))
+            page.await_text("All 5 nodes are normal", "h1")
+            advice = "is a spare, and has no keys. RING PLAN ADD RACK dc0:rack3 makes it a replica."
+            self.assertEqual(page.texts(".findings li"), [address(spare) + " " + advice])
+            self.assertNotIn("!", page.run("document.title"))
+            self.assertIn("Spare", self.row_of(spare))
+
+    def test_behind_says_why_it_stops_growing(self):
+        page = self.page
+        with local_ring.Ring(racks=3, options=local_ring.FEW_HINTS) as ring:
+            first, second, dead = ring.nodes
+            ring.kill(dead)
+            ring.await_nodes_up(first, 2)
+            ring.call(first, "SET", "key", "missed")
+            page.open(url_of(first.admin))
+            page.await_text("is 1 write behind.", ".findings")
+            self.assertNotIn("counted", page.texts("main")[0])
+            ring.kill(second)
+            ring.start(second)
+            ring.await_normal([first, second])
+            page.await_text("have restarted since, is not counted", ".findings")
+            with ring.client(first) as client:
+                client.pipeline([("SET", "key%d" % i, os.urandom(4000)) for i in range(2000)])
+            page.await_text("are no longer kept or counted: it will compare", ".findings")
+            page.await_text("writes are no longer counted", ".tile")
+            page.await_text(address(dead) + " has missed too many writes to keep", ".events")
+            self.shoot("behind")
+
+    def test_keys_that_look_alike(self):
+        shown = {
+            "ab": "ab",
+            "a b": '"a b"',
+            "a  b": r"a\x20\x20b",
+            " ab": r"\x20ab",
+            "ab ": r"ab\x20",
+            "a\tb": r"a\x09b",
+            r"a\x09b": r"a\\x09b",
+            "a\u00a0b": r"a\u{a0}b",
+            "a\u200bb": r"a\u{200b}b",
+            "a\u202eb": r"a\u{202e}b",
+            "ab\ufe0f": r"ab\u{fe0f}",
+            "\ufeffab": r"\u{feff}ab",
+            "\u00e9": "\u00e9",
+            "e\u0301": r"e\u{301}",
+            '"a b"': r'"\"a b\""',
+            "": '""',
+        }
+        with local_ring.Ring(racks=1) as ring:
+            with ring.client(ring.nodes[0]) as client:
+                client.pipeline([("SET", key.encode(), "v") for key in shown])
+            self.page.open(url_of(ring.nodes[0].admin, "#/slow"))
+            self.page.await_text("Show 8 more", ".more")
+            self.page.click(".more button")
+            names = self.page.texts(".pair:has(.memory) section + section .lead code")
+            self.assertCountEqual(names[: len(shown)], shown.values())
+            self.shoot("alike")
 
     def test_alone(self):
         port = free_port()
