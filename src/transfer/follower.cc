@@ -8,8 +8,8 @@
 #include "engine/execution/blocking.h"
 #include "src/clients/client_home.h"
 #include "src/os/named_thread.h"
-#include "src/transfer/import_record.h"
 #include "src/stats/audit_log.h"
+#include "src/transfer/import_record.h"
 #include "src/transfer/live_import.h"
 
 namespace dyno {
