@@ -152,9 +152,9 @@ void Log::write_line(LogLevel level, std::string text) const {
     const bool is_lost = !send_to_syslog(config_, level, text);
     if (is_lost && !backlog.has_lost_syslog) {
       const std::string why = std::strerror(errno);
+      const LogField fields[] = {{"socket", config_.syslog_socket.get()}, {"reason", why}};
       text += '\n' + line(config_.format.load(), LogLevel::kWarning, unix_time_us(),
-                          "syslog does not take lines",
-                          {{"socket", config_.syslog_socket.get()}, {"reason", why}});
+                          "syslog does not take lines", fields);
     }
     backlog.has_lost_syslog = is_lost;
   }
