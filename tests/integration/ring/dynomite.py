@@ -11,7 +11,7 @@ import urllib.request
 import drop_in
 import resp_client
 from server_process import ServerProcess, free_port
-from tally import PATIENCE, require, same, until
+from tally import PATIENCE, heavy, require, same, until
 
 SEEDS_PATH = "/REST/v1/admin/get_seeds"
 
@@ -131,11 +131,11 @@ def listed_seeds_with_several_tokens(folder):
 
 
 class Florida(http.server.BaseHTTPRequestHandler):
-    """Fails once, as a sidecar does that is still starting."""
+    """It is not ready at first, and then knows no nodes for a while."""
 
     def do_GET(self):
         self.server.asked += 1
-        body = self.server.seeds.encode()
+        body = self.server.seeds.encode() if self.server.asked > 5 else b""
         self.send_response(200 if self.path == SEEDS_PATH and self.server.asked > 1 else 503)
         self.send_header("Content-Length", len(body))
         self.end_headers()
@@ -145,13 +145,17 @@ class Florida(http.server.BaseHTTPRequestHandler):
         pass
 
 
-def seeds_from_florida_and_a_hash_tag(folder):
-    nodes = [Node("r1", 1000000000), Node("r1", 2000000000, 3000000000)]
+def start_florida(folder, nodes):
     florida = folder.enter_context(http.server.HTTPServer(("127.0.0.1", 0), Florida))
     florida.asked, florida.seeds = 0, "|".join(node.seed() for node in nodes)
     threading.Thread(target=florida.serve_forever, daemon=True).start()
     folder.callback(florida.shutdown)
-    url = "http://127.0.0.1:%d" % florida.server_port
+    return florida, "http://127.0.0.1:%d" % florida.server_port
+
+
+def seeds_from_florida_and_a_hash_tag(folder):
+    nodes = [Node("r1", 1000000000), Node("r1", 2000000000, 3000000000)]
+    florida, url = start_florida(folder, nodes)
     more = "  dyn_seed_provider: florida_provider\n  hash_tag: '{}'\n"
     env = {"DYNOMITE_FLORIDA_IP": "127.0.0.1", "DYNOMITE_FLORIDA_PORT": str(florida.server_port)}
     nodes[0].launch(folder, more, env=env)
@@ -167,6 +171,20 @@ def seeds_from_florida_and_a_hash_tag(folder):
         require(done.returncode == 0 and "only a start asks Florida" in done.stderr, done.stderr)
         require("three racks" not in done.stderr, done.stderr)
     same(florida.asked, 0)
+
+
+@heavy
+def a_florida_without_seeds_stops_the_start(folder):
+    _, url = start_florida(folder, [])
+    reasons = {url + SEEDS_PATH: "the list is empty", url + "/x": "503"}
+    reasons["http://127.0.0.1:%d" % free_port()] = "refused"
+    nodes = {wrong: Node("r1", 0) for wrong in reasons}
+    for wrong, node in nodes.items():
+        node.launch(folder, "", "--florida-url", wrong)
+    for wrong, node in nodes.items():
+        same(node.process.wait(30 + PATIENCE), 1)
+        said = folder.said(node.process)
+        require(wrong in said and reasons[wrong] in said, said)
 
 
 def a_single_node_has_a_map_and_figures(folder):
@@ -219,6 +237,7 @@ def the_servers_of_a_rack_are_imported(folder):
 CASES = [
     listed_seeds_with_several_tokens,
     seeds_from_florida_and_a_hash_tag,
+    a_florida_without_seeds_stops_the_start,
     a_single_node_has_a_map_and_figures,
     the_servers_of_a_rack_are_imported,
 ]
