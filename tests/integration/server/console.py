@@ -95,7 +95,8 @@ class FiguresTest(unittest.TestCase):
                 client.pipeline([("SET", keys[0], 1), ("RENAME", *keys)])
                 client.pipeline([("MULTI",), *[("INCR", key) for key in keys], ("EXEC",)])
                 figures = data(ring.nodes[1].admin, "overview")["nodes"][0].get("figures", {})
-                named = {name for name, rate in figures.items() if ":" in name and rate > 0}
+                kinds = "split:", "crossing:"
+                named = {name for name, rate in figures.items() if name.startswith(kinds) and rate}
                 return named == {"split:MGET", "crossing:RENAME", "crossing:EXEC"}
 
             ring.await_true("they are named", are_named)
@@ -133,7 +134,7 @@ class PastTest(unittest.TestCase):
             self.assertLess(seen(first)["since_ms"], paused_ms + 250)
             self.assertGreater(seen(first)["since_ms"], paused_ms - 3000)
             time.sleep(3)
-            resumed_ms = time.time() * 1000
+            resumed_ms = int(time.time() * 1000)
             ring.resume(paused)
             for observer in ring.nodes:
                 ring.await_true("it is back", lambda each=observer: "figures" in seen(each))
@@ -142,7 +143,7 @@ class PastTest(unittest.TestCase):
     def test_new_processes_have_the_whole_past(self):
         """One node restarts, one has left, and one joins, while no console is open."""
         with ChangingRing(racks=2, nodes=2) as ring:
-            first, _, restarted, left = ring.founders
+            first, second, restarted, left = ring.founders
             for node in restarted, left:
                 with ring.client(node) as client:
                     client.pipeline([("NOSUCH",)] * 1000)
@@ -151,8 +152,9 @@ class PastTest(unittest.TestCase):
             ring.stop(left)
             ring.kill(restarted)
             killed_ms = time.time() * 1000
-            ring.await_nodes_up(first, 2)
-            data(first.admin, "overview")
+            for node in first, second:  # Or they may miss an outage of under a second.
+                ring.await_nodes_up(node, 2)
+                data(node.admin, "overview")
             started_ms = time.time() * 1000
             ring.start(restarted)
             ring.await_normal(ring.nodes)
@@ -178,7 +180,7 @@ class SettingsTest(unittest.TestCase):
         def place(node, number):
             node.command = ["env", "DYNO_RING_NODE=name%d" % number]
 
-        with local_ring.Ring(racks=2, place=place) as ring:
+        with local_ring.Ring(racks=2, place=place, options=local_ring.WITH_SECRET) as ring:
             first, last = ring.nodes
             secrets = ("admin.password", "a", "import.password", "b", "requirepass", "c")
             with ring.client(last) as client:
@@ -473,7 +475,8 @@ class PageTest(unittest.TestCase):
             page.open(url_of(first.admin))
             page.await_text("All 5 nodes are normal", "h1")
             advice = "is a spare, and has no keys. RING PLAN ADD RACK dc0:rack3 makes it a replica."
-            self.assertEqual(page.texts(".findings li"), [address(spare) + " " + advice])
+            findings = set(page.texts(".findings li")) - set(page.texts(".review li"))
+            self.assertEqual(list(findings), [address(spare) + " " + advice])
             self.assertNotIn("!", page.run("document.title"))
             self.assertIn("Spare", self.row_of(spare))
 

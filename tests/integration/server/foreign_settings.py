@@ -107,8 +107,9 @@ def flags_as_lists_of_containers_have_them(folder):
         (["--requirepass", '"a"'], '"a"'),
     ):
         port = free_port()
-        start(folder, port, "--port", port, *words)
+        process = start(folder, port, "--port", port, *words)
         same(call(port, "PING", password=[password]), b"PONG")
+        folder.stop(process)
 
 
 CASES = [

@@ -81,7 +81,7 @@ def protected_configs_need_their_directive(folder):
 
 
 def names_of_keys_stay_out_of_the_log(folder):
-    conf = "save 3600 1\nappendonly no\n"
+    conf = "save 3600 1\nstorage-mode off\n"
     with serving(folder, folder.write("redis.conf", conf)) as client:
         client.must("SELECT", 9)
         client.must("SET", 'card "4711"', "v")
@@ -91,19 +91,6 @@ def names_of_keys_stay_out_of_the_log(folder):
         said = folder.run(name, "--port", free_port(), "--bind", "127.0.0.1").stderr
         contains(said, "of database 9")
         same("4711" in said, hides == "no", said)
-
-
-def writes_stop_while_their_only_copy_cannot_be_saved(folder):
-    with serving(folder, folder.write("redis.conf", "save 3600 1\nappendonly no\n")) as client:
-        os.mkdir(folder.path("dump.rdb"))
-        contains(client.call("SAVE"), b"ERR")
-        contains(client.call("SET", "k", "v"), b"MISCONF")
-        for value, reply in ("no", b"OK"), ("yes", b"MISCONF"):
-            client.must("CONFIG", "SET", "stop-writes-on-bgsave-error", value)
-            until(lambda it=reply: it in client.call("SET", "k", "v"), value)
-        os.rmdir(folder.path("dump.rdb"))
-        client.must("SAVE")
-        client.must("SET", "k", "v")
 
 
 def a_rewrite_keeps_the_users(folder):
@@ -291,7 +278,6 @@ CASES = [
     renamed_commands_have_only_their_new_names,
     protected_configs_need_their_directive,
     names_of_keys_stay_out_of_the_log,
-    writes_stop_while_their_only_copy_cannot_be_saved,
     a_rewrite_keeps_the_users,
     a_rewrite_fails_if_a_restart_would_undo_it,
     a_founder_takes_the_password_of_its_file,

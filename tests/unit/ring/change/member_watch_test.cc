@@ -1,4 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
+//
+// What keeps a document from being proposed.
 #include "ring/change/member_watch.h"
 
 #include <doctest/doctest.h>
