@@ -163,7 +163,7 @@ class ConfigAsTypedTest(unittest.TestCase):
                          ("", ""))
         self.assertEqual(again, tomllib.loads(shown))
         self.assertEqual(run("--print-config", *words).stdout, run("--print-config").stdout)
-        wrong = run("--show-config", "--hz=0")
+        wrong = run("--show-config", "--hz=often")
         self.assertEqual((wrong.returncode, wrong.stdout), (2, ""))
 
     def test_secrets_leave_the_process_list(self):

@@ -54,8 +54,10 @@ def configuration_is_valid_with_and_without_its_examples(server, bench, folder):
     text = (PACKAGING / "dyno.toml.in").read_text()
     uncommented, count = re.subn(r"^# (\w+ = )", r"\1", text, flags=re.MULTILINE)
     require(count > 5, "the examples are found")
+    (folder / "dyno").mkdir()
+    (folder / "dyno/peer-secret").write_text("s" * 64)
     for each in text, uncommented:
-        (folder / "tried.toml").write_text(each)
+        (folder / "tried.toml").write_text(each.replace("@sysconfdir@", str(folder)))
         said = output(server, "--check-config", "--config", folder / "tried.toml")
         same(said, "configuration ok\n")
 

@@ -20,6 +20,7 @@ from slow_disk import lose_power, slow_syncs, volatile_logs
 from tally import PATIENCE, Skip, heavy, require, same, until
 
 GONE = (OSError, resp_client.Closed)
+UNHELD = "--storage-await-write=no"  # The write that meets a full disk is answered.
 
 
 class DurableRing(DiskRing):
@@ -441,7 +442,7 @@ def two_disks_are_full(fsync):
 
 def the_only_disk_of_a_data_center_is_full():
     """With ring.failover = all, the other data center runs its writes."""
-    with ring("everysec", "dc_one", ["--ring-failover=all"], racks=1, dcs=2) as two:
+    with ring("everysec", "dc_one", ["--ring-failover=all", UNHELD], racks=1, dcs=2) as two:
         full, other = two.nodes
         limit_files(full, 1)
         with two.client(full) as client:
@@ -472,7 +473,7 @@ def hint_files(node):
 
 def hints_on_disk(trouble=None, count=6000):
     """A stopped node misses more than memory keeps for it, and gets all of it afterwards."""
-    with ring("everysec", "dc_one", ["--ring-hint-limit=1mb"]) as three:
+    with ring("everysec", "dc_one", ["--ring-hint-limit=1mb", UNHELD]) as three:
         one, _, away = three.nodes
         disk = shutil.disk_usage(three.directory)
         if disk.free < disk.total / 9:
