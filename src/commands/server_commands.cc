@@ -76,6 +76,9 @@ void shutdown(Context& c) {
   if (has("SAVE") && !has("FORCE") && (storage == nullptr ? !writes_rdb : !storage->may_end())) {
     return c.error(kShutdownError);
   }
+  if (!has("NOSAVE") && !has("FORCE") && storage != nullptr && storage->must_stay()) {
+    return c.error(kShutdownError);
+  }
   server_of(c).log().write(LogLevel::kNotice, "shutdown asked for",
                            {{"client", client.facts.address}});
   if (writes_rdb) return save_and_shut_down(c, has("NOW"), has("FORCE"));

@@ -190,9 +190,9 @@ bool Server::load_files() {
 }
 
 bool Server::save_at_end() {
-  if (skips_last_save_.exchange(false) || exit_code_.load() != 0 || !transfers_->saves_at_end()) {
-    return true;
-  }
+  if (skips_last_save_.exchange(false) || exit_code_.load() != 0) return true;
+  if (disks_.storage() != nullptr && disks_.storage()->must_stay()) return false;
+  if (!transfers_->saves_at_end()) return true;
   const auto outcome = std::make_shared<std::promise<std::string>>();
   std::future<std::string> saved = outcome->get_future();
   std::string error = transfers_->saver().save(

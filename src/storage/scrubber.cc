@@ -25,6 +25,7 @@ constexpr int64_t kLookEveryUs = kSecondUs / 2;
 constexpr int64_t kRestPerWork = 9;
 constexpr int64_t kBackoffMinUs = 5 * kSecondUs;
 constexpr int64_t kBackoffMaxUs = 3600 * kSecondUs;
+constexpr char kIsTooSoon[] = "the last attempt was not long ago";
 // The ring is asked for a sixteenth of the values on disk at most, within these bounds: while the
 // disk fails, all that it sends stays in memory.
 constexpr size_t kReplacedShare = 16;
@@ -80,6 +81,11 @@ void Scrubber::tell(std::string* figure, const std::string& text, std::string_vi
 bool Scrubber::is_stopping() const {
   const std::lock_guard lock(mutex_);
   return stopping_;
+}
+
+std::string Scrubber::obstacle_to_stop() const {
+  const Figures now = figures();
+  return is_alone() && !now.damage.empty() && now.obstacle != kIsTooSoon ? now.obstacle : "";
 }
 
 bool Scrubber::rest(int64_t duration_us) {
@@ -184,7 +190,7 @@ std::string Scrubber::mend(const std::string& damage) {
   // Waiting spares the clients nothing if their writes are refused anyway.
   const int64_t wait_us = is_stopping() ? 0 : writes_.has_failed() ? kBackoffMinUs : backoff_us_;
   if (monotonic_us() < rewritten_us_ + wait_us) {
-    return "the last attempt was not long ago" + (failure_.empty() ? "" : ": " + failure_);
+    return kIsTooSoon + (failure_.empty() ? "" : ": " + failure_);
   }
   if (std::string why = salvages() ? "" : find_unreadable(); !why.empty()) {
     return is_alone() ? why + "; storage.salvage gives up such values" : why;

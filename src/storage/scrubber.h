@@ -60,6 +60,8 @@ class Scrubber {
   // For any failure of the store, even before start().
   void note_failure(const std::string& why);
   [[nodiscard]] Figures figures() const;
+  // Why stop() could not mend a damage that no replica makes up for either. Mostly empty.
+  [[nodiscard]] std::string obstacle_to_stop() const;
 
  private:
   void run(const std::function<bool()>& is_all_read);

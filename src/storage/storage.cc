@@ -291,6 +291,16 @@ bool Storage::has_replicas() const {
   return !is_alone() && !context_.ring->topology()->is_single_replica();
 }
 
+bool Storage::must_stay() const {
+  const std::string obstacle = scrubber_->obstacle_to_stop();
+  if (obstacle.empty()) return false;
+  context_.log.write(LogLevel::kWarning,
+                     "staying, since a damaged file is not mended, and a restart would lose its "
+                     "data; SHUTDOWN NOSAVE ends the node anyway",
+                     {{"obstacle", obstacle}});
+  return true;
+}
+
 bool Storage::may_end() {
   if (!is_sound()) return false;
   const std::string why =

@@ -106,6 +106,8 @@ class Storage {
   // Whether the process may end without a loss. Waits for a sync, and reads all data files if no
   // replica could mend them, unless the process is told to end meanwhile.
   [[nodiscard]] bool may_end();
+  // Whether it is known already that only this process has some of the data. Logs why.
+  [[nodiscard]] bool must_stay() const;
   // Whether the next start would find all data, as far as is known.
   [[nodiscard]] bool is_sound() const {
     return !log_->is_failing() && scrubber_->figures().damage.empty();

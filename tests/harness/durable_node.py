@@ -18,6 +18,7 @@ from tally import PATIENCE, require, until
 
 SERVER = []  # The command line of the server under test.
 NOT_SAVED = 3  # The exit code of a node whose disk fails.
+STAYS = "staying, since a damaged file"
 
 
 def is_orderly_end(code, log):
@@ -48,6 +49,9 @@ class Node:
         alive = self.process is not None and self.process.poll() is None
         if kind is None and alive:
             self.process.send_signal(signal.SIGTERM)
+            until(lambda: self.process.poll() is not None or STAYS in self.log(), "it reacts")
+            if self.process.poll() is None:
+                self.shut_down("NOSAVE", code=NOT_SAVED)
             code = self.process.wait(PATIENCE)
             text = self.log()
             shutil.rmtree(self.root, ignore_errors=True)
@@ -138,9 +142,9 @@ class Node:
         self.kill()
         self.start()
 
-    def shut_down(self, code=0):
+    def shut_down(self, *words, code=0):
         with self.client() as client:
-            client.send("SHUTDOWN")
+            client.send("SHUTDOWN", *words)
             client.read_until_closed(timeout=PATIENCE)
         found = self.process.wait(PATIENCE)
         require(found == code, "SHUTDOWN ended with %d:\n%s" % (found, self.log()))

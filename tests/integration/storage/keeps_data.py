@@ -5,6 +5,7 @@ procedures of Redis."""
 
 import glob
 import os
+import resource
 import shutil
 import threading
 
@@ -62,6 +63,16 @@ class DefaultTest(KeepTest):
                 node.kill()
                 writer.join()
                 self.assertIn(int(node.start().must("GET", "n") or 0) - counts[-1], (0, 1))
+
+    def test_nor_does_a_shutdown_on_a_full_disk(self):
+        with PlainDyno() as node, node.client() as client:
+            client.must("SET", "first", os.urandom(100_000))
+            resource.prlimit(node.process.pid, resource.RLIMIT_FSIZE, (50_000, 50_000))
+            client.send("SET", "second", 1)
+            await_true("it fails", lambda: node.info()["storage_failing_since"] != "0")
+            self.assertEqual(node.stop(), 3)
+            self.assertRaises((Closed, OSError), client.read)
+            self.assertEqual(keys_of(node.start()), [b"first"])
 
     def test_a_directory_that_cannot_be_had_stops_the_start_with_both_remedies(self):
         remedies = ".*--dir DIRECTORY.*--storage-mode off"

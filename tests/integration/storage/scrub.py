@@ -205,7 +205,7 @@ class ScrubTest(unittest.TestCase):
             compact(node, client)
             self.assertEqual(node.info()["aof_last_bgrewrite_status"], "err")
             await_info(node, "storage_is_damaged", "1")
-            node.shut_down(code=durable_node.NOT_SAVED)
+            node.shut_down("NOSAVE", code=durable_node.NOT_SAVED)
 
     def test_compaction_that_meets_damage_has_it_mended_and_no_write_is_lost(self):
         with filled() as (node, client), node.client() as writer:
@@ -254,6 +254,21 @@ class ScrubTest(unittest.TestCase):
             switch.unlink()
             await_info(node, "storage_is_damaged", "0")
             self.check_restart(node, gone=[3])
+
+    def test_it_stays_while_memory_has_the_only_sound_copy(self):
+        with faulty(NO_ROOM) as (switch, heeding), filled(heeding) as (node, client):
+            switch.touch()
+            self.damage(node)
+            scrub(client)
+            await_info(node, "storage_damage_obstacle", "no room")
+            self.assertRegex(str(client.call("SHUTDOWN")), "Errors trying")
+            node.process.terminate()
+            node.await_true("it says so", lambda: node.log().count(durable_node.STAYS) == 2)
+            check_values(self, node)
+            switch.unlink()
+            await_info(node, "storage_is_damaged", "0")
+            node.shut_down()
+            self.check_restart(node)
 
     @heavy
     def test_meanwhile_it_forgets_neither_the_damage_nor_the_last_sound_copy(self):
