@@ -31,6 +31,7 @@ planted_ring_dep = declare_dependency(
 tested_deps = [config_dep, planted_ring_dep]
 
 ring_store_sources = files(
+  '../src/peers/feature_support.cc',
   '../src/peers/foreign_keys.cc',
   '../src/peers/key_indexes.cc',
   '../src/peers/ring_store.cc',

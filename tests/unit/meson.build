@@ -246,7 +246,6 @@ program_parts = static_library(
     '../../src/os/spare_time.cc',
     '../../src/peers/cluster_map.cc',
     '../../src/peers/collector.cc',
-    '../../src/peers/feature_support.cc',
     '../../src/peers/link_proof.cc',
     '../../src/peers/node_locks.cc',
     '../../src/peers/request_text.cc',
