@@ -72,11 +72,11 @@ void add_peer_rows(std::vector<ConfigRow>& rows, Config::Peer& peer) {
         .fallback = "127.0.0.1:8101",
         .text = &peer.listen,
         .doc = "Address for the other nodes, as host:port. Beyond loopback it needs "
-               "peer.secret, or peer.encrypt = all. Not opened by a single node."},
+               "peer.secret, or TLS on all links. Not opened by a single node."},
        secret("peer.secret", "peer-secret", peer.secret,
               "What nodes prove to know when they connect: at least 16 random characters, the same "
               "on all nodes. It never crosses the network. A ring with a password needs it, or "
-              "peer.encrypt = all."),
+              "TLS on all links (peer.encrypt)."),
        file("peer.secret_file", "peer-secret-file", peer.secret_file,
             "File with that secret, in place of peer.secret. CONFIG SET reloads the file, even if "
             "its name is unchanged."),

@@ -123,7 +123,7 @@ TEST_CASE("CONFIG GET takes globs, old names and dotted names") {
   CHECK(f.get("client.timeout") == "0");
   CHECK(f.get("maxmemory_policy") == "noeviction");
   const std::string_view dotted[] = {"log.*"};
-  CHECK(f.table.get(dotted).size() == 7);
+  CHECK(f.table.get(dotted).size() == 9);
   const std::string_view all[] = {"*"};
   CHECK(f.table.get(all).size() > 40);
 }
