@@ -14,9 +14,16 @@
 namespace dyno {
 namespace {
 
+// Users who may read settings, as for monitoring, would get around their rules with these.
+constexpr std::string_view kWriteOnlySettings[] = {"peer.secret", "peer.previous_secret",
+                                                   "client.rename_commands"};
+
 void config_get(Context& c) {
   const ConfigTable& table = server_of(c).config_table();
-  const std::vector<ConfigTable::Pair> found = table.get(c.args.subspan(2));
+  std::vector<ConfigTable::Pair> found = table.get(c.args.subspan(2));
+  std::erase_if(found, [&](const ConfigTable::Pair& pair) {
+    return std::ranges::count(kWriteOnlySettings, table.name_in_file(pair.first)) != 0;
+  });
   c.reply.map(found.size());
   for (const auto& [name, value] : found) {
     c.reply.bulk(name);

@@ -71,6 +71,17 @@ def renamed_commands_have_only_their_new_names(folder):
         contains(done.stderr, expected)
 
 
+def config_get_shows_no_way_around_the_rules(folder):
+    conf = "rename-command FLUSHALL hush\n"
+    with serving(folder, folder.write("redis.conf", conf)) as client:
+        for name in "peer-secret", "peer-previous-secret":
+            client.must("CONFIG", "SET", name, "hush" * 4)
+        for name in "*", "*.*", "PEER-SECRET", "peer.previous_secret", "rename-commands":
+            shown = str(client.must("CONFIG", "GET", name, "port"))
+            contains(shown, str(client.port))
+            require("hush" not in shown, "CONFIG GET %s shows no secret" % name)
+
+
 def protected_configs_need_their_directive(folder):
     for conf, is_allowed in ("", False), ("no", False), ("local", True), ("yes", True):
         name = folder.write("redis.conf", "enable-protected-configs " + conf if conf else "save ''")
@@ -276,6 +287,7 @@ def other_machines_get_nothing_from_a_dynomite_yml(folder):
 
 CASES = [
     renamed_commands_have_only_their_new_names,
+    config_get_shows_no_way_around_the_rules,
     protected_configs_need_their_directive,
     names_of_keys_stay_out_of_the_log,
     a_rewrite_keeps_the_users,
