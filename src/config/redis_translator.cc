@@ -50,6 +50,15 @@ std::filesystem::path redis_dir(const Config& config, const ConfigPlaces& places
   return places.contains("storage.path") ? config.storage.path.get() : "";
 }
 
+bool has_entry(const std::filesystem::path& folder, std::string_view name) {
+  std::error_code unreadable;
+  return exists(folder / name, unreadable);
+}
+
+std::string rdb_name(const Config& config) {
+  return config.rdb.filename.empty() ? std::string(kRdbFilenameDefault) : config.rdb.filename.get();
+}
+
 }  // namespace
 
 bool RedisTranslator::takes_flag(std::string_view name) {
@@ -197,7 +206,7 @@ Translation RedisTranslator::end_all(const Config& config, const ConfigPlaces& p
     out.set(path.place, path.name, absolute(redis_dir(config, places) / path.text, unknown_cwd));
   }
   choose_persistence(config, places, out);
-  choose_directory(config, places, out);
+  check_choice_of_file(config, places, choose_directory(config, places, out), out);
   check_files_left_unread(config, places, out);
   if (config.client.listen.empty() && config.client.tls_listen.empty()) {
     out.refuse(places.at("client.listen"), "port",
@@ -238,20 +247,36 @@ void RedisTranslator::choose_persistence(const Config& config, const ConfigPlace
 }
 
 // There are two defaults, and a flag that comes or goes must not lead away from the data.
-void RedisTranslator::choose_directory(const Config& config, const ConfigPlaces& places,
-                                       Translation& out) const {
-  if (places.contains("storage.path")) return;
-  const auto has = [](const std::filesystem::path& folder, std::string_view name) {
-    std::error_code unreadable;
-    return exists(folder / name, unreadable);
-  };
+std::string RedisTranslator::choose_directory(const Config& config, const ConfigPlaces& places,
+                                              Translation& out) const {
+  std::string own = config.storage.path.get();
+  if (places.contains("storage.path")) return own;
   const bool is_as_redis = !file_.empty() || (!places.contains("storage.mode") &&
                                               (names_append_only_ || !save_rules_.empty()));
-  const bool is_in_own = has(config.storage.path.get(), "db/CURRENT");
+  const bool saves_as_redis = !file_.empty() || append_only_ || !save_rules_.empty();
   // Other programs have folders of that name, too.
-  const bool is_here = has(".", "db/CURRENT") && (is_as_redis || has(".", kKnownRdbFile));
-  if (is_here == is_in_own ? is_as_redis : is_here) {
-    out.set(file_.empty() ? "as in Redis" : file_, "storage.path", ".");
+  const bool is_here =
+      has_entry(".", "db/CURRENT") && (is_as_redis || has_entry(".", kKnownRdbFile));
+  const bool is_in_own = has_entry(own, "db/CURRENT") ||
+                         (!is_here && !saves_as_redis && has_entry(own, rdb_name(config)));
+  if (is_here == is_in_own ? !is_as_redis : is_in_own) return own;
+  out.set(file_.empty() ? "as in Redis" : file_, "storage.path", ".");
+  return ".";
+}
+
+// Either file may be the stale one, and a copy does not keep their times.
+void RedisTranslator::check_choice_of_file(const Config& config, const ConfigPlaces& places,
+                                           const std::string& folder, Translation& out) const {
+  const bool is_chosen = !file_.empty() || names_append_only_ || places.contains("storage.mode") ||
+                         (save_place_ && config.rdb.save.empty());
+  if (is_chosen || !config.ring.seeds.empty() || !config.ring.join.empty()) return;
+  const std::string rdb = rdb_name(config);
+  if (has_entry(folder, "db/CURRENT") || !has_entry(folder, rdb)) return;
+  for (const std::string& log : {append_dir_, append_file_}) {
+    if (!has_entry(folder, log)) continue;
+    return out.refuse(folder, "it has both " + log + " and " + rdb,
+                      "expected --appendonly yes to load the first, as for a Redis that ran so, or "
+                      "--appendonly no to load the second");
   }
 }
 

@@ -49,7 +49,11 @@ class RedisTranslator {
   [[nodiscard]] bool read_persistence(const RedisDirective& directive, Translation& out);
   [[nodiscard]] bool read_homonym(const RedisDirective& directive, Translation& out);
   void choose_persistence(const Config& config, const ConfigPlaces& places, Translation& out) const;
-  void choose_directory(const Config& config, const ConfigPlaces& places, Translation& out) const;
+  // Returns the storage.path that will hold.
+  std::string choose_directory(const Config& config, const ConfigPlaces& places,
+                               Translation& out) const;
+  void check_choice_of_file(const Config& config, const ConfigPlaces& places,
+                            const std::string& folder, Translation& out) const;
   void check_files_left_unread(const Config& config, const ConfigPlaces& places,
                                Translation& out) const;
 

@@ -31,7 +31,7 @@ def restart(node, *flags):
 
 
 class KeepTest(FileTest):
-    def refusal(self, *flags, folder=None, under=()):
+    def refusal(self, *flags, folder=None, under=(), code=1):
         node = PlainDyno(*flags, folder=folder or self.folder)
         words = node.words()
         node.words = lambda: [*under, *words]
@@ -44,7 +44,7 @@ class KeepTest(FileTest):
             return node.process.poll() is not None
 
         await_true("it ends", has_ended)
-        self.assertEqual(node.process.returncode, 1, node.log())
+        self.assertEqual(node.process.returncode, code, node.log())
         return node.log()
 
 
@@ -121,20 +121,30 @@ class ModeTest(KeepTest):
                 self.assertRegex(self.refusal(*flags), "a cache would hide.*--appendonly yes")
             self.assertEqual(node.start().must("GET", "n"), b"5")
 
-    def test_the_flags_of_redis_do_not_lead_to_another_directory(self):
+    def count_in_default_directory(self, *starts, saves=False):
         def serves():
             with Client(port) as client:
                 return client.call("PING") == b"PONG"
 
         port = free_port()
-        for order in ([], ["--appendonly", "yes"]), (["--appendonly", "yes"], []):
-            with Folder(local_ring.SERVER[0]) as folder:
-                for count, flags in enumerate(order):
-                    process = folder.launch("--port", port, "--admin-listen=", *flags)
-                    folder.await_process(process, serves)
-                    with Client(port) as client:
-                        self.assertEqual(client.must("INCR", "n"), count + 1)
-                    folder.stop(process)
+        with Folder(local_ring.SERVER[0]) as folder:
+            for count, flags in enumerate(starts):
+                process = folder.launch("--port", port, "--admin-listen=", *flags)
+                folder.await_process(process, serves)
+                with Client(port) as client:
+                    self.assertEqual(client.must("INCR", "n"), count + 1)
+                    if saves:
+                        client.must("SAVE")
+                folder.stop(process)
+
+    def test_the_flags_of_redis_do_not_lead_to_another_directory(self):
+        self.count_in_default_directory([], ["--appendonly", "yes"])
+        self.count_in_default_directory(["--appendonly", "yes"], [])
+
+    def test_nor_away_from_the_rdb_file_of_a_cache(self):
+        for later in CACHE, ["--appendonly", "no"]:
+            first = ["--storage-mode=off", "--dbfilename=dump.rdb"]
+            self.count_in_default_directory(first, later, later, saves=True)
 
     def test_a_node_from_a_redis_conf_keeps_its_data_as_a_ring(self):
         conf = self.write(b"appendonly no\nsave 900 1\n", "redis.conf")
@@ -249,6 +259,16 @@ class ProcedureTest(KeepTest):
             shutil.rmtree(node.path("db"))
         self.write(whole + b"junk" + whole, "appendonly.aof")
         self.assertIn("expected a command", self.refusal("--appendonly", "yes"))
+
+    def test_no_default_chooses_between_the_two_files_of_redis(self):
+        self.write(rdb(string_key(b"saved", b"1")))
+        self.write(encode(["SET", "logged", 1]), "appendonly.aof")
+        self.assertRegex(self.refusal(code=2), "--appendonly yes.*--appendonly no")
+        for value, key in ("no", b"saved"), ("yes", b"logged"):
+            with PlainDyno("--appendonly", value, folder=self.folder) as node:
+                self.assertEqual(keys_of(node), [key])
+                self.assertEqual(keys_of(restart(node)), [key])
+            shutil.rmtree(node.path("db"))
 
     def test_an_append_only_file_may_begin_with_a_copy_of_an_rdb_file(self):
         expected = self.save_by_redis()
