@@ -17,7 +17,9 @@
 #include "src/commands/later_reply.h"
 #include "src/config/listen_address.h"
 #include "src/peers/ring_node.h"
+#include "src/server/founder_recall.h"
 #include "src/server/server.h"
+#include "src/stats/audit_log.h"
 #include "src/storage/storage.h"
 
 namespace dyno {
@@ -111,6 +113,20 @@ void recall(Context& c) {
   }
   const std::string why = server_of(c).recall(c.args[2], c.args[3]);
   why.empty() ? c.reply.ok() : c.error("ERR " + why);
+}
+
+void recall_proven(Context& c) {
+  if (c.args[7].empty()) return c.error("CHALLENGE " + recall_challenge());
+  Server& server = server_of(c);
+  if (is_recall_proven(server.config(), {c.args[2], c.args[3], c.args[4], c.args[5]},
+                       {std::string(c.args[6]), std::string(c.args[7])})) {
+    return recall(c);
+  }
+  AuditLog(server.log())
+      .write({.action = "RING RECALL-PROVEN",
+              .from = client_of(c).facts.address,
+              .outcome = AuditOutcome::kDenied});
+  c.error("WRONGPASS expected a proof of this node's peer.secret, or by a certificate of its ring");
 }
 
 void repair(Context& c) {
@@ -266,6 +282,9 @@ const CommandSpec kRows[] = {
     {"RING|RECALL", 4, kAdmin | kDangerous | kNoScript | kNoMulti, {}, kGroup, "7.2.0", "O(1)",
      "Sent by members of a ring to stop its founder, if that has started anew as a single node.",
      "contact address", recall},
+    {"RING|RECALL-PROVEN", 8, kAdmin | kDangerous | kNoScript | kNoMulti | kNoAuth, {}, kGroup,
+     "7.2.0", "O(1)", "RING RECALL with a proof of membership in place of a password.",
+     "contact address dc rack certificates proof", recall_proven},
     {"RING|DESCRIBE", 2, kAny, {}, kGroup, "7.2.0", "O(N) with N the number of nodes",
      "Shows every range of tokens with its owner in each rack.", "", describe_ring},
     {"RING|OWNERS", 3, kAny, {}, kGroup, "7.2.0", "O(N) with N the number of racks",

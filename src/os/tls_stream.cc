@@ -2,6 +2,7 @@
 #include "src/os/tls_stream.h"
 
 #include <openssl/err.h>
+#include <openssl/pem.h>
 #include <openssl/ssl.h>
 #include <openssl/x509v3.h>
 #include <sys/socket.h>
@@ -13,6 +14,7 @@
 #include <utility>
 
 #include "protocol/check.h"
+#include "src/os/tls_signature.h"
 
 namespace dyno {
 namespace {
@@ -88,7 +90,75 @@ std::vector<std::string> uris_of(const X509* certificate) {
   return uris;
 }
 
+template <class Object>
+std::unique_ptr<Object, void (*)(Object*)> openssl_owner(Object* object, void (*release)(Object*)) {
+  DYNO_CHECK(object != nullptr);
+  return {object, release};
+}
+
+const unsigned char* openssl_bytes(std::string_view text) {
+  return reinterpret_cast<const unsigned char*>(text.data());
+}
+
 }  // namespace
+
+std::optional<TlsSignature> tls_sign(const TlsFiles& files, std::string_view text) {
+  const auto context = openssl_owner(SSL_CTX_new(TLS_method()), SSL_CTX_free);
+  configure(context.get());
+  const auto digest = openssl_owner(EVP_MD_CTX_new(), EVP_MD_CTX_free);
+  const auto pem = openssl_owner(BIO_new(BIO_s_mem()), BIO_free_all);
+  size_t size = 0;
+  STACK_OF(X509)* chain = nullptr;
+  bool is_good =
+      SSL_CTX_use_certificate_chain_file(context.get(), files.certificate.c_str()) == 1 &&
+      SSL_CTX_use_PrivateKey_file(context.get(), files.key.c_str(), SSL_FILETYPE_PEM) == 1 &&
+      SSL_CTX_get0_chain_certs(context.get(), &chain) == 1 &&
+      PEM_write_bio_X509(pem.get(), SSL_CTX_get0_certificate(context.get())) == 1 &&
+      EVP_DigestSignInit(digest.get(), nullptr, nullptr, nullptr,
+                         SSL_CTX_get0_privatekey(context.get())) == 1 &&
+      EVP_DigestSign(digest.get(), nullptr, &size, openssl_bytes(text), text.size()) == 1;
+  for (int i = 0; is_good && i < sk_X509_num(chain); ++i) {
+    is_good = PEM_write_bio_X509(pem.get(), sk_X509_value(chain, i)) == 1;
+  }
+  std::vector<unsigned char> bytes(size);
+  is_good = is_good && EVP_DigestSign(digest.get(), bytes.data(), &size, openssl_bytes(text),
+                                      text.size()) == 1;
+  ERR_clear_error();
+  if (!is_good) return std::nullopt;
+  bytes.resize(size);
+  char* written = nullptr;
+  const auto length = static_cast<size_t>(BIO_get_mem_data(pem.get(), &written));
+  return TlsSignature{{written, length}, {bytes.begin(), bytes.end()}};
+}
+
+std::optional<std::vector<std::string>> tls_signer(const TlsSignature& signature,
+                                                   std::string_view text,
+                                                   const std::string& authority) {
+  const auto pem = openssl_owner(BIO_new(BIO_s_mem()), BIO_free_all);
+  BIO_write(pem.get(), signature.certificates.data(),
+            static_cast<int>(signature.certificates.size()));
+  const auto chain = openssl_owner(
+      sk_X509_new_null(), +[](STACK_OF(X509) * all) { sk_X509_pop_free(all, X509_free); });
+  while (X509* next = PEM_read_bio_X509(pem.get(), nullptr, no_passphrase, nullptr)) {
+    const int count = sk_X509_push(chain.get(), next);
+    DYNO_CHECK(count > 0);
+  }
+  X509* signer = sk_X509_value(chain.get(), 0);
+  const auto store = openssl_owner(X509_STORE_new(), X509_STORE_free);
+  const auto check = openssl_owner(X509_STORE_CTX_new(), X509_STORE_CTX_free);
+  const auto digest = openssl_owner(EVP_MD_CTX_new(), EVP_MD_CTX_free);
+  const bool is_good =
+      signer != nullptr && X509_STORE_load_file(store.get(), authority.c_str()) == 1 &&
+      X509_STORE_CTX_init(check.get(), store.get(), signer, chain.get()) == 1 &&
+      X509_STORE_CTX_set_default(check.get(), "ssl_client") == 1 &&
+      X509_verify_cert(check.get()) == 1 &&
+      EVP_DigestVerifyInit(digest.get(), nullptr, nullptr, nullptr, X509_get0_pubkey(signer)) ==
+          1 &&
+      EVP_DigestVerify(digest.get(), openssl_bytes(signature.bytes), signature.bytes.size(),
+                       openssl_bytes(text), text.size()) == 1;
+  ERR_clear_error();
+  return is_good ? std::optional(uris_of(signer)) : std::nullopt;
+}
 
 std::vector<std::string> TlsContext::uris() const {
   return uris_of(SSL_CTX_get0_certificate(context_of(context_)));

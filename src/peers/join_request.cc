@@ -20,8 +20,8 @@
 #include "protocol/peer_message.h"
 #include "src/config/listen_address.h"
 #include "src/config/peer_secrets.h"
+#include "src/peers/addressed_proof.h"
 #include "src/peers/link_encryption.h"
-#include "src/peers/link_proof.h"
 
 namespace dyno {
 namespace {
@@ -123,7 +123,7 @@ class JoinLink {
       why = receive_some(&in);
       std::string_view rest = in;
       std::string answer;
-      proof_.take(&rest, secrets, &answer);
+      proof_.shake_hands(&rest, secrets, &answer);
       in.erase(0, in.size() - rest.size());
       if (why.empty()) why = send(answer);
     }
@@ -158,7 +158,7 @@ class JoinLink {
   const int fd_;
   const int64_t ends_us_ = monotonic_us() + kPatienceUs;
   std::optional<TlsStream> tls_;
-  LinkProof proof_{LinkProof::Side::kDials};
+  AddressedProof proof_{LinkProof::Side::kDials, {AddressedProof::kContact}};
 };
 
 class Application {

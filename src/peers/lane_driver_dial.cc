@@ -11,7 +11,9 @@
 #include <utility>
 
 #include "engine/base/system_clock.h"
+#include "src/peers/addressed_proof.h"
 #include "src/peers/lane_driver.h"
+#include "src/peers/member_names.h"
 #include "src/peers/ring_node.h"
 
 namespace dyno {
@@ -79,6 +81,8 @@ void LaneDriver::connected(PeerLink& link) {
       link.encrypt(*encryption.context(), TlsStream::Side::kDials,
                    encryption.vet_of(lane_->topology(), node));
     }
+    link.proof = std::make_shared<AddressedProof>(
+        LinkProof::Side::kDials, member_names(node_.identity().cluster, lane_->topology(), node));
     authentication_.dialed(link);
     return lane_->dialed(ring_now(), node);
   }

@@ -8,7 +8,9 @@
 #include <utility>
 
 #include "engine/base/system_clock.h"
+#include "src/peers/addressed_proof.h"
 #include "src/peers/lane_driver.h"
+#include "src/peers/member_names.h"
 #include "src/peers/ring_node.h"
 #include "src/stats/audit_log.h"
 
@@ -61,6 +63,11 @@ void LaneDriver::read_greeting(PeerLink& link) {
     if (context == nullptr) return refuse(link, "it is encrypted, and peer.encrypt is none here");
     link.encrypt(*context, TlsStream::Side::kAccepts);
     if (!link.receive()) return lost(link);
+  }
+  if (link.proof == nullptr) {
+    link.proof = std::make_shared<AddressedProof>(
+        LinkProof::Side::kAccepts,
+        member_names(node_.identity().cluster, lane_->topology(), node_.self()));
   }
   const LinkAuthentication::Verdict verdict = authentication_.take(link);
   if (!verdict.refusal.empty()) {

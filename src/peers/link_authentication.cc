@@ -1,10 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "src/peers/link_authentication.h"
 
-#include <memory>
+#include <utility>
 
 #include "protocol/contains.h"
 #include "src/config/peer_secrets.h"
+#include "src/peers/addressed_proof.h"
 
 namespace dyno {
 namespace {
@@ -17,13 +18,22 @@ void send_on(PeerLink& link, std::string bytes) {
   [[maybe_unused]] const bool is_open = bytes.empty() || (link.queue(&bytes) && link.flush());
 }
 
+// The lane driver knows the names of nodes, and gives each new link such a proof.
+AddressedProof& proof_of(const PeerLink& link) {
+  return static_cast<AddressedProof&>(*link.proof);
+}
+
+LinkAuthentication::Verdict judge_proven(const PeerLink& link) {
+  if (proof_of(link).covers(link.in.view())) return {.passes = true};
+  return {.refusal = "peer.secret: the proof is good only for a request to join"};
+}
+
 }  // namespace
 
 void LinkAuthentication::dialed(PeerLink& link) {
   look();
   const bool is_waived = without_secret_.erase(link.node) != 0 && config_.allow_unauthenticated;
-  if (secrets_.empty() || is_waived) return;
-  link.proof = std::make_shared<LinkProof>(LinkProof::Side::kDials);
+  if (secrets_.empty() || is_waived) return link.proof.reset();
   send_on(link, link.proof->challenge());
   link.withhold_output();
 }
@@ -42,27 +52,24 @@ std::optional<std::string> LinkAuthentication::lost(const PeerLink& link) {
 }
 
 LinkAuthentication::Verdict LinkAuthentication::take(PeerLink& link) {
-  if (link.proof == nullptr && link.role == PeerLink::Role::kGreeting) {
-    link.proof = std::make_shared<LinkProof>(LinkProof::Side::kAccepts);
-  }
   if (link.proof == nullptr) return {.passes = true};
   if (link.proof->is_under_way()) return shake_hands(link);
   send_on(link, link.proof->find_renewal(link.in.view()));
-  return {.passes = true};
+  return judge_proven(link);
 }
 
 LinkAuthentication::Verdict LinkAuthentication::shake_hands(PeerLink& link) {
   look();
-  LinkProof& proof = *link.proof;
+  AddressedProof& proof = proof_of(link);
   std::string_view rest = link.in.view();
   std::string answer;
-  proof.take(&rest, secrets_, &answer);
+  proof.shake_hands(&rest, secrets_, &answer);
   link.in.consume(link.in.size() - rest.size());
   // The hello follows the dialer's proof at once, which saves a round trip.
   if (!answer.empty()) answer += link.take_withheld();
   send_on(link, std::move(answer));
   if (proof.is_under_way()) return {};
-  if (proof.stage() == LinkProof::Stage::kProven) return {.passes = true};
+  if (proof.stage() == LinkProof::Stage::kProven) return judge_proven(link);
   const bool is_waived = proof.stage() == LinkProof::Stage::kOtherHasNone &&
                          link.role == PeerLink::Role::kGreeting &&
                          (secrets_.empty() || config_.allow_unauthenticated);
@@ -77,9 +84,11 @@ void LinkAuthentication::look() {
 
 std::optional<std::string> LinkAuthentication::review(PeerLink& link, int64_t now_us) const {
   if (link.connecting || (link.proof != nullptr && link.proof->is_under_way())) return std::nullopt;
-  const bool is_proven = link.proof != nullptr && contains(secrets_, link.proof->secret());
-  if (link.proof != nullptr && !secrets_.empty() && now_us - link.since_us > kGreetedUs) {
-    send_on(link, link.proof->offer(secrets_.front()));
+  std::vector<std::string> keys;
+  if (link.proof != nullptr) keys = proof_of(link).keys(secrets_);
+  const bool is_proven = !keys.empty() && contains(keys, link.proof->secret());
+  if (!keys.empty() && now_us - link.since_us > kGreetedUs) {
+    send_on(link, link.proof->offer(keys.front()));
   }
   if (is_proven || secrets_.empty() || config_.allow_unauthenticated) {
     link.unproven_since_us.reset();

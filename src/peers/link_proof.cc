@@ -18,7 +18,9 @@ constexpr std::string_view kDialerHasNone =
     "peer.secret: the node that is dialed has one, and the node that dials has none";
 constexpr std::string_view kAcceptorHasNone =
     "peer.secret: the node that dials has one, and the node that is dialed has none";
-constexpr std::string_view kSecretsDiffer = "peer.secret: the two nodes have different ones";
+constexpr std::string_view kSecretsDiffer =
+    "peer.secret: the two nodes have different ones, or the node that answers is not the one that "
+    "was meant by ring.cluster and ring.seeds";
 
 struct ChallengeBody {
   std::string_view nonce;

@@ -2,12 +2,17 @@
 #include "src/server/founder_recall.h"
 
 #include <algorithm>
+#include <array>
 #include <chrono>
 #include <optional>
 #include <utility>
+#include <vector>
 
+#include "src/acl/secrets.h"
+#include "src/config/certificate_names.h"
 #include "src/config/config_file.h"
 #include "src/config/listen_address.h"
+#include "src/config/peer_secrets.h"
 #include "src/os/named_thread.h"
 #include "src/peers/request_text.h"
 #include "src/peers/ring_node.h"
@@ -35,7 +40,49 @@ bool has_one_founder(const RingDocument& document) {
   return std::ranges::count_if(document.members, is_founder) == 1;
 }
 
+std::string recall_text(std::string_view challenge, const RecallClaim& claim) {
+  std::string text = "dyno recall ";
+  append_words(&text,
+               std::array{challenge, claim.contact, claim.peer_address, claim.dc, claim.rack});
+  return text;
+}
+
+bool goes_by_certificates(const Config::Peer& peer) {
+  return peer.encrypt == PeerEncrypt::kAll && peer_secrets(peer).empty();
+}
+
+std::vector<TlsSignature> recall_proofs(const Config::Peer& peer, const std::string& text) {
+  std::vector<TlsSignature> proofs;
+  for (const std::string& secret : peer_secrets(peer)) {
+    proofs.push_back({"", hmac_sha256_hex(secret, text)});
+  }
+  if (!goes_by_certificates(peer)) return proofs;
+  if (auto proof = tls_sign({peer.tls_cert_file.get(), peer.tls_key_file.get(), ""}, text)) {
+    proofs.push_back(std::move(*proof));
+  }
+  return proofs;
+}
+
 }  // namespace
+
+const std::string& recall_challenge() {
+  static const std::string kChallenge = random_hex(64);
+  return kChallenge;
+}
+
+bool is_recall_proven(const Config& config, const RecallClaim& claim, const TlsSignature& proof) {
+  const std::string text = recall_text(recall_challenge(), claim);
+  if (!goes_by_certificates(config.peer)) {
+    return std::ranges::any_of(recall_proofs(config.peer, text), [&](const TlsSignature& own) {
+      return is_same_secret(proof.bytes, own.bytes);
+    });
+  }
+  const auto uris = tls_signer(proof, text, config.peer.tls_ca_file.get());
+  const std::string cluster = config.ring.cluster.get();
+  return uris &&
+         judge_names(*uris, {cluster, claim.dc, claim.rack, {}}, config.peer.tls_require_name)
+             .empty();
+}
 
 std::string keep_recall(const Config& config, std::string_view contact,
                         std::string_view peer_address) {
@@ -92,15 +139,35 @@ void FounderRecall::remember(const std::string& clients) {
   }
 }
 
+std::optional<std::string_view> FounderRecall::prove(ServerLink& link,
+                                                     const RecallClaim& claim) const {
+  const auto ask = [&](const TlsSignature& proof) {
+    return link.call({"RING", "RECALL-PROVEN", claim.contact, claim.peer_address, claim.dc,
+                      claim.rack, proof.certificates, proof.bytes});
+  };
+  constexpr std::string_view kAsks = "CHALLENGE ";
+  std::optional<std::string_view> reply = ask({});
+  const std::string line = reply ? reply_line(*reply) : "";
+  if (!line.starts_with(kAsks)) return reply;
+  const std::string text = recall_text(line.substr(kAsks.size()), claim);
+  reply = "-NOAUTH and this node has no usable peer.secret or certificate\r\n";
+  for (const TlsSignature& proof : recall_proofs(config_.peer, text)) {
+    reply = ask(proof);
+    if (!reply || !reply->starts_with("-WRONGPASS")) break;
+  }
+  return reply;
+}
+
 void FounderRecall::call(const std::string& contact, const std::string& peer_address) {
   const std::optional<ListenAddress> address = parse_listen_address(clients_);
   if (!address) return;
   ServerLink link([this] { return !is_stopping_.load(); }, kRecallPatienceMs);
   if (!link.connect(address->host, address->port, nullptr)) return;
-  const auto ask = [&] { return link.call({"RING", "RECALL", contact, peer_address}); };
-  std::optional<std::string_view> reply = ask();
-  if (reply && reply->starts_with("-NOAUTH") && link.log_in("", config_.client.requirepass.get())) {
-    reply = ask();
+  std::optional<std::string_view> reply = link.call({"RING", "RECALL", contact, peer_address});
+  if (reply && reply->starts_with("-NOAUTH")) {
+    const SharedTopology topology = ring_.topology();
+    const Topology::Node& own = topology->node(ring_.self());
+    reply = prove(link, {contact, peer_address, own.dc, own.rack});
   }
   // A founder that has its data is about to link up.
   if (!reply || reply->starts_with("-LOADING") || reply->find("of a ring already") != reply->npos) {

@@ -3,11 +3,14 @@
 """No process serves as a ring that it is not a member of, and no ring takes in another's data."""
 
 import shutil
+import socket
 import unittest
 
 import local_ring
 import resp_client
-from local_ring import DiskRing
+from audit_lines import audited
+from authority import Authority
+from local_ring import WITH_SECRET, DiskRing
 from moved_data import RingNode, download
 from ring_join import DURABLE, KEYS, GrowingRing, SingleNode
 from tally import PATIENCE
@@ -52,6 +55,106 @@ class FounderTest(unittest.TestCase):
             ring.start(founder)
             ring.await_stable()
             self.assertEqual(set(ring.call(founder, "MGET", *kept)), {b"kept"})
+
+
+def listen_at(port):
+    listener = socket.create_server(("127.0.0.1", port))
+    listener.settimeout(PATIENCE)
+    return listener
+
+
+def accept(listener):
+    link = listener.accept()[0]
+    link.settimeout(PATIENCE)
+    return link
+
+
+def read_message(link):
+    """A whole message of the peer protocol; its kind is at 8."""
+    head = link.recv(20, socket.MSG_WAITALL)
+    return head + link.recv(int.from_bytes(head[:4], "little"), socket.MSG_WAITALL)
+
+
+class FounderWithPassword(SingleNode):
+    def __init__(self, *options):
+        self.shared = ["--client-requirepass=sesame", *options]
+        super().__init__(*self.shared, storage=DURABLE)
+
+    def client(self, node, **options):
+        client = super().client(node, **options)
+        if (reply := client.call("AUTH", "sesame")) != b"OK":
+            client.close()
+            raise ConnectionError(reply)
+        return client
+
+    def lose_founder(self):
+        """Returns the member that is left."""
+        assert self.create() == b"OK"
+        member = self.join(*self.shared)
+        self.write(self.first, "kept")
+        self.stop(self.first)
+        shutil.rmtree(self.path(self.first))
+        return member
+
+
+class StandInTest(unittest.TestCase):
+    """Something else answers at the addresses of a node that is down."""
+
+    def test_a_proof_that_is_passed_on_is_refused(self):
+        refusal, proof = 3, 71
+        with GrowingRing(racks=2, options=WITH_SECRET) as ring:
+            dialer, down = ring.nodes
+            ring.kill(down)
+            with listen_at(down.peer) as listener, accept(listener) as link:
+                with socket.create_connection(("127.0.0.1", dialer.peer), PATIENCE) as back:
+                    back.sendall(read_message(link))
+                    link.sendall(read_message(back))
+                    passed_on = read_message(link)
+                    self.assertEqual(passed_on[8], proof)
+                    back.sendall(passed_on)
+                    self.assertEqual(read_message(back)[8], refusal)
+
+    def test_it_gets_no_password(self):
+        with FounderWithPassword(*WITH_SECRET) as ring:
+            ring.lose_founder()
+            heard = b""
+            with listen_at(ring.first.port) as listener, accept(listener) as link:
+                for reply in b"-NOAUTH\r\n", b"-CHALLENGE 0\r\n", b"-WRONGPASS\r\n":
+                    heard += link.recv(65536)
+                    link.sendall(reply)
+            self.assertIn(b"RECALL", heard)
+            self.assertNotIn(b"sesame", heard)
+            self.assertNotIn(local_ring.SECRET.encode(), heard)
+
+    def check_recall(self, ours, *strangers):
+        with FounderWithPassword(*ours) as ring:
+            founder = ring.first
+            ring.lose_founder()
+            denied = ("sign_in", "", "RING RECALL-PROVEN", [], "denied")
+            for options in strangers:
+                ring.own_options[founder] = ["--client-requirepass=sesame", *options]
+                before = audited(ring.log(founder)).count(denied)
+                ring.start(founder)
+                ring.await_true(
+                    "it refuses", lambda n=before: audited(ring.log(founder)).count(denied) > n
+                )
+                ring.stop(founder)
+                shutil.rmtree(ring.path(founder))
+            ring.own_options[founder] = ring.shared
+            self.assertIn("--ring-join 127.0.0.1:", ring.refusal(founder))
+
+    def test_a_founder_is_recalled_only_by_its_secret(self):
+        self.check_recall(WITH_SECRET, ["--peer-secret=that of another ring"], [])
+
+    def test_a_founder_is_recalled_only_by_a_certificate_of_its_ring(self):
+        def tls(authority, cluster):
+            cert, key = authority.issue(cluster, "dyno://" + cluster)
+            files = {"cert": cert, "key": key, "ca": authority.cert}
+            flags = ["--peer-tls-%s-file=%s" % each for each in files.items()]
+            return ["--ring-cluster=" + cluster, "--peer-encrypt=all", *flags]
+
+        with Authority("ours") as ours, Authority("theirs") as theirs:
+            self.check_recall(tls(ours, "shop"), tls(theirs, "shop"), tls(ours, "bank"))
 
 
 class TrialTest(unittest.TestCase):

@@ -9,6 +9,8 @@
 #include <utility>
 #include <vector>
 
+#include "src/peers/addressed_proof.h"
+
 namespace dyno {
 namespace {
 
@@ -82,6 +84,53 @@ TEST_CASE("a link takes a new secret, also if one end gets it later") {
   (void)late.find_renewal(early.find_renewal(late.offer("new")));
   CHECK(early.secret() == "new");
   CHECK(late.secret() == "new");
+}
+
+struct AddressedLink {
+  AddressedLink(std::vector<std::string> meant, std::vector<std::string> reached)
+      : dialer(LinkProof::Side::kDials, std::move(meant)),
+        acceptor(LinkProof::Side::kAccepts, std::move(reached)) {
+    const std::vector<std::string> secrets{"new", "old"};
+    std::string bytes = dialer.challenge();
+    for (AddressedProof* end : {&acceptor, &dialer, &acceptor, &dialer}) {
+      const std::string sent = std::exchange(bytes, "");
+      std::string_view in = sent;
+      end->shake_hands(&in, secrets, &bytes);
+    }
+  }
+
+  AddressedProof dialer;
+  AddressedProof acceptor;
+};
+
+TEST_CASE("a proof holds only for the node that was meant") {
+  const AddressedLink passed_on({"1", "a"}, {"2", "b"});
+  CHECK(passed_on.acceptor.stage() == ProofStage::kRefused);
+  CHECK(passed_on.dialer.stage() != ProofStage::kProven);
+
+  const AddressedLink link({"1", "b"}, {"2", "b"});
+  CHECK(link.acceptor.stage() == ProofStage::kProven);
+  CHECK(link.dialer.stage() == ProofStage::kProven);
+  const std::vector<std::string> next{"next"};
+  CHECK(link.dialer.keys(next) == link.acceptor.keys(next));
+}
+
+TEST_CASE("the proof for a contact covers nothing but a request to join") {
+  const auto message_of = [](MessageKind kind) {
+    std::string bytes;
+    Refusal body{"any"};
+    write_message(kind, 0, body, &bytes);
+    return bytes;
+  };
+  const std::string join = message_of(MessageKind::kJoin);
+  const std::string hello = message_of(MessageKind::kHello);
+  const AddressedLink link({AddressedProof::kContact}, {"1"});
+  REQUIRE(link.acceptor.stage() == ProofStage::kProven);
+  CHECK(link.acceptor.covers(join));
+  CHECK(link.acceptor.covers(join.substr(0, join.size() - 1)));
+  CHECK_FALSE(link.acceptor.covers(hello));
+  CHECK_FALSE(link.acceptor.covers(join + hello));
+  CHECK(AddressedLink({"1"}, {"1"}).acceptor.covers(hello));
 }
 
 }  // namespace
