@@ -29,6 +29,17 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $value }} nodes do not see {{ $labels.dc }}/{{ $labels.rack }} as NORMAL."
+      - alert: DynoNoLeader
+        expr: dyno_group_lacks_leader == 1
+        for: 30s
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} sees no leader for the keys from token {{ $labels.group }}."
+      - alert: DynoManyElections
+        expr: increase(dyno_group_elections_total[15m]) > 10
+        labels: {severity: warning}
+        annotations:
+          summary: "The leader of the keys from token {{ $labels.group }} keeps changing."
       - alert: DynoPeerBehind
         expr: (dyno_peer_behind_bytes > 2^24 or dyno_peer_behind_slots > 0) and dyno_peer_normal == 1
         for: 10m

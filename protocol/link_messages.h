@@ -37,6 +37,8 @@ enum Feature : uint64_t {
 
   kKnowsFurtherDatabases = 1 << 24,  // Reads the numbers of all databases (database.h).
   kHasFurtherDatabases = 1 << 25,    // Has had keys there, or has learnt that all nodes know them.
+
+  kKeepsLogs = uint64_t{1} << 32,  // Exchanges the messages of log_messages.h.
 };
 
 // The dialer's first message on a link. The acceptor answers with the same struct as a kWelcome, or

@@ -24,6 +24,7 @@
 
 #include "protocol/compression.h"
 #include "protocol/link_messages.h"
+#include "protocol/log_messages.h"
 #include "protocol/repair_messages.h"
 #include "protocol/request_messages.h"
 #include "protocol/stream_messages.h"
@@ -66,12 +67,10 @@ enum class MessageKind : uint8_t {
   kRanges = 25,
   kRangesAnswer = 26,
   kCompressed = 27,
-  // 28 is retired.
-  kLease = 29,  // Follows the answer to a heartbeat; its id is the heartbeat's `sent_us`.
+  // 28, 29 and 33 are retired.
   kPublished = 30,
   kRefused = 31,
   kAddresses = 32,
-  kUnreserve = 33,
   kWithdraw = 34,  // No body; its id is that of a forward. Sent with the flag kSkip.
   kReads = 35,
   kCatalog = 60,  // See catalog_messages.h.
@@ -97,6 +96,16 @@ enum class MessageKind : uint8_t {
   kPetition = 89,
   kJoin = 90,
   kJoinAnswer = 91,
+
+  // See log_messages.h.
+  kAppend = 100,
+  kAppended = 101,
+  kBallot = 102,
+  kVote = 103,
+  kTakeOver = 104,
+  kLogQuestion = 105,
+  kLogStatus = 106,
+  kLeads = 107,
 };
 [[nodiscard]] std::string_view kind_name(MessageKind kind);
 

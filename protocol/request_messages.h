@@ -63,6 +63,16 @@ struct Inquiry {
   bool is_inquiry = false;
   void visit(auto& codec) { codec(is_inquiry); }
 };
+// Extension of a write for a leader, by which its successor tells what has become of it.
+inline constexpr uint8_t kTicketTag = 132;
+struct Ticket {
+  uint64_t id = 0;  // 0: there is none.
+  uint64_t group = 0;
+  uint64_t term = 0;   // It runs in no other.
+  uint64_t after = 0;  // This entry was committed before the write was first sent.
+  bool is_repeated = false;
+  void visit(auto& codec) { codec(id, group, term, after, is_repeated); }
+};
 enum class Outcome : uint8_t {
   kDone = 0,        // The reply is the command's own.
   kNotApplied = 1,  // Refused: it was not applied and will not be.
@@ -99,27 +109,7 @@ struct Had {
   std::vector<HistoryPlace> places;
   void visit(auto& codec) { codec(places); }
 };
-// Extension of a compare: the dialer is about to write these keys, and asks to reserve their slots
-// for its rack. See ring/coordinator/reservations.h.
-inline constexpr uint8_t kReserveTag = 129;
-struct Reserve {
-  int64_t asked_us = 0;  // The dialer's own clock, not 0; the answer returns it unchanged.
-  uint32_t for_ms = 0;   // From the answer on.
-  void visit(auto& codec) { codec(asked_us, for_ms); }
-};
-// Follows it: when the write first asked. Older ones go first.
-inline constexpr uint8_t kSinceTag = 132;
-struct Since {
-  int64_t unix_ms = 0;
-  void visit(auto& codec) { codec(unix_ms); }
-};
-// Extension of a compare: the dialer only asks whether its latest change of each key has arrived.
-// The answer has no states, and repeats the dialer's version where a change that late is known.
-inline constexpr uint8_t kLatestTag = 130;
-struct Latest {
-  std::vector<uint64_t> stamps;  // One for each key.
-  void visit(auto& codec) { codec(stamps); }
-};
+// The tags 129, 130 and 132 of a compare are retired, and 129 and 130 of its answer.
 // Extension of a compare: the dialer can tell which writes it has, except those of the nodes that
 // it passes over. It is offered stamps to wait for (kAwaitTag), and need not be sent what is older
 // than `since`.
@@ -129,12 +119,6 @@ struct Received {
   uint64_t since = 0;
   std::vector<uint16_t> passed_over;
   void visit(auto& codec) { codec(is_known, since, passed_over); }
-};
-// The dialer's writes that asked for these slots until then have ended. Sent with the flag kSkip.
-struct Unreserve {
-  int64_t asked_us = 0;  // An upper bound of their Reserve::asked_us.
-  std::vector<uint16_t> slots;
-  void visit(auto& codec) { codec(asked_us, slots); }
 };
 // For each key, in the order asked: the acceptor's version, and its state if the versions differ.
 struct KeyAnswer {
@@ -160,6 +144,10 @@ struct Places {
   void visit(auto& codec) { codec(places); }
 };
 
+struct Latest {
+  std::vector<uint64_t> stamps;  // One for each key.
+  void visit(auto& codec) { codec(stamps); }
+};
 // Extension of the answer, a Latest: for each postponed key, the stamp of its latest change, or 0.
 // A dialer that has every write up to there has reached the postponed place.
 inline constexpr uint8_t kAwaitTag = 131;
@@ -173,22 +161,8 @@ struct Forgotten {
   void visit(auto& codec) { codec(horizon); }
 };
 
-// Extension of the answer to a compare that asked for a reservation.
-inline constexpr uint8_t kReservedTag = 129;
-struct Reserved {
-  int64_t asked_us = 0;
-  bool is_reserved = false;  // False: another rack has the slot. Ask again.
-  void visit(auto& codec) { codec(asked_us, is_reserved); }
-};
-// Follows it if the slots were reserved: the acceptor numbers its reservations.
-inline constexpr uint8_t kTurnTag = 130;
-struct Turn {
-  int64_t turn = 0;
-  void visit(auto& codec) { codec(turn); }
-};
-
-// Asks the acceptor to pull these keys from the sender and then answer with kHeld: a read is about
-// to show their state, or a write has built on it.
+// Asks the acceptor to pull these keys from the sender and then answer with kHeld: a write
+// waits for that.
 struct Hold {
   std::vector<KeyName> keys;
   std::string_view extensions = {};  // See append_extension().

@@ -50,19 +50,7 @@ struct Ack {
     codec.rest(extensions);
   }
 };
-// Extension of an ack: applied frames whose slots another rack had reserved at the acceptor lately.
-// See ring/coordinator/reservations.h.
-inline constexpr uint8_t kRivalsTag = 128;
-struct Rival {
-  uint64_t number = 0;
-  int64_t turn = 0;       // Of the last such reservation.
-  uint32_t ended_ms = 0;  // How long before the frame they had all ended.
-  void visit(auto& codec) { codec(number, turn, ended_ms); }
-};
-struct Rivals {
-  std::vector<Rival> frames;
-  void visit(auto& codec) { codec(frames); }
-};
+// The tag 128 of an ack is retired.
 // Extension of an ack: the frames are in memory only, although they should be on disk.
 inline constexpr uint8_t kUnloggedTag = 129;
 struct Unlogged {

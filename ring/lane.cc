@@ -16,30 +16,20 @@ constexpr size_t kCompressedFrom = 200;
 // How much may be queued for a node when a publication is added; streams and heartbeats come after.
 constexpr size_t kBroadcastBytesMax = size_t{8} << 20;
 
-// Reads the body of a message and passes it on.
-template <class Body, class Take>
-Handled take(const PeerMessage& message, Take hand_on) {
-  Body body;
-  if (!read_body(message.body, &body)) return Handled::kBroken;
-  hand_on(body);
-  return Handled::kDone;
-}
-
 }  // namespace
 
 Lane::Lane(const Topology& topology, const Identity& identity, uint16_t number,
-           const LaneOptions& options, Store& store, Leases& leases, WriteBoard& board,
-           Steward* steward)
+           const LaneOptions& options, Store& store, SharedLogs& logs, Steward* steward)
     : topology_(topology),
       identity_(identity),
       number_(number),
       options_(options),
       store_(store),
-      leases_(leases),
+      logs_(logs),
       steward_(steward),
       streams_(topology_, identity.self, options.stream, options.hint_disk),
-      coordinator_(topology_, identity.self, number, options.coordinator, store, leases, board,
-                   streams_, options.log_disk, outbox_),
+      coordinator_(topology_, identity.self, number, options.coordinator, store, logs, streams_,
+                   options.log_disk, outbox_),
       gateways_(topology_, identity.self, number, identity.lanes, options.stream, streams_),
       on_demand_(topology_, identity.self, number, options.mesh) {
   DYNO_CHECK((steward != nullptr) == (number == 0) && identity.incarnation > 0);
@@ -205,8 +195,8 @@ Handled Lane::handle_own(Now now, NodeIndex node, OwnLink& link, const PeerMessa
       return handle_refused(now, node, message);
     case MessageKind::kClean:
       if (streams_.to(node) == nullptr) return Handled::kBroken;
-      return take<Clean>(message,
-                         [&](const Clean& clean) { streams_.to(node)->clean(clean.epoch); });
+      return with_body<Clean>(message,
+                              [&](const Clean& clean) { streams_.to(node)->clean(clean.epoch); });
     case MessageKind::kReply: {
       ForwardReply reply;
       if (!read_body(message.body, &reply)) return Handled::kBroken;
@@ -220,11 +210,11 @@ Handled Lane::handle_own(Now now, NodeIndex node, OwnLink& link, const PeerMessa
       return coordinator_.handle_compare_answer(now, node, message.id, answer);
     }
     case MessageKind::kUnrelayed:
-      return take<Unrelayed>(message, [&](const Unrelayed& unrelayed) {
+      return with_body<Unrelayed>(message, [&](const Unrelayed& unrelayed) {
         gateways_.refused(now, node, unrelayed.node);
       });
     case MessageKind::kHeld:
-      return take<Held>(message, [&](const Held& held) {
+      return with_body<Held>(message, [&](const Held& held) {
         coordinator_.handle_held(now, node, message.id, held);
       });
     default:
@@ -252,7 +242,26 @@ Handled Lane::handle_refused(Now now, NodeIndex node, const PeerMessage& message
 
 void Lane::publish(std::vector<Frame> frames) {
   for (Frame& frame : frames) {
+    if (frame.is_in_log) continue;
     streams_.publish(std::make_shared<const Frame>(std::move(frame)), nullptr);
+  }
+}
+
+// To the holders that do not keep the group's log: other data centers, nodes that gain its ranges,
+// and members of an older version.
+void Lane::ship(const Consensus::Committed& committed) {
+  const Group& group = *committed.group;
+  const auto keeps_log = [&](NodeIndex node) {
+    return group.has(node) && !steward_->view()->nodes[node].lacks_logs;
+  };
+  const auto lacks_it = [&](NodeIndex node) {
+    return !keeps_log(node) && intersect(topology_.node(node).held, group.ranges);
+  };
+  if (std::ranges::none_of(topology_.node(identity_.self).sharers, lacks_it)) return;
+  std::vector<NodeIndex> except;
+  std::ranges::copy_if(group.members, std::back_inserter(except), keeps_log);
+  for (Frame& frame : store_.split(committed.entry->frames, committed.entry->stamp)) {
+    streams_.publish(std::make_shared<const Frame>(std::move(frame)), nullptr, except);
   }
 }
 
@@ -334,8 +343,6 @@ void Lane::handle_note(Now now, const Note& note) {
         hang_up(now, node, std::string(kHasSuccessor));
       }
     }
-  } else if (std::holds_alternative<LaneMoved>(note)) {
-    coordinator_.lane_moved();
   } else if (const auto* clean = std::get_if<SlotsClean>(&note)) {
     auto found = inbound_.find({clean->node, clean->lane});
     if (found == inbound_.end() || found->second.process.incarnation != clean->incarnation ||
@@ -389,7 +396,7 @@ void Lane::handle_timeout(Now now) {
     Stamp watermark = store_.watermark();
     outbox_.notes.push_back(MarkSeen{identity_.self, identity_.incarnation, number_, watermark, 0});
     for (const NodeIndex node : topology_.node(identity_.self).sharers) {
-      streams_.to(node)->set_mark(watermark, view_->published);
+      streams_.to(node)->set_mark(logs_.limit_watermark(node, watermark), view_->published);
     }
   }
   for (WanBudget& budget : budgets_) budget.refill(now);
@@ -480,11 +487,14 @@ void Lane::pack(NodeIndex node, bool compresses, std::string* bytes) {
   parcel.packed += bytes->size();
 }
 
-Outbox& Lane::drain() {
-  coordinator_.answer_logged();
+Outbox& Lane::drain(Now now) {
+  if (steward_ == nullptr) {
+    if (logs_.take_wake()) outbox_.notes.emplace_back(EntriesWritten{});
+  } else {
+    for (const Consensus::Committed& each : steward_->advance(now)) ship(each);
+  }
+  coordinator_.end_turn(now);
   fill_streams();
-  coordinator_.tell_lanes();
-  coordinator_.tell_steward();
   for (auto& [key, inbound] : inbound_) {
     if (inbound.link == 0) continue;
     inbound.stream.set_lacking({coordinator_.lacking().oldest(key.first)});

@@ -7,10 +7,10 @@
 // lane 0 drives:
 //
 //   a lane, on its thread      links, streams, coordinator
-//   the steward, with lane 0   node states, clocks, frontier, anti-entropy, filling an empty node
+//   the steward, with lane 0   node states, clocks, the groups' logs, frontier, repair
 //   shared and constant        views and topologies, which the steward sends to every lane
 //   shared, locked by slot     the store
-//   shared, atomic             the leases, the write board
+//   shared, thread-safe        the tenures in which this node leads groups (shared_logs.h)
 //
 // Lanes and steward communicate only by notes, which the driver carries between threads.
 //
@@ -48,6 +48,7 @@
 
 #include "protocol/compression.h"
 #include "protocol/peer_message.h"
+#include "ring/consensus/consensus.h"
 #include "ring/coordinator/coordinator.h"
 #include "ring/core/held_message.h"
 #include "ring/core/log_disk.h"
@@ -112,8 +113,7 @@ class Lane {
  public:
   // `steward` is null except for lane 0. All references must outlive the lane.
   Lane(const Topology& topology, const Identity& identity, uint16_t number,
-       const LaneOptions& options, Store& store, Leases& leases, WriteBoard& board,
-       Steward* steward);
+       const LaneOptions& options, Store& store, SharedLogs& logs, Steward* steward);
   ~Lane();
 
   // The lane's own link to a node. Consumes whole messages and returns their number of bytes. The
@@ -134,19 +134,13 @@ class Lane {
                           Level level) const {
     return coordinator_.plan(tokens, write, may_split, level);
   }
-  // See Coordinator.
-  [[nodiscard]] uint32_t companions(Token token, bool write, Level level) const {
-    return coordinator_.companions(token, write, level);
-  }
+  [[nodiscard]] const ReplicaSelector& replicas() const { return coordinator_.replicas(); }
   void begin(Now now, Request request) { coordinator_.begin(now, std::move(request)); }
   void withdraw(uint64_t request) { coordinator_.withdraw(request); }
-  void running(uint64_t run) { coordinator_.running(run); }
-  void paused(uint64_t run) { coordinator_.paused(run); }
-  void ran(Now now, uint64_t run, std::string reply, std::vector<Frame> frames,
-           LogPosition logged = 0) {
-    coordinator_.ran(now, run, std::move(reply), std::move(frames), logged);
+  void ran(Now now, uint64_t run, Coordinator::Ran result) {
+    coordinator_.ran(now, run, std::move(result));
   }
-  void blocked(uint64_t run) { coordinator_.blocked(run); }
+  void blocked(Now now, uint64_t run) { coordinator_.blocked(now, run); }
   // Other writes of this thread, in the order in which they were made: under a local plan, by
   // expiry, by eviction.
   void publish(std::vector<Frame> frames);
@@ -168,7 +162,7 @@ class Lane {
   [[nodiscard]] int64_t next_timeout() const;
 
   // Completes the outbox. The caller takes the contents and clears it.
-  [[nodiscard]] Outbox& drain();
+  [[nodiscard]] Outbox& drain(Now now);
 
   // Changes with a view of another epoch. Held links must then be passed in again.
   [[nodiscard]] const Topology& topology() const { return topology_; }
@@ -192,6 +186,7 @@ class Lane {
   [[nodiscard]] size_t held_bytes() const;  // Of the messages that wait, on all links.
   [[nodiscard]] const GatewayCounts& gateway_counts() const { return gateways_.counts(); }
   [[nodiscard]] const WanCounts& wan_counts() const { return wan_counts_; }
+  [[nodiscard]] SharedLogs& logs() const { return logs_; }
   [[nodiscard]] Streams& streams() { return streams_; }
   [[nodiscard]] size_t hint_bytes();  // What peers have not acknowledged, in all streams.
   // Links of other nodes that this lane closed.
@@ -311,8 +306,6 @@ class Lane {
   void ask_ahead(Inbound& inbound, std::span<const StreamReceiver::NumberedFrame> frames);
   void ask_ahead(HeldMessages& held);
   void apply_batch(Now now, NodeIndex origin, uint16_t lane, const Batch& batch);
-  void note_rival(Now now, NodeIndex origin, StreamReceiver& stream, uint64_t number,
-                  std::span<const std::string_view> keys);
   void refuse(NodeIndex origin, StreamReceiver& stream, uint64_t number, Store::Refusal refusal);
   [[nodiscard]] Handled handle_refused(Now now, NodeIndex node, const PeerMessage& message);
   std::string handle_reset(AcceptedLink& link, std::string_view body);
@@ -320,6 +313,7 @@ class Lane {
   void hang_up(Now now, NodeIndex node, std::string reason);
   void close(LinkId link, std::string reason);
   void take_from(Outbox& other);
+  void ship(const Consensus::Committed& committed);
   [[nodiscard]] bool is_far(NodeIndex node) const {
     return !topology_.same_dc(node, identity_.self);
   }
@@ -337,7 +331,7 @@ class Lane {
   const uint16_t number_;
   const LaneOptions options_;
   Store& store_;
-  Leases& leases_;
+  SharedLogs& logs_;
   Steward* const steward_;
   Outbox outbox_;
   Streams streams_;
@@ -354,7 +348,6 @@ class Lane {
   std::vector<WanBudget> budgets_;  // By data center, as are parcels_ and rooms_.
   std::vector<Parcel> parcels_;
   std::vector<int64_t> rooms_;  // Scratch of fill_far().
-  std::vector<Token> tokens_;   // Scratch of note_rival().
   size_t far_turn_ = 0;         // Rotates which stream goes first.
   Compression compression_;
   WanCounts wan_counts_;

@@ -180,7 +180,7 @@ std::string Lane::handle_accepted(Now now, LinkId id, AcceptedLink& link,
       return handle_reset(link, message.body);
     case MessageKind::kForward: {
       Forward forward;
-      good = read_body(message.body, &forward) && forward.level < kLevelCount;
+      good = read_body(message.body, &forward) && is_level(forward.level);
       if (good) coordinator_.handle_forward(now, id, message.id, forward);
       return good ? "" : bad();
     }
@@ -191,14 +191,7 @@ std::string Lane::handle_accepted(Now now, LinkId id, AcceptedLink& link,
       Compare compare;
       good = read_body(message.body, &compare);
       if (!good) return bad();
-      return result(
-          coordinator_.handle_compare(now, id, link.node, message.id, compare, waited_us));
-    }
-    case MessageKind::kUnreserve: {
-      Unreserve unreserve;
-      good = read_body(message.body, &unreserve);
-      if (good) coordinator_.handle_unreserve(now, link.node, unreserve);
-      return good ? "" : bad();
+      return result(coordinator_.handle_compare(id, link.node, message.id, compare, waited_us));
     }
     case MessageKind::kHold: {
       Hold hold;
@@ -319,29 +312,14 @@ void Lane::apply_batch(Now now, NodeIndex origin, uint16_t lane, const Batch& ba
     if (is_hint && !stream.awaits_hints() && !stream.dirty().empty()) tell_dirty(origin, lane);
     if (std::exchange(inbound.unmerged, 0) == number ||
         coordinator_.lacks_any(origin, applied.keys)) {
-      stream.note_dominated(number, DominatedFrame::kUnmerged);
+      stream.note_unmerged(number);
     }
-    if (applied.dominated != 0) stream.note_dominated(number, applied.dominated);
-    if (leases_.is_near(origin)) note_rival(now, origin, stream, number, applied.keys);
   }
   if (auto mark = stream.take_mark()) {
     const Stamp applied = applied_until(mark->watermark, coordinator_.lacking().oldest(origin));
     outbox_.notes.push_back(MarkSeen{origin, inbound.process.incarnation, lane, mark->watermark,
                                      mark->published, applied});
   }
-}
-
-// Comes after the merge: whoever reserves the slots later is told of the frame.
-void Lane::note_rival(Now now, NodeIndex origin, StreamReceiver& stream, uint64_t number,
-                      std::span<const std::string_view> keys) {
-  Reservations& reservations = leases_.reservations();
-  if (!reservations.may_have_rivals(now)) return;
-  tokens_.clear();
-  for (std::string_view key : keys) tokens_.push_back(token_of(key, identity_.hash));
-  const Reservations::Grant rival = reservations.rival(tokens_, topology_.node(origin).rack_number);
-  if (rival.end_us <= now.mono_us - Reservations::kReportedUs) return;
-  const int64_t ended_ms = std::max<int64_t>(now.mono_us - rival.end_us, 0) / kMicrosPerMs;
-  stream.note_rival({number, rival.turn, static_cast<uint32_t>(ended_ms)});
 }
 
 void Lane::refuse(NodeIndex origin, StreamReceiver& stream, uint64_t number,

@@ -118,7 +118,7 @@ Hello Lane::own_hello(uint16_t lane, uint64_t next) const {
   hello.features = kRelays | kSumsRanges | kRestores | kTellsAddresses | kDropsOld | kTellsDamage;
   hello.features |= store_.may_have_streams() ? kKnowsStreams | kHasStreams : kKnowsStreams;
   hello.features |= kHasPrimaries | kLocksKeys | kTellsFigures;
-  hello.features |= kChangesMembers | kTakesSparseLinks | kReusesNumbers;
+  hello.features |= kChangesMembers | kTakesSparseLinks | kReusesNumbers | kKeepsLogs;
   hello.features |= kKnowsFurtherDatabases;
   if (store_.may_have_further_databases()) hello.features |= kHasFurtherDatabases;
   if (view_->takes_hints) hello.features |= kTakesHints;

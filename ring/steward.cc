@@ -14,14 +14,13 @@
 namespace dyno {
 
 Steward::Steward(const Topology& topology, NodeIndex self, uint32_t incarnation,
-                 const StewardOptions& options, Store& store, Leases& leases)
+                 const StewardOptions& options, Store& store, SharedLogs& logs)
     : topology_(topology),
       shared_topology_(std::make_shared<const Topology>(topology)),
       settings_(options.settings),
       make_topology_(options.make_topology),
       self_(self),
       store_(store),
-      leases_(leases),
       levels_(options.levels),
       members_(topology_, self, {incarnation, options.claim.draw}, options.absence),
       pace_(topology_, self, options.mesh, members_.reports),
@@ -38,6 +37,10 @@ Steward::Steward(const Topology& topology, NodeIndex self, uint32_t incarnation,
                [&primacy = primacy_](NodeIndex node, Stamp stamp) {
                  return primacy.has_applied(node, stamp);
                }),
+      consensus_(topology_, self, options.claim.draw + (uint64_t{incarnation} << 32),
+                 options.consensus, members_, store, repairs_.anti_entropy, logs, outbox_),
+      exports_(logs, /*lane=*/0, outbox_),
+      yielded_to_(options.lanes),
       progress_(topology_, self, options.lanes, store),
       changes_(topology_, self, {incarnation, options.claim.draw}, options.changes, members_,
                addresses_, progress_, outbox_) {
@@ -65,12 +68,13 @@ void Steward::install(Now now, SharedDocument document) {
   if (gains) actor_lease_.begin_anew(store_.clock());
   store_.follow(shared_topology_);
   store_.adapt(gains);
-  leases_.follow(now, topology_, self_);
+  const bool was_filled = data_.bootstrap.is_filled();
   data_.follow(now, *before, store_.clock());
   repairs_.follow(now, *before);
   primacy_.follow();
   handoff_.follow();
   handoff_.set_time(now);
+  consensus_.follow(now, *before, was_filled);
   changes_.follow();
   if (topology_.is_gone(self_)) admission_.place_taken(/*for_good=*/true);
   publish();
@@ -103,6 +107,7 @@ void Steward::link_up(Now now, NodeIndex node, uint64_t features) {
   members_.detector.link_up(now, node);
   repairs_.allow_pulls_from(node);
   repairs_.anti_entropy.link_up(now, node, features);
+  consensus_.link_up(node, features);
   data_.bootstrap.greeted(node, (features & kTakesHints) != 0);
   members_.absence.greeted(node, (features & kDropsOld) != 0);
 }
@@ -112,6 +117,7 @@ void Steward::link_down(Now now, NodeIndex node) {
   members_.detector.link_down(now, node);
   members_.reports.link_down(node);
   repairs_.anti_entropy.link_down(node);
+  consensus_.link_down(node);
   changes_.link_down(now, node);
 }
 
@@ -139,6 +145,7 @@ void Steward::handle_note(const Note& note) {
     make_view();
   } else if (const auto* yielded = std::get_if<LaneYielded>(&note)) {
     primacy_.lane_yielded(yielded->lane, yielded->handover, store_.clock());
+    yielded_to_[yielded->lane] = yielded->resignation;
   } else if (const auto* drained = std::get_if<LaneDrained>(&note)) {
     const bool had_drained = progress_.report().is_drained;
     progress_.lane_drained(drained->lane, drained->epoch);
@@ -161,7 +168,6 @@ void Steward::peer_seen(const PeerSeen& seen) {
   if (process < known || topology_.is_gone(seen.node)) return;
   members_.reports.greeted(seen.node, seen.lanes, seen.features);
   members_.reports.set_lacks_dcs(seen.node, seen.lacks_dcs);
-  primacy_.greeted(seen.node, (seen.features & kHasPrimaries) != 0);
   members_.absence.came_back(seen.node);
   // A node that starts meets hundreds of sparse peers at once. The next round has a view for all.
   const bool can_wait = pace_.is_sparse(seen.node) && (process == known || known.incarnation == 0);
@@ -193,23 +199,18 @@ void Steward::peer_seen(const PeerSeen& seen) {
 bool Steward::is_answer(MessageKind kind) {
   return kind == MessageKind::kHeartbeatAnswer || kind == MessageKind::kRangesAnswer ||
          kind == MessageKind::kDigestsAnswer || kind == MessageKind::kListAnswer ||
-         kind == MessageKind::kPullAnswer || kind == MessageKind::kLease ||
-         kind == MessageKind::kAddresses || ChangeControl::is_answer(kind);
+         kind == MessageKind::kPullAnswer || kind == MessageKind::kAddresses ||
+         ChangeControl::is_answer(kind) || Consensus::is_answer(kind);
 }
 
 Handled Steward::handle_answer(Now now, NodeIndex from, const PeerMessage& message) {
   members_.detector.heard(now, from);
   note_presence(now, from);
   if (ChangeControl::is_answer(message.kind)) return changes_.handle_answer(now, from, message);
+  if (Consensus::is_answer(message.kind)) return consensus_.handle(now, 0, from, message);
   switch (message.kind) {
     case MessageKind::kHeartbeatAnswer:
       return take_heartbeat_answer(now, from, message);
-    case MessageKind::kLease: {
-      if (!message.body.empty()) return Handled::kBroken;
-      auto sent_us = static_cast<int64_t>(message.id);
-      if (View::may_write(own_state())) leases_.hold(now, from, sent_us, store_.clock());
-      return Handled::kDone;
-    }
     case MessageKind::kAddresses:
       if (!addresses_.take(message.body)) return Handled::kBroken;
       make_view();
@@ -225,15 +226,29 @@ Handled Steward::handle_answer(Now now, NodeIndex from, const PeerMessage& messa
 bool Steward::is_question(MessageKind kind) {
   return kind == MessageKind::kHeartbeat || kind == MessageKind::kRanges ||
          kind == MessageKind::kDigests || kind == MessageKind::kList ||
-         kind == MessageKind::kPull || ChangeControl::is_question(kind);
+         kind == MessageKind::kPull || ChangeControl::is_question(kind) ||
+         Consensus::is_question(kind);
 }
 
 Handled Steward::handle_question(Now now, LinkId link, NodeIndex from, const PeerMessage& message) {
+  if (Consensus::is_question(message.kind)) return consensus_.handle(now, link, from, message);
+  if (message.kind == MessageKind::kPull) return answer_pull(now, link, from, message);
   std::string* out = &outbox_.to_links[link];
   if (message.kind == MessageKind::kHeartbeat) return answer_heartbeat(now, from, message, out);
   if (ChangeControl::is_question(message.kind)) return changes_.handle_question(message, out);
   return answer_repair_question(now, from, message, repairs_.anti_entropy, store_, members_.reports,
                                 out);
+}
+
+Handled Steward::answer_pull(Now now, LinkId link, NodeIndex from, const PeerMessage& message) {
+  Pull pull;
+  if (!read_body(message.body, &pull) || pull.slot >= kSlotCount) return Handled::kBroken;
+  const HeldExports::Reading reading = exports_.begin({tokens_of(pull.slot)});
+  std::string answer;
+  const Handled handled = answer_repair_question(now, from, message, repairs_.anti_entropy, store_,
+                                                 members_.reports, &answer);
+  if (handled == Handled::kDone) exports_.send(link, reading, std::move(answer));
+  return handled;
 }
 
 // No view may say that the peer is awaited, and publish a stamp that passes over its writes.
@@ -292,15 +307,6 @@ Handled Steward::answer_heartbeat(Now now, NodeIndex from, const PeerMessage& me
   head.unix_ms = now.unix_ms;
   write_heartbeat(MessageKind::kHeartbeatAnswer, message.id, from, head, out);
   addresses_.tell(from, /*is_brief=*/pace_.is_sparse(from), out);
-  if (!leases_.is_near(from)) return Handled::kDone;
-  if (!View::may_write(static_cast<NodeState>(head.state))) {
-    leases_.release(from);
-    return Handled::kDone;
-  }
-  // Others will soon stand in for a node that is not seen to run writes, so it gets no lease.
-  if (View::may_write(data_.state_of(from)) && leases_.grant(now, from)) {
-    write_message_bytes(MessageKind::kLease, kSkip, static_cast<uint64_t>(head.sent_us), {}, out);
-  }
   return Handled::kDone;
 }
 
@@ -321,17 +327,13 @@ void Steward::write_heartbeat(MessageKind kind, uint64_t id, NodeIndex to, const
       .standing = progress_.standing(),
       .pace = pace};
   own.primary.is_urgent = is_urgent;
-  if (levels_ != nullptr) {
-    const auto change =
-        primacy_.lacks_level(to) ? &SharedLevel::change_without_primary : &SharedLevel::change;
-    own.levels = {(levels_->read.*change)(), (levels_->write.*change)()};
-  }
+  if (levels_ != nullptr) own.levels = {levels_->read.change(), levels_->write.change()};
   own.head.stamp = store_.clock();
   own.head.state = static_cast<uint8_t>(own_state());
   own.head.complete = clocks_.is_far_ahead() ? 0 : completeness.complete();
   own.head.sound = completeness.sound();
   own.head.horizon = Completeness::largest(own.horizons);
-  own.write(kind, id, leases_.is_near(to), out);
+  own.write(kind, id, topology_.same_dc(to, self_) && topology_.overlap(self_, to), out);
 }
 
 void Steward::send_heartbeat(Now now, NodeIndex to, bool is_urgent) {
@@ -339,6 +341,7 @@ void Steward::send_heartbeat(Now now, NodeIndex to, bool is_urgent) {
   primacy_.asked(to, head.number);
   write_heartbeat(MessageKind::kHeartbeat, 0, to, head, &outbox_.to_nodes[to], is_urgent,
                   pace_.take_pace(to));
+  consensus_.tell_leads(to);
 }
 
 void Steward::tell_news(Now now) {
@@ -372,7 +375,17 @@ void Steward::handle_timeout(Now now) {
 int64_t Steward::next_timeout() const {
   if (changes_.has_news() || pace_.has_news()) return 0;
   return std::min({members_.detector.next_timeout(), repairs_.anti_entropy.next_timeout(),
-                   primacy_.next_hurry_us(), next_cleaning_us_});
+                   primacy_.next_hurry_us(), consensus_.next_timeout(), next_cleaning_us_});
+}
+
+std::vector<Consensus::Committed> Steward::advance(Now now) {
+  std::vector<Consensus::Committed> committed =
+      consensus_.advance(now, {.is_filled = data_.bootstrap.is_filled() && !purge_.is_active(),
+                               .is_drained = progress_.report().is_drained,
+                               .is_idle = std::ranges::min(yielded_to_) == resignations_});
+  exports_.release();
+  if (consensus_.has_news()) make_view();
+  return committed;
 }
 
 void Steward::look_at_all(Now now) {
@@ -388,6 +401,9 @@ void Steward::look_at_all(Now now) {
   data_.count_awaited(store_.clock());
   look_at_admission(now);
   look_at_peers(now);
+  for (const NodeIndex node : topology_.node(self_).sharers) {
+    consensus_.note_trust(now, node, data_.completeness.trusts(node));
+  }
   if (purge_if_stale(now)) {
     data_.bootstrap.handle_timeout(now);
     repairs_.allow_pulls();
@@ -405,9 +421,11 @@ void Steward::look_at_all(Now now) {
 }
 
 void Steward::look_at_progress(Now now) {
-  progress_.look({.has_data = data_.bootstrap.is_filled() && repairs_.fill.is_done(),
-                  .published = claims_.published(),
-                  .copied = repairs_.fill.counts()});
+  progress_.look(
+      {.has_data = data_.bootstrap.is_filled() && repairs_.fill.is_done() &&
+                   (topology_.phase() != ChangePhase::kSwitch || consensus_.is_settled()),
+       .published = claims_.published(),
+       .copied = repairs_.fill.counts()});
   // Keys are erased in many short steps, between which clients are served.
   const bool goes_on =
       progress_.is_cleaning() && progress_.report().is_drained && !topology_.is_gone(self_);
@@ -438,7 +456,6 @@ void Steward::look_at_admission(Now now) {
 }
 
 void Steward::look_at_peers(Now now) {
-  if (!View::may_write(own_state())) leases_.drop(now);
   for (NodeIndex node = 0; node < topology_.nodes().size(); ++node) {
     if (node == self_) continue;
     data_.forget_if_gone(node);
@@ -453,6 +470,7 @@ bool Steward::purge_if_stale(Now now) {
   purge_.look(now);
   if (!purge_.is_active()) return true;
   repairs_.allow_pulls();  // None, from now on.
+  consensus_.lose_keys();
   if (!purge_.advance(now, /*may_erase=*/!admission_.would_flush_others())) return false;
   repairs_.discard_pulled();
   return true;
@@ -512,11 +530,6 @@ void Steward::make_view(bool wants_marks) {
   view->horizon = data_.frontier.droppable();
   view->received = claims_.received();
   view->passed_over = claims_.passed_over();
-  view->known = claims_.known_near();
-  for (const NodeIndex node : topology_.node(self_).sharers) {
-    if (!leases_.is_partner(node) || is_planted(PlantedFault::kSettlesAlone)) continue;
-    view->known = std::min(view->known, members_.reports.of(node).known_near);
-  }
   view->born = completeness.born();
   view->sound = completeness.sound_until();
   view->gaps = data_.gaps.list();
@@ -530,6 +543,11 @@ void Steward::make_view(bool wants_marks) {
   handoff_.decide(view.get());
   if (view->awaits_handoff && !view->is_handoff_late) primacy_.hurry(Primacy::Hurry::kForRequests);
   primacy_.decide(view.get());
+  const bool may_lead = own_state() == NodeState::kNormal && !view->is_handoff_late;
+  if (consensus_.decide(view.get(), may_lead ? primacy_.own_rank() : LogLinks::kNoRank)) {
+    ++resignations_;
+  }
+  view->resignations = resignations_;
   pace_.note_own({own_state(), primacy_.is_candidate(),
                   levels_ != nullptr ? levels_->read.change() : 0,
                   levels_ != nullptr ? levels_->write.change() : 0});
@@ -546,7 +564,7 @@ std::string Steward::describe() const {
          (waits ? "stale, keeps its data until absent nodes are back or forgotten\n" : "") +
          members_.detector.describe() + data_.completeness.describe() + data_.gaps.describe() +
          data_.frontier.describe() + repairs_.anti_entropy.describe() + data_.bootstrap.describe() +
-         epoch;
+         consensus_.describe() + epoch;
 }
 
 }  // namespace dyno

@@ -18,6 +18,7 @@
 //   ActorLease        when it counts as its rack's actor
 //   Primacy           for which keys it is the primary
 //   Handoff           when it may run commands on keys that have moved here
+//   Consensus         which groups it leads, and what their logs have
 //   OwnProgress       what it has to do in each epoch
 //   ChangeControl     how the ring gets its next epoch
 //
@@ -32,7 +33,8 @@
 #include "ring/change/change_control.h"
 #include "ring/change/handoff.h"
 #include "ring/change/own_progress.h"
-#include "ring/coordinator/leases.h"
+#include "ring/consensus/consensus.h"
+#include "ring/consensus/held_exports.h"
 #include "ring/core/address_book.h"
 #include "ring/core/held_message.h"
 #include "ring/core/machine.h"
@@ -64,6 +66,7 @@ struct StewardOptions {
   bool is_preferred = false;  // See Primacy.
   AbsenceOptions absence;
   AntiEntropyOptions anti_entropy;
+  ConsensusOptions consensus;
   SharedLevels* levels = nullptr;  // Kept equal on all nodes; must outlive the steward. Null: none.
   ChangeOptions changes;
   MeshOptions mesh;  // As in LaneOptions.
@@ -78,12 +81,14 @@ class Steward {
   static constexpr int64_t kOutvotedUs = Admission::kOutvotedUs;
 
   Steward(const Topology& topology, NodeIndex self, uint32_t incarnation,
-          const StewardOptions& options, Store& store, Leases& leases);
+          const StewardOptions& options, Store& store, SharedLogs& logs);
 
   // The node starts with data from disk, for which Store::keep_known() and keep_lineage() were last
   // given these. Called before anything else, and not at all if there is no data.
   void begin(Stamp known, Stamp horizon, const Lineage& lineage = {});
-  // Likewise: see Bootstrap::await_all().
+  // The node is durable, and has these records of its logs. Before any event.
+  void use_disk(RecordDisk& disk, const Records& records) { consensus_.use_disk(disk, records); }
+  // Like begin(): see Bootstrap::await_all().
   void await_all_donors() { data_.bootstrap.await_all(); }
   // Before begin(): damage has cost the data some keys. See rule 17 of completeness.h.
   void note_holes() { data_.note_holes(); }
@@ -122,6 +127,8 @@ class Steward {
   void handle_note(const Note& note);
   void handle_timeout(Now now);
   [[nodiscard]] int64_t next_timeout() const;
+  // At the end of each turn of lane 0. See Consensus::advance().
+  [[nodiscard]] std::vector<Consensus::Committed> advance(Now now);
 
   // RING REPAIR: pull from every peer.
   void repair() { repairs_.demand_all(); }
@@ -152,6 +159,7 @@ class Steward {
   // It still erases keys that it does not hold.
   [[nodiscard]] bool is_cleaning() const { return progress_.is_cleaning(); }
   [[nodiscard]] NodeState own_state() const;
+  [[nodiscard]] const Consensus& consensus() const { return consensus_; }
   [[nodiscard]] const Bootstrap& bootstrap() const { return data_.bootstrap; }
   [[nodiscard]] const SharedView& view() const { return view_; }
   [[nodiscard]] const FailureDetector& failure_detector() const { return members_.detector; }
@@ -172,6 +180,8 @@ class Steward {
   [[nodiscard]] bool is_of_known_epoch(NodeIndex from, const Standing& standing);
   void peer_seen(const PeerSeen& seen);
   void note_presence(Now now, NodeIndex node);
+  [[nodiscard]] Handled answer_pull(Now now, LinkId link, NodeIndex from,
+                                    const PeerMessage& message);
   [[nodiscard]] Handled take_heartbeat_answer(Now now, NodeIndex from, const PeerMessage& message);
   [[nodiscard]] Handled answer_heartbeat(Now now, NodeIndex from, const PeerMessage& message,
                                          std::string* out);
@@ -203,7 +213,6 @@ class Steward {
   const std::function<SharedTopology(SharedDocument)> make_topology_;
   const NodeIndex self_;
   Store& store_;
-  Leases& leases_;
   SharedLevels* const levels_;
   Outbox outbox_;
   Membership members_;
@@ -219,6 +228,10 @@ class Steward {
   ActorLease actor_lease_;
   Primacy primacy_;
   Handoff handoff_;
+  Consensus consensus_;
+  HeldExports exports_;
+  uint64_t resignations_ = 0;         // See View.
+  std::vector<uint64_t> yielded_to_;  // By lane: the last of them that it has followed.
   OwnProgress progress_;
   ChangeControl changes_;
   SharedView view_;

@@ -35,6 +35,7 @@ ring_store_sources = files(
   '../src/peers/foreign_keys.cc',
   '../src/peers/key_indexes.cc',
   '../src/peers/ring_store.cc',
+  '../src/peers/ring_store_entries.cc',
   '../src/peers/ring_store_repair.cc',
 )
 
@@ -52,6 +53,7 @@ without_replication = static_library(
 runner = find_program('run')
 
 subdir('unit')
+subdir('linearizability')
 subdir('simulator')
 subdir('small_world')
 subdir('lint')

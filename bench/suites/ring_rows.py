@@ -5,6 +5,8 @@ clients use one node.
 ring, extra   Three racks of one node, asked at the primary, beside a primary of the peer with two
               replicas. The peer is measured once for all levels of a command.
 older         Three racks of two nodes, beside the same ring of another build (--older).
+leader        Three racks of one node at dc_quorum, asked at the leader, beside that build at
+              dc_primary.
 """
 
 import argparse
@@ -41,6 +43,7 @@ GOALS = {
 }
 EXTRA = [("SET", 1), ("GET", 1), ("SETEX", 16), ("ZINCRBY", 16), ("QUEUE", 16)]
 OLDER_GOAL = 1.0
+LEADER_GOAL = 1.15
 
 
 def start_ring(arguments, root, racks=RACKS, nodes=1, options=(), flags=()):
@@ -95,8 +98,11 @@ class RingRows:
         with start_replicated(self.arguments, RACKS - 1) as peer:
             return self.cost.measure(peer, peer.ports[0], load)
 
-    def ring(self, load, level):
-        with start_ring(self.arguments, self.root) as ring:
+    def of_build(self, server):
+        return argparse.Namespace(**vars(self.arguments) | {"server": server})
+
+    def ring(self, load, level, server=None):
+        with start_ring(self.of_build(server or self.arguments.server), self.root) as ring:
             if "INCR" in load.commands[0]:
                 await_leases(ring)
             return self.cost.measure(ring, primary_of(ring), load, level)
@@ -109,8 +115,11 @@ class RingRows:
                     for server in (self.arguments.older, self.arguments.server)
                 )
                 self.cost.compare(older, [(f"older {test} {level.upper()} P=16", ours, OLDER_GOAL)])
+        for test, pipeline in [(test, 16) for test in GOALS] + [("SET", 1), ("GET", 1)]:
+            load = load_of(test, pipeline)
+            row = f"leader {test} P={pipeline}", partial(self.ring, load, "dc_quorum"), LEADER_GOAL
+            self.cost.compare(partial(self.ring, load, "dc_primary", self.arguments.older), [row])
 
     def plain_ring(self, server, load, level):
-        arguments = argparse.Namespace(**vars(self.arguments) | {"server": server})
-        with start_ring(arguments, self.root, nodes=2) as ring:
+        with start_ring(self.of_build(server), self.root, nodes=2) as ring:
             return self.cost.measure(ring, ring.ports[0], load, level)

@@ -41,7 +41,7 @@ int64_t unix_time_us() {
 }
 
 int64_t monotonic_us() {
-  return clock_us(CLOCK_MONOTONIC);
+  return clock_us(CLOCK_BOOTTIME);
 }
 
 void detach_unix_time() {

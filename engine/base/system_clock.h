@@ -10,7 +10,7 @@ namespace dyno {
 // Unix time, which may jump.
 [[nodiscard]] int64_t unix_time_ms();
 [[nodiscard]] int64_t unix_time_us();
-// For measuring durations: it never goes back.
+// For measuring durations: it never goes back, and runs on while the machine is suspended.
 [[nodiscard]] int64_t monotonic_us();
 
 // From now on Unix time goes on steadily in this process, and jumps only by shift_unix_time().

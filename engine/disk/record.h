@@ -30,6 +30,8 @@ namespace dyno {
 struct RecordKey {
   static constexpr SlotIndex kOther = 0xffff;
   static_assert(kSlotCount <= kOther);
+  // Other records whose names begin so come and go all the time.
+  static constexpr std::string_view kPassingPrefix = "log:";
 
   [[nodiscard]] static RecordKey other(std::string_view name) { return {kOther, 0, name}; }
   // The name points into `bytes`.

@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "engine/disk/rocks_store.h"
 
+#include <sys/stat.h>
+
 #include <rocksdb/snapshot.h>
 #include <rocksdb/utilities/checkpoint.h>
 #include <rocksdb/write_batch.h>
@@ -110,7 +112,13 @@ std::string RocksStore::write_durable(std::string changes, std::span<const size_
   }
   if (std::string why = files_->journal->write(std::move(changes), sync); !why.empty()) return why;
   const std::lock_guard lock(others_mutex_);
-  for (auto& [name, bytes] : others) others_[name] = std::move(bytes);
+  for (auto& [name, bytes] : others) {
+    if (bytes.empty() && name.starts_with(RecordKey::kPassingPrefix)) {
+      others_.erase(name);
+    } else {
+      others_[name] = std::move(bytes);
+    }
+  }
   return {};
 }
 
@@ -197,6 +205,24 @@ std::string RocksStore::get(std::string_view name, std::string* bytes) {
   return {};
 }
 
+// RocksDB writes that file once, and a copy of it has a later change time.
+std::string RocksStore::copy_mark() const {
+  struct stat file {};
+  if (::stat((options_.path + "/IDENTITY").c_str(), &file) != 0) return {};
+  return std::to_string(file.st_ino) + " " + std::to_string(file.st_ctim.tv_sec) + "." +
+         std::to_string(file.st_ctim.tv_nsec);
+}
+
+std::string RocksStore::get_passing(std::vector<std::pair<std::string, std::string>>* records) {
+  const auto take = [records](int, std::string_view name, std::string_view bytes) {
+    if (name.starts_with(RecordKey::kPassingPrefix)) records->emplace_back(name, bytes);
+  };
+  if (std::string why = read_slot(RecordKey::kOther, take); !why.empty()) return why;
+  const std::lock_guard lock(others_mutex_);
+  others_.insert(records->begin(), records->end());
+  return {};
+}
+
 RocksStore::KeyRead RocksStore::read_key(const RecordKey& key) {
   KeyRead read{key.slot, key.db, key.name, {}, {}};
   read_keys({&read, 1});
@@ -263,7 +289,8 @@ std::string RocksStore::read_slot_within(SlotIndex slot, const Visit& visit, uin
   rocksdb::ManagedSnapshot moment(files_->db.get());
   std::string why = files_->journal->drop_settled(moment.snapshot(), &unsettled);
   if (!why.empty()) return why;
-  const std::string end = RecordKey{static_cast<SlotIndex>(slot + 1), 0, {}}.bytes();
+  const RecordKey next{static_cast<SlotIndex>(slot + 1), 0, {}};
+  const std::string end = (slot == RecordKey::kOther ? RecordKey{slot, 1, {}} : next).bytes();
   const rocksdb::Slice upper(end);
   // Slots are read one after the other, and many of them share a block of a small file.
   rocksdb::ReadOptions options;

@@ -245,7 +245,13 @@ class Keyspace {
   // instead of removing it. Any thread.
   void keep_expired(int64_t until_ms) { keeps_expired_until_ms_.store(until_ms); }
   [[nodiscard]] bool keeps_expired(int64_t now_ms) const {
-    return now_ms < keeps_expired_until_ms_.load();
+    return now_ms < keeps_expired_until_ms_.load() || now_ms > expiry_limit_ms();
+  }
+  // Likewise for a replica that may lack the extension of a deadline: only what had expired by then
+  // is swept. Any thread.
+  void limit_expiry(int64_t unix_ms) { expiry_limit_ms_.store(unix_ms, std::memory_order_relaxed); }
+  [[nodiscard]] int64_t expiry_limit_ms() const {
+    return expiry_limit_ms_.load(std::memory_order_relaxed);
   }
 
   [[nodiscard]] Reclaimer& reclaimer() { return *reclaimer_; }
@@ -270,6 +276,7 @@ class Keyspace {
   using Swaps = std::array<std::atomic<int>, kFirstDatabaseCount>;
   DatabaseGroups<Swaps> swaps_;
   std::atomic<int64_t> keeps_expired_until_ms_{0};
+  std::atomic<int64_t> expiry_limit_ms_{INT64_MAX};
   // Calls of flush_in_steps(). A swap of their database does the rest of their work.
   struct SteppedFlush {
     int db;

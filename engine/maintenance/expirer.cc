@@ -126,6 +126,7 @@ Expirer::Share& Expirer::share(uint32_t begin) {
 bool Expirer::run(uint32_t begin, uint32_t end, int64_t now_ms, int64_t budget_us) {
   if (begin >= end) return false;
   if (executor_.recorder() != nullptr) now_ms = executor_.recorder()->now_ms(now_ms);
+  now_ms = std::min(now_ms, executor_.keyspace().expiry_limit_ms());
   SlotDeadlines& deadlines = executor_.keyspace().deadlines();
   Share& mine = share(begin);
   mine.sweep.all_keys.reset();

@@ -66,7 +66,7 @@ bool KeyMerge::add_to_counter(SharedCounter& counter, std::span<const CounterFac
   const bool is_written = written.stamp != 0;
   state_.change_counter(first.element, counter, [&] {
     counter.add(std::move(totals), std::move(observed));
-    has_new_removal_ |= counter.set_base(std::move(written)) && !counter.base().exists;
+    (void)counter.set_base(std::move(written));
   });
   return is_written;
 }

@@ -298,7 +298,7 @@ void KeyMerge::erase_element(const Fact& fact, Type type) {
     state_.drop_element(element_hash, old);
   }
   if (type == Type::kHash) end_field_deadline(fact.element, fact.stamp);
-  has_new_removal_ |= state_.bury(type, fact.element, fact.stamp);
+  (void)state_.bury(type, fact.element, fact.stamp);
 }
 
 // --- Lists --------------------------------------------------------------------------------------
@@ -339,11 +339,9 @@ void KeyMerge::erase_items(const std::vector<Fact>& facts) {
     state_.drop_items(here.position, here.count, 0);
     changed_ = true;
   }
-  const int64_t gone_before = state_->gone_item_count();
   for (const Fact& fact : facts) {
     if (removes_items(fact)) state_.bury_items(fact.item, fact.count, fact.stamp);
   }
-  has_new_removal_ |= state_->gone_item_count() != gone_before;
 }
 
 // --- Facts --------------------------------------------------------------------------------------
@@ -363,7 +361,6 @@ void KeyMerge::apply(const std::vector<Fact>& facts) {
     if (fact.kind == FactKind::kOtherType) latest_other = std::max(latest_other, fact.stamp);
     claims.note(fact);
   }
-  const Stamp floor_before = state_.floor();
   clear(latest_clear);
   if (claims.of(Type::kStream) != 0) replica_.note_stream();
   if (latest_other != 0) {
@@ -372,7 +369,6 @@ void KeyMerge::apply(const std::vector<Fact>& facts) {
     if (rises) rise();
   }
   claims.for_each([&](Type type, Stamp stamp) { claim(type, stamp); });
-  has_new_removal_ |= state_.floor() > floor_before;
   for (const Fact& fact : facts) {
     if (fact.kind == FactKind::kDeadline) apply(fact);
   }

@@ -40,8 +40,6 @@ class KeyMerge {
   void finish();
   // A deadline has moved after what it hid was dropped here.
   [[nodiscard]] bool has_lost_state() const { return has_lost_state_; }
-  // A fact has told of a removal that was not known here, even if nothing has gone by it.
-  [[nodiscard]] bool has_new_removal() const { return has_new_removal_; }
   // Whether the fact is a patch that was refused because it changes another version of the string.
   [[nodiscard]] bool has_refused(const Fact& fact) const {
     return fact.kind == FactKind::kPatch && std::ranges::binary_search(refused_, fact.stamp);
@@ -155,7 +153,6 @@ class KeyMerge {
   bool is_beaten_ = false;
   bool lacks_state_ = false;
   bool has_lost_state_ = false;
-  bool has_new_removal_ = false;
   std::vector<Stamp> refused_;  // Stamps of refused patches; finish() sorts them.
   FieldSearch search_;          // For facts of fields that follow each other.
 };

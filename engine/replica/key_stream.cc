@@ -84,7 +84,7 @@ void KeyMerge::erase_stream_part(const Fact& fact) {
     StreamMerge(state_, key()).erase(part, fact.element, old);
     changed_ = true;
   }
-  has_new_removal_ |= state_.bury(Type::kStream, fact.element, fact.stamp);
+  (void)state_.bury(Type::kStream, fact.element, fact.stamp);
 }
 
 void KeyMerge::purge_stream(Stamp floor) {

@@ -67,12 +67,8 @@ struct FrameMerge {
   void run();
   [[nodiscard]] bool admit();
   void merge_key(const Delta& delta, KeyHash hash);
-  // As KeyMerge tells them.
-  struct Merged {
-    bool has_lost_state = false;
-    bool has_new_removal = false;
-  };
-  [[nodiscard]] Merged merge_facts(const Delta& delta, KeyHash hash);
+  // Returns KeyMerge::has_lost_state().
+  [[nodiscard]] bool merge_facts(const Delta& delta, KeyHash hash);
   // Comes last: a key that has lost state is logged anew, and a crash must not find the frame on
   // top of its former state.
   void log();
@@ -110,7 +106,6 @@ void FrameMerge::run() {
       continue;
     }
     const Flush flush = flush_of(delta);
-    replica.note_flush(flush.stamp);
     // Repair repeats known flushes, for which taking all locks would be a waste.
     all |= !replica.has_flushed(flush);
   }
@@ -175,23 +170,17 @@ void FrameMerge::merge_key(const Delta& delta, KeyHash hash) {
   ReplicaSlot& slot = replica.slot(hash.slot());
   if (!slot.is_adopted) replica.adopt_locked(hash.slot());
   replica.counts().applied_facts.fetch_add(1, std::memory_order_relaxed);
-  bool is_near = false;
-  for (const Fact& fact : delta.facts) is_near |= replica.note_write(hash.slot(), fact.stamp);
   const bool is_write = origin == FrameOrigin::kWrite;
-  const Digest before = slot.digest;
   const bool is_plain = merge_plain_string(replica, delta, hash, is_write, now_ms) ||
                         merge_plain_counter(replica, delta, hash, is_write, now_ms) ||
                         merge_plain_field(replica, delta, hash, is_write, now_ms) ||
                         merge_plain_push(replica, delta, hash, is_write, now_ms);
-  const Merged merged = is_plain ? Merged{} : merge_facts(delta, hash);
-  if (merged.has_lost_state) replica.log_anew(hash.slot(), delta.db, delta.key, now_ms);
-  // Most states that comparisons bring have nothing new.
-  if (is_near && (is_write || merged.has_new_removal || slot.digest != before)) {
-    slot.merges.store(slot.merges + 1, std::memory_order_release);
+  if (!is_plain && merge_facts(delta, hash)) {
+    replica.log_anew(hash.slot(), delta.db, delta.key, now_ms);
   }
 }
 
-FrameMerge::Merged FrameMerge::merge_facts(const Delta& delta, KeyHash hash) {
+bool FrameMerge::merge_facts(const Delta& delta, KeyHash hash) {
   KeyMerge key(replica, delta.db, delta.key, hash, origin, now_ms, &outcome);
   if (replica.faults().observed_by_winner) key.expect(latest_stamp({&delta, 1}));
   if (replica.log() != nullptr && !logged.empty()) {
@@ -207,7 +196,7 @@ FrameMerge::Merged FrameMerge::merge_facts(const Delta& delta, KeyHash hash) {
   for (const Fact& fact : delta.facts) {
     if (key.has_refused(fact)) refused.push_back(&fact);
   }
-  return {key.has_lost_state(), key.has_new_removal()};
+  return key.has_lost_state();
 }
 
 // What has to be known of a key's record before it is merged in parts.
@@ -290,10 +279,10 @@ bool has_too_many_actors(const Delta& delta) {
 }
 
 MergeOutcome merge(Replica& replica, const std::vector<Delta>& deltas, FrameOrigin origin,
-                   int64_t unix_ms, std::string_view logged) {
+                   int64_t unix_ms, std::string_view logged, int64_t as_of_ms) {
   MergeOutcome outcome;
   if (!follow_clock(replica, latest_stamp(deltas), unix_ms, &outcome)) return outcome;
-  const int64_t now_ms = replica.clock().now_ms(unix_ms);
+  const int64_t now_ms = std::min(replica.clock().now_ms(unix_ms), as_of_ms);
   const std::vector<Delta> joined = deltas.size() < 2 ? std::vector<Delta>() : join(deltas);
   FrameMerge frame{replica, joined.empty() ? deltas : joined, origin, now_ms, logged, outcome};
   if (!frame.try_one_key()) frame.run();
@@ -327,7 +316,7 @@ std::string merge_stored(Replica& replica, int db, std::string_view name, std::s
     std::vector<Fact>& first = found.header.facts;
     const bool is_first = !first.empty();
     if (is_first) first.insert(first.end(), part.facts.begin(), part.facts.end());
-    has_lost_state |= parts.merge_facts(is_first ? found.header : part, hash).has_lost_state;
+    has_lost_state |= parts.merge_facts(is_first ? found.header : part, hash);
     first.clear();
     return true;
   };
@@ -338,7 +327,6 @@ std::string merge_stored(Replica& replica, int db, std::string_view name, std::s
   auto body = [&] {
     if (!replica.slot(hash.slot()).is_adopted) replica.adopt_locked(hash.slot());
     DYNO_CHECK(read_frame_in_parts(frame, part_facts, std::ref(merge_part)).empty());
-    ++replica.slot(hash.slot()).merges;
     // Not earlier: the log would replace the whole with a part.
     if (has_lost_state) replica.log_anew(hash.slot(), db, name, now_ms);
   };

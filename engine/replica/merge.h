@@ -57,9 +57,11 @@ struct MergeOutcome {
                                  int64_t unix_ms);
 
 // The same for deltas that were already read. Appends `logged` to the replica's log under the same
-// locks, so that nobody sees the change before it is logged.
+// locks, so that nobody sees the change before it is logged. Deadlines after `as_of_ms` have not
+// come.
 [[nodiscard]] MergeOutcome merge(Replica& replica, const std::vector<Delta>& deltas,
-                                 FrameOrigin origin, int64_t unix_ms, std::string_view logged = {});
+                                 FrameOrigin origin, int64_t unix_ms, std::string_view logged = {},
+                                 int64_t as_of_ms = INT64_MAX);
 
 // Merges the state of one key as this node's disk has it, `part_facts` facts at a time: all facts
 // of a large collection would take many times its memory. Returns the reason for a refusal, with

@@ -358,7 +358,6 @@ void Origin::record(const Effect& effect) {
     Write(replica_, effect, p.hash, state).run();
     // As objects, a million counters would take hundreds of megabytes.
     if (state->counters != nullptr) state->counters->pack();
-    replica_.note_write(p.hash.slot(), p.stamp);
     return;
   }
   p.close();
@@ -368,7 +367,6 @@ void Origin::record(const Effect& effect) {
     KeyState state(replica_, hash.slot(), effect.db, effect.key);
     Write(replica_, effect, hash, state).run();
   }
-  replica_.note_write(hash.slot(), p.stamp);
 }
 
 bool Origin::record_plain(const Effect& effect, KeyHash hash) {
@@ -450,7 +448,6 @@ bool Origin::record_plain_push(const Effect& effect) {
   fact.item = {is_head, p.next_item++, stamp};
   state.push(fact.item);
   p.frame(hash.token, Pending::Cut::kYes).add(effect.db, effect.key, fact);
-  replica_.note_write(hash.slot(), stamp);
   return true;
 }
 
@@ -475,6 +472,7 @@ void Origin::hand_on() {
 
 void Origin::seal() {
   Pending& p = pending();
+  p.has_sealed = true;
   hand_on();
   if (replica_.log() != nullptr)
     p.sealed.insert(p.sealed.end(), p.finished.begin(), p.finished.end());
@@ -484,10 +482,14 @@ void Origin::seal() {
 void Origin::commit() {
   Pending& p = pending();
   p.close();
-  if (p.frame_count == 0 && p.sealed.empty()) return p.rewrites.run(replica_, p.now_ms);
+  const bool has_sealed = std::exchange(p.has_sealed, false);
+  if (p.frame_count == 0 && !has_sealed) return p.rewrites.run(replica_, p.now_ms);
   hand_on();
   if (!p.sealed.empty()) p.finished.insert(p.finished.begin(), p.sealed.begin(), p.sealed.end());
-  if (replica_.log() != nullptr) replica_.log()->append(p.finished);
+  const auto store = [this, &p] {
+    if (replica_.log() != nullptr) replica_.log()->append(p.finished);
+  };
+  replica_.sink() == nullptr ? store() : replica_.sink()->commit(store);
   p.clear_frames();
   if (!p.sealed.empty()) {
     p.sealed = std::vector<std::string>();

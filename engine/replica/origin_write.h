@@ -37,6 +37,7 @@ struct Origin::Pending {
   std::unordered_map<Token, size_t> places;
   // Frames that a flush has handed on. They are logged with the rest: a crash leaves all or none.
   std::vector<std::string> sealed;
+  bool has_sealed = false;                 // Even without a log.
   std::vector<std::string_view> finished;  // Used while the frames are handed on.
   LogRewrites rewrites;
   // The key whose elements are being written: one command may write a million.

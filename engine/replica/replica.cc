@@ -141,10 +141,6 @@ Actor Replica::actor_for(const SharedCounter* counter, Stamp stamp) const {
   return is_own ? actor() : rack;
 }
 
-void Replica::note_flush(Stamp stamp) {
-  if (is_near(stamp)) raise_to(latest_near_flush_, stamp);
-}
-
 void Replica::take_over(int64_t unix_ms) {
   constexpr int64_t kIncarnationMs = 100;
   leased_until_.store(0);

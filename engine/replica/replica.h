@@ -46,6 +46,9 @@ class FrameSink {
   virtual void emit(Token token, Stamp stamp, std::string_view frame) = 0;
   // Sends a flush to every node that shares keys with this one.
   virtual void emit_everywhere(Stamp stamp, std::string_view frame) = 0;
+  // Those were all frames of a command, whose slots are still locked. Must call `store`, which puts
+  // them on the disk.
+  virtual void commit(const std::function<void()>& store) { store(); }
 };
 
 // Persists every change of the replicated state, whether written here or received from a replica.
@@ -183,24 +186,6 @@ class Replica {
   // that it owns, and are all unless set. Once it has state, all slots must be locked.
   void set_ranges(std::vector<TokenRange> ranges) { ranges_ = std::move(ranges); }
   [[nodiscard]] const std::vector<TokenRange>& ranges() const { return ranges_; }
-  // The racks of this node's data center. Likewise.
-  void set_near_racks(std::span<const uint8_t> racks) {
-    for (const uint8_t rack : racks) near_racks_.set(rack);
-  }
-  [[nodiscard]] bool is_near(Stamp stamp) const { return near_racks_[stamp_rack(stamp)]; }
-  // A key keeps nothing of a write that another one has replaced. So its slot, which is locked,
-  // remembers the latest of these racks. Returns whether the write is of one of them.
-  bool note_write(SlotIndex index, Stamp stamp) {
-    if (!is_near(stamp)) return false;
-    slots_[index].latest_near = std::max(slots_[index].latest_near, stamp);
-    return true;
-  }
-  // The same for a flush, which concerns all slots. Any thread.
-  void note_flush(Stamp stamp);
-  // The slot is locked.
-  [[nodiscard]] Stamp latest_near(SlotIndex index) const {
-    return std::max(slots_[index].latest_near, latest_near_flush_.load());
-  }
   void set_sink(FrameSink* sink) { sink_ = sink; }
   [[nodiscard]] FrameSink* sink() { return sink_; }
   void set_log(FrameLog* log) { log_ = log; }
@@ -369,10 +354,8 @@ class Replica {
   std::atomic<Stamp> collected_{0};
   std::atomic<Stamp> horizon_{0};
   std::atomic<bool> has_had_stream_{false};
-  std::atomic<Stamp> latest_near_flush_{0};
   std::atomic<int64_t> lag_ms_{0};
   std::vector<TokenRange> ranges_ = {kAllTokens};
-  std::bitset<size_t{1} << kStampRackBits> near_racks_;
   FlushMap flushes_;
   SlotArray<ReplicaSlot> slots_;
   Counts counts_;

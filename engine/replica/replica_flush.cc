@@ -156,7 +156,6 @@ void Replica::raise_floors(const Flush& flush, const Keyspace::SlotBits& emptied
 
 void Replica::forget_flushed(int db, Stamp stamp) {
   const Flush flush{.db = db, .stamp = stamp};
-  note_flush(stamp);
   const auto forget = [&](const NamedKey& key, KeyHash hash, Stamp before) {
     KeyState state(*this, hash.slot(), key.db, key.name);
     state.follow_flush(before);

@@ -243,9 +243,6 @@ class ReplicaSlot {
   // late. That the slot's writes have arrived then no longer shows that they are here. Never reset,
   // since nothing tells when all of it is back.
   bool has_lost_writes = false;
-  // Counts the merges that may have brought a write of this data center. Read without the lock.
-  std::atomic<uint32_t> merges{0};
-  Stamp latest_near = 0;  // See Replica::note_write().
 
  private:
   using Histories = std::map<uint64_t, KeyHistory>;

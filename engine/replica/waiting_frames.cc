@@ -16,13 +16,14 @@ size_t WaitingFrames::index_of(std::string_view frames) const {
 }
 
 MergeOutcome WaitingFrames::merge(std::string_view frame, const std::vector<Delta>& deltas,
-                                  FrameOrigin origin, int64_t unix_ms) {
+                                  FrameOrigin origin, int64_t unix_ms, int64_t as_of_ms) {
   const size_t index = index_of(frame);
   const bool has_waited = index < waiting_.size();
   const bool goes_singly = has_waited && waiting_[index].asks >= kAsksMax;
   const std::string_view logged = deltas.empty() ? std::string_view() : frame;
-  MergeOutcome outcome = goes_singly ? merge_singly(waiting_[index], deltas, origin, unix_ms)
-                                     : dyno::merge(replica_, deltas, origin, unix_ms, logged);
+  MergeOutcome outcome = goes_singly
+                             ? merge_singly(waiting_[index], deltas, origin, unix_ms, as_of_ms)
+                             : dyno::merge(replica_, deltas, origin, unix_ms, logged, as_of_ms);
   if (!outcome.lacks_values) {
     if (has_waited) waiting_.erase(waiting_.begin() + static_cast<ptrdiff_t>(index));
   } else if (has_waited) {
@@ -53,7 +54,7 @@ bool WaitingFrames::write_next(const Waiting& waiting, const Delta& delta,
 }
 
 MergeOutcome WaitingFrames::merge_singly(Waiting& waiting, const std::vector<Delta>& parts,
-                                         FrameOrigin origin, int64_t unix_ms) {
+                                         FrameOrigin origin, int64_t unix_ms, int64_t as_of_ms) {
   const std::vector<Delta> joined = join(parts);
   const std::vector<Delta>& deltas = joined.empty() ? parts : joined;
   MergeOutcome all;
@@ -65,7 +66,7 @@ MergeOutcome WaitingFrames::merge_singly(Waiting& waiting, const std::vector<Del
     if (!writer.empty()) {
       const std::string_view frame = writer.finish();
       one.refused = read_frame(frame, &next);
-      if (one.refused.empty()) one = dyno::merge(replica_, next, origin, unix_ms, frame);
+      if (one.refused.empty()) one = dyno::merge(replica_, next, origin, unix_ms, frame, as_of_ms);
     }
     std::ranges::move(one.to_pull, std::back_inserter(all.to_pull));
     all.lacks_values = one.lacks_values;

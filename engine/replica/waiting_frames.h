@@ -35,7 +35,8 @@ class WaitingFrames {
   }
   // As merge() of merge.h, for deltas that were read from `frame`, which it logs.
   [[nodiscard]] MergeOutcome merge(std::string_view frame, const std::vector<Delta>& deltas,
-                                   FrameOrigin origin, int64_t unix_ms);
+                                   FrameOrigin origin, int64_t unix_ms,
+                                   int64_t as_of_ms = INT64_MAX);
 
  private:
   // At most one or two for each link wait.
@@ -55,7 +56,7 @@ class WaitingFrames {
   // The number of frames if it is none of them.
   [[nodiscard]] size_t index_of(std::string_view frames) const;
   [[nodiscard]] MergeOutcome merge_singly(Waiting& waiting, const std::vector<Delta>& parts,
-                                          FrameOrigin origin, int64_t unix_ms);
+                                          FrameOrigin origin, int64_t unix_ms, int64_t as_of_ms);
   // Writes the delta, or its next part, which may be empty. Returns whether that is the last.
   bool write_next(const Waiting& waiting, const Delta& delta, FrameWriter* frame) const;
 

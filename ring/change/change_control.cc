@@ -9,14 +9,6 @@
 namespace dyno {
 namespace {
 
-template <class Body>
-Handled with_body(const PeerMessage& message, const auto& handle) {
-  Body body;
-  if (!read_body(message.body, &body)) return Handled::kBroken;
-  handle(body);
-  return Handled::kDone;
-}
-
 // For a node that was removed so long ago that the `latest` document has another under its number:
 // the removal that it has missed. It must not take that one's place.
 SharedDocument removal_of(NodeIndex self, const RingDocument& present, const RingDocument& latest) {

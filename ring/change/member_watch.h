@@ -54,7 +54,8 @@ class MemberWatch {
   }
   // Why its voters cannot agree on the document at present; empty if they can.
   [[nodiscard]] std::string obstacle_to(const RingDocument& wanted) const {
-    const uint64_t needed = kChangesMembers | (wanted.reuses_numbers() ? kReusesNumbers : 0ULL);
+    const uint64_t needed =
+        kChangesMembers | (wanted.reuses_numbers() ? kReusesNumbers : Feature{});
     for (const NodeIndex node : voters_on(wanted)) {
       if (node == self_) continue;
       const PeerReports::Report& report = members_.reports.of(node);

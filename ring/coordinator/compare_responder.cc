@@ -101,33 +101,21 @@ bool CompareResponder::covers_all_here(NodeIndex from, const Received& received)
          std::ranges::all_of(received.passed_over, is_passed_over);
 }
 
-Handled CompareResponder::handle_compare(Now now, LinkId link, NodeIndex from, uint64_t id,
+Handled CompareResponder::handle_compare(LinkId link, NodeIndex from, uint64_t id,
                                          const Compare& compare, int64_t waited_us) {
   Had had;
-  Reserve reserve;
-  Since since;
-  Latest latest;
   Received received;
   if (!read_extension(compare.extensions, kHadTag, &had) ||
-      !read_extension(compare.extensions, kReceivedTag, &received) ||
-      !read_extension(compare.extensions, kLatestTag, &latest) ||
-      !read_extension(compare.extensions, kSinceTag, &since) ||
-      !read_extension(compare.extensions, kReserveTag, &reserve)) {
+      !read_extension(compare.extensions, kReceivedTag, &received)) {
     return Handled::kBroken;
   }
-  if (!latest.stamps.empty()) {
-    answer_latest(link, from, id, compare, latest);
-    return Handled::kDone;
-  }
   had.places.resize(compare.keys.size());
-  // Comes before the versions: no write may begin here between the two.
-  const bool reserves = has_data() && reserve.asked_us != 0;
-  Turn turn{reserves ? arbiter_.reserve_for(now, from, compare, reserve, since.unix_ms) : 0};
-  Reserved reserved{reserve.asked_us, turn.turn != 0};
+  const Token token = compare.keys.size() == 1 ? replicas_.token(compare.keys[0].name.key) : 0;
+  const HeldExports::Reading reading =
+      exports_.begin({compare.keys.size() == 1 ? TokenRange{token, token} : kAllTokens});
   Differences found{.complete = replicas_.view().nodes[from].complete};
   if (covers_all_here(from, received)) found.received = std::move(received);
-  // A write may have more keys, and would be refused for ever while a rack is away.
-  if (has_data() && (compare.keys.size() <= kKeysPerCompareMax || reserve.asked_us != 0)) {
+  if (has_data() && compare.keys.size() <= kKeysPerCompareMax) {
     std::vector<RequestKey> keys;
     keys.reserve(compare.keys.size());
     for (const KeyVersion& asked : compare.keys) keys.push_back(replicas_.key_of(asked.name));
@@ -154,31 +142,11 @@ Handled CompareResponder::handle_compare(Now now, LinkId link, NodeIndex from, u
   if (!found.flushed.stamps.empty()) append_extension(kFlushedTag, found.flushed, &extensions);
   Forgotten forgotten{replicas_.view().nodes[from].untold_horizon};
   if (forgotten.horizon != 0) append_extension(kForgottenTag, forgotten, &extensions);
-  if (reserve.asked_us != 0) append_extension(kReservedTag, reserved, &extensions);
-  if (reserved.is_reserved) append_extension(kTurnTag, turn, &extensions);
   answer.extensions = extensions;
-  write_message(MessageKind::kCompareAnswer, id, answer, &outbox_.to_links[link]);
+  std::string message;
+  write_message(MessageKind::kCompareAnswer, id, answer, &message);
+  exports_.send(link, reading, std::move(message));
   return Handled::kDone;
-}
-
-// Unlike a comparison it makes no states, so the size of the question is bound enough.
-void CompareResponder::answer_latest(LinkId link, NodeIndex from, uint64_t id,
-                                     const Compare& compare, const Latest& latest) {
-  // An answer without keys counts for nothing.
-  const bool confirms = has_data() && replies_.can_confirm();
-  CompareAnswer answer;
-  for (size_t i = 0; confirms && i < std::min(compare.keys.size(), latest.stamps.size()); ++i) {
-    const KeyVersion& asked = compare.keys[i];
-    const RequestKey key = replicas_.key_of(asked.name);
-    const bool lacks = board_.lacks(key.token, from) || this->lacks(key);
-    // A state that was pulled may be equal without having a stamp as late.
-    const Version version = store_.latest(key) >= latest.stamps[i] && !lacks
-                                ? Version{asked.low, asked.high}
-                                : store_.version(key, compare.tombstones);
-    answer.keys.push_back({version.low, version.high, {}});
-  }
-  std::string* out = confirms ? replies_.once_logged(link) : &outbox_.to_links[link];
-  write_message(MessageKind::kCompareAnswer, id, answer, out);
 }
 
 }  // namespace dyno

@@ -1,17 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Answers the questions of other nodes (read_repair.h): with the versions of their keys here, and
+// Answers the questions of other nodes (key_comparer.h): with the versions of their keys here, and
 // the states of those that differ.
 #pragma once
 
 #include <cstdint>
 
 #include "protocol/peer_message.h"
+#include "ring/consensus/held_exports.h"
 #include "ring/coordinator/options.h"
 #include "ring/coordinator/replica_selector.h"
-#include "ring/coordinator/reply_sender.h"
-#include "ring/coordinator/write_arbiter.h"
-#include "ring/coordinator/write_board.h"
 #include "ring/core/held_message.h"
 #include "ring/core/outbox.h"
 #include "ring/core/store.h"
@@ -24,18 +22,12 @@ class CompareResponder {
   // and the link is held up meanwhile.
   static constexpr int64_t kValuesUs = 2000 * kMicrosPerMs;
 
-  CompareResponder(const ReplicaSelector& replicas, WriteArbiter& arbiter, ReplySender& replies,
-                   Store& store, const WriteBoard& board, Outbox& outbox, CoordinatorCounts& counts)
-      : replicas_(replicas),
-        arbiter_(arbiter),
-        replies_(replies),
-        store_(store),
-        board_(board),
-        outbox_(outbox),
-        counts_(counts) {}
+  CompareResponder(const ReplicaSelector& replicas, Store& store, HeldExports& exports,
+                   CoordinatorCounts& counts)
+      : replicas_(replicas), store_(store), exports_(exports), counts_(counts) {}
 
   // `waited_us`: since the question arrived.
-  [[nodiscard]] Handled handle_compare(Now now, LinkId link, NodeIndex from, uint64_t id,
+  [[nodiscard]] Handled handle_compare(LinkId link, NodeIndex from, uint64_t id,
                                        const Compare& compare, int64_t waited_us);
 
  private:
@@ -48,16 +40,10 @@ class CompareResponder {
   }
   // Whether the asker counts the writes of all nodes from which this one takes any.
   [[nodiscard]] bool covers_all_here(NodeIndex from, const Received& received) const;
-  // For a write that is being confirmed.
-  void answer_latest(LinkId link, NodeIndex from, uint64_t id, const Compare& compare,
-                     const Latest& latest);
 
   const ReplicaSelector& replicas_;
-  WriteArbiter& arbiter_;
-  ReplySender& replies_;
   Store& store_;
-  const WriteBoard& board_;
-  Outbox& outbox_;
+  HeldExports& exports_;
   CoordinatorCounts& counts_;
 };
 

@@ -9,32 +9,44 @@
 #include <variant>
 
 #include "protocol/check.h"
+#include "ring/consensus/followers.h"
 #include "ring/core/planted_fault.h"
 #include "ring/transactions/lock_order.h"
 
 namespace dyno {
+namespace {
+
+// How long a command that had no deadline, or ran past it, may wait for other nodes.
+constexpr int64_t kAfterRunUs = 1000 * kMicrosPerMs;
+
+// A flush cannot be undone. With so much of its lease left, no later leader's clock is behind it.
+bool may_flush(const Tenures& tenures, Now now) {
+  return !tenures.all.empty() && std::ranges::all_of(tenures.all, [now](const SharedTenure& each) {
+    return each->has_lease_at(now.mono_us + Followers::kLeaseUs / 2);
+  });
+}
+
+}  // namespace
 
 Coordinator::Coordinator(const Topology& topology, NodeIndex self, uint16_t lane,
-                         const CoordinatorOptions& options, Store& store, Leases& leases,
-                         WriteBoard& board, Streams& streams, LogDisk* log, Outbox& outbox)
+                         const CoordinatorOptions& options, Store& store, SharedLogs& logs,
+                         Streams& streams, LogDisk* log, Outbox& outbox)
     : streams_(streams),
       outbox_(outbox),
       replicas_(topology, self, options, streams),
       operations_(options),
       replies_(operations_, log, outbox),
       forwarder_(replicas_, outbox, counts_),
+      tickets_(lane, replicas_),
       primaries_(lane, replicas_, operations_, store, options.locks, outbox),
       moving_locks_(replicas_, options.locks),
       drain_(lane, replicas_, operations_, moving_locks_, store, outbox),
       throttle_(options.writes, replicas_, operations_, counts_),
-      arbiter_(replicas_, store, leases, outbox, counts_),
-      acks_(replicas_, operations_, store, streams),
-      dependencies_(lane, replicas_, operations_, store, board, streams, outbox, counts_),
-      repair_(options.slow_state_bytes, replicas_, operations_, store, outbox, counts_),
-      responder_(replicas_, arbiter_, replies_, store, board, outbox, counts_),
-      fetcher_(replicas_, operations_, repair_, replies_, store, board, outbox, counts_),
-      quorums_(replicas_, operations_, arbiter_, repair_, acks_, dependencies_, store, log,
-               counts_) {}
+      acks_(replicas_, operations_, streams, outbox),
+      exports_(logs, lane, outbox),
+      responder_(replicas_, store, exports_, counts_),
+      fetcher_(replicas_, operations_, replies_, store, outbox, counts_),
+      watch_(logs, lane) {}
 
 // --- The way of a request -----------------------------------------------------------------------
 
@@ -94,11 +106,13 @@ void Coordinator::proceed(Now now, Operation& op, NextStep step) {
 
 NextStep Coordinator::route(Now now, Operation& op) {
   if (op.is_withdrawn) return op.conclude_withdrawn();
-  op.tally.pin(nullptr);
+  op.epoch.reset();
   if (has_come_apart(op)) return op.conclude(Outcome::kNotApplied, std::string(kMovedError));
   // It may have been parked while there was a choice of racks.
   op.request.level = replicas_.level_of(op.request);
-  if (op.request.level == Level::kDcPrimary) return route_to_primary(now, op);
+  if (has_one_runner(op)) return route_to_runner(now, op);
+  if (op.forward.is_in_doubt()) return op.conclude_unknown();
+  if (op.requester.is_client) op.request.ticket = {};
   if (!op.requester.is_client) {
     if (replicas_.accepts(replicas_.self(), op.request)) return dispatch(now, op, replicas_.self());
     return op.conclude(Outcome::kElsewhere, replicas_.refusal_for(op.tokens));
@@ -108,21 +122,27 @@ NextStep Coordinator::route(Now now, Operation& op) {
   return dispatch(now, op, node);
 }
 
-NextStep Coordinator::route_to_primary(Now now, Operation& op) {
+NextStep Coordinator::route_to_runner(Now now, Operation& op) {
   const std::variant<NodeIndex, NextStep> way = primaries_.route(now, op);
-  if (const auto* node = std::get_if<NodeIndex>(&way)) return dispatch(now, op, *node);
+  const auto* node = std::get_if<NodeIndex>(&way);
+  const Tickets::Way with_ticket = node != nullptr && op.requester.is_client
+                                       ? tickets_.issue(now, op, *node)
+                                       : Tickets::Way::kGo;
+  if (node != nullptr && with_ticket == Tickets::Way::kGo) return dispatch(now, op, *node);
   throttle_.leave(op);
-  return std::get<NextStep>(way);
+  if (node == nullptr) return std::get<NextStep>(way);
+  return with_ticket == Tickets::Way::kWait ? primaries_.park(now, op) : op.conclude_unknown();
 }
 
 NextStep Coordinator::try_elsewhere(Now now, Operation& op) {
   if (op.is_withdrawn) return op.conclude_withdrawn();
   if (now.mono_us < op.request.deadline_us) {
     if (op.reply == kMovedError || has_come_apart(op)) return wait_for_move(now, op);
-    if (op.request.level == Level::kDcPrimary) {
+    if (has_one_runner(op)) {
       throttle_.leave(op);
       return primaries_.park(now, op);
     }
+    if (op.request.ticket.id != 0) return NextStep::kRoute;
     const NodeIndex node = replicas_.next_node(op.request, op.tokens, op.forward.tried);
     if (node != kNoNode) return dispatch(now, op, node);
   }
@@ -161,33 +181,67 @@ NextStep Coordinator::pass_on(Now now, Operation& op) {
 }
 
 NextStep Coordinator::dispatch(Now now, Operation& op, NodeIndex node) {
-  DYNO_CHECK(!op.write.permit.has_asked);
   const bool is_here = node == replicas_.self();
   if (is_here && op.request.only_node == kNoNode && !replicas_.runs_here(op.tokens)) {
     return pass_on(now, op);
   }
   if (is_here && moving_locks_.holds_back(op)) return wait_for_move(now, op);
   if (!throttle_.admit(now, op, node)) return NextStep::kWait;
-  if (is_here) {
-    op.tally.pin(&replicas_.rules());
-    return op.is_quorum(replicas_) ? quorums_.begin(now, op) : NextStep::kRun;
-  }
+  if (is_here) return begin_here(now, op);
   forwarder_.send(now, op, node);
+  if (op.request.ticket.id != 0) {
+    operations_.wake_at(op, op.hedge_us = now.mono_us + Tickets::kLookAfterUs);
+  }
   return NextStep::kWait;
+}
+
+NextStep Coordinator::begin_here(Now now, Operation& op) {
+  const Request& request = op.request;
+  const LevelRule& rule = replicas_.rule(request.level);
+  if (const std::optional<NextStep> step = tickets_.redeem(op)) return *step;
+  op.write.has_lock_order = has_lock_order(request.context);
+  if (request.write && !request.is_under_locks && !acks_.may_reach_enough(op)) {
+    return op.conclude(Outcome::kNotApplied, refusal_without_quorum(request.level, true, 0, 0));
+  }
+  if (!request.write && rule.awaits_other_dcs && !op.has_fetched) {
+    op.enter(Operation::Phase::kFetching);
+    op.fetches = fetcher_.fetch_from_far(now, op);
+    if (op.fetches != 0) return NextStep::kWait;
+    // A data center that has a majority is about to have a leader.
+    const bool is_soon = acks_.may_reach_enough(op);
+    if (is_soon && op.requester.is_client) return primaries_.park(now, op);
+    return op.conclude(is_soon ? Outcome::kElsewhere : Outcome::kNotApplied,
+                       std::string(kSafeQuorumError));
+  }
+  op.epoch = replicas_.topology().epoch();
+  op.receipt.begin(nullptr);
+  if (!rule.has_leader()) return NextStep::kRun;
+  if (request.only_node != kNoNode && !request.is_under_locks) {
+    const bool leads = request.is_flush() ? may_flush(*replicas_.tenures(), now)
+                                          : replicas_.is_runner(op.tokens, false, request.level);
+    if (!leads) return op.conclude(Outcome::kDone, std::string(kMovedError));
+  }
+  const Leaders& leaders = *replicas_.view().leaders;
+  op.receipt.begin(request.is_under_locks ? leaders.ending : leaders.serving);
+  return NextStep::kRun;
 }
 
 void Coordinator::run(Operation& op) {
   op.enter(Operation::Phase::kRunning);
+  const LevelRule& rule = replicas_.rule(op.request.level);
   Outbox::Run& run = outbox_.runs.emplace_back();
   run.run = op.id;
   run.link = op.requester.link;
   run.write = op.request.write;
-  run.is_quorum = op.is_quorum(replicas_);
+  run.tenures = op.receipt.tenures();
+  run.ticket = op.request.ticket.id;
+  run.runs_all_keys =
+      !rule.has_leader() || replicas_.sole_runner(op.request.level) == replicas_.self();
   if (!op.requester.is_client) run.begins_by_us = op.request.deadline_us;
-  run.keeps_frames = is_safe(op.request.level);
+  run.keeps_frames = run.write && rule.awaits_other_dcs;
   run.keys = op.request.keys;
-  // A write runs once; a read may run again.
-  if (run.write) {
+  // Otherwise it may be routed anew.
+  if (run.write && (run.tenures == nullptr || !op.requester.is_client)) {
     run.context = std::move(op.request.context);
     run.command = std::move(op.request.command);
   } else {
@@ -196,54 +250,106 @@ void Coordinator::run(Operation& op) {
   }
 }
 
-// It takes only what another write adds here, and must not keep other racks from writing meanwhile.
-void Coordinator::blocked(uint64_t run) {
-  paused(run);
+void Coordinator::blocked(Now now, uint64_t run) {
   Operation& op = *operations_.find(run);
   op.is_blocked = true;
-  arbiter_.let_go(op);
+  if (op.receipt.tenures() != nullptr) op.receipt.note_read(op.tokens, now.mono_us);
 }
 
-void Coordinator::ran(Now now, uint64_t run, std::string reply, std::vector<Frame> frames,
-                      LogPosition logged) {
+void Coordinator::ran(Now now, uint64_t run, Ran result) {
   Operation* found = operations_.find(run);
   DYNO_CHECK(found != nullptr && found->phase() == Operation::Phase::kRunning);
   Operation& op = *found;
-  op.is_blocked = false;
-  arbiter_.ran(now, op);
-  op.reply = std::move(reply);
-  op.logged = is_planted(PlantedFault::kRepliesBeforeSync) ? 0 : logged;
+  op.enter(Operation::Phase::kCommitting);
+  op.reply = std::move(result.reply);
+  op.logged = is_planted(PlantedFault::kRepliesBeforeSync) ? 0 : result.logged;
   operations_.charge(op, op.reply.size());
-  for (Frame& frame : frames) {
-    auto shared = std::make_shared<const Frame>(std::move(frame));
-    // Whoever else writes an evicted key is no rival of the command.
-    if (shared->is_eviction) {
-      streams_.publish(shared, nullptr);
-    } else {
-      op.frames.push_back(std::move(shared));
-    }
-  }
-  dependencies_.find_basis(op);
+  const bool is_led = op.receipt.tenures() != nullptr;
   // It was admitted before this node began to drop its data, and may have found only a part.
   const bool is_void = replicas_.view().nodes[replicas_.self()].state == NodeState::kLoading;
-  const bool has_quorum = op.is_quorum(replicas_);
+  const bool awaits_acks =
+      op.request.write && !is_void && replicas_.rule(op.request.level).awaits_streams(true);
   // Even a command that only reads may have removed expired keys.
-  if (is_void || !has_quorum || !op.request.write) {
-    for (const SharedFrame& frame : op.frames) streams_.publish(frame, nullptr);
+  for (Frame& frame : result.frames) {
+    auto shared = std::make_shared<const Frame>(std::move(frame));
+    if (awaits_acks && !shared->is_eviction && shared->is_in_log == is_led) {
+      op.frames.push_back(std::move(shared));
+    } else if (!shared->is_in_log) {
+      streams_.publish(shared, nullptr);
+    }
   }
-  if (!is_void) {
-    proceed(now, op, has_quorum ? quorums_.ran(now, op) : op.conclude(Outcome::kDone));
-  } else if (op.request.write) {
-    proceed(now, op, op.conclude_unknown());
-  } else {
-    proceed(now, op, op.conclude(Outcome::kNotApplied, replicas_.refusal_for(op.tokens)));
+  const bool has_waited = std::exchange(op.is_blocked, false);
+  if (is_void) {
+    return proceed(now, op,
+                   op.request.write
+                       ? op.conclude_unknown()
+                       : op.conclude(Outcome::kNotApplied, replicas_.refusal_for(op.tokens)));
   }
+  if (result.receipt.tenures() != nullptr) op.receipt.add(result.receipt);
+  Tickets::note_reply(op);
+  if (is_led && result.was_served) op.receipt.note_served(op.tokens);
+  if (is_led && !has_waited) {
+    op.receipt.note_read(result.uses_any_key ? std::span<const Token>() : op.tokens, now.mono_us);
+  }
+  const Receipt::Fate fate = op.receipt.fate();
+  const bool is_late = op.request.deadline_us == kNever || op.request.deadline_us <= now.mono_us;
+  if (is_late && (awaits_acks || fate != Receipt::Fate::kConfirmed)) {
+    operations_.set_deadline(op, now.mono_us + kAfterRunUs);
+  }
+  if (fate != Receipt::Fate::kPending) return proceed(now, op, go_on(now, op, fate));
+  committing_.push_back(op.id);
+  watch_.note_added();
+}
+
+NextStep Coordinator::go_on(Now now, Operation& op, Receipt::Fate fate) {
+  const Request& request = op.request;
+  if (fate == Receipt::Fate::kConfirmed) {
+    const bool awaits_acks = request.write && replicas_.rule(request.level).awaits_streams(true);
+    return awaits_acks ? acks_.send(op) : op.conclude(Outcome::kDone);
+  }
+  // Other owners may have committed their parts of a transaction.
+  if (request.write && (fate == Receipt::Fate::kUnknown || request.only_node != kNoNode)) {
+    return op.conclude_unknown();
+  }
+  if (op.is_withdrawn) return op.conclude_withdrawn();
+  if (!op.requester.is_client) return op.conclude(Outcome::kElsewhere, std::string(kNoLeaderError));
+  op.reply.clear();
+  op.frames.clear();
+  op.epoch.reset();
+  op.logged = 0;
+  throttle_.leave(op);
+  return primaries_.park(now, op);
+}
+
+void Coordinator::end_turn(Now now) {
+  for (const auto [reader, is_here] : fetcher_.take_fetched()) {
+    Operation* op = operations_.find(reader);
+    if (op == nullptr || op->phase() != Operation::Phase::kFetching) continue;
+    op->has_fetched = --op->fetches == 0;
+    if (!is_here) {
+      proceed(now, *op, op->conclude(Outcome::kNotApplied, std::string(kSafeQuorumError)));
+    } else if (op->has_fetched) {
+      proceed(now, *op, NextStep::kRoute);
+    }
+  }
+  if (!committing_.empty() && watch_.is_due()) {
+    std::erase_if(committing_, [&](uint64_t id) {
+      Operation* op = operations_.find(id);
+      if (op == nullptr) return true;
+      const Receipt::Fate fate = op->receipt.fate();
+      if (fate != Receipt::Fate::kPending) proceed(now, *op, go_on(now, *op, fate));
+      return fate != Receipt::Fate::kPending;
+    });
+  }
+  exports_.release();
+  replies_.send_logged();
+  primaries_.tell_steward();
+  drain_.tell_steward();
 }
 
 void Coordinator::finish(Operation& op) {
   if (op.outcome == Outcome::kNotApplied || op.outcome == Outcome::kElsewhere) ++counts_.refused;
   if (op.outcome == Outcome::kUnknown) ++counts_.unknown;
-  arbiter_.finish(op);
   throttle_.leave(op);
   const bool returns =
       op.outcome == Outcome::kNotApplied && op.requester.is_client && op.reply == kMovedError;
@@ -254,7 +360,7 @@ void Coordinator::finish(Operation& op) {
 
 // --- Withdrawals --------------------------------------------------------------------------------
 //
-// A blocking pop may wait for an element, and before that for a lease; what it takes after its
+// A blocking pop may wait for an element, and before that for a leader; what it takes after its
 // client has gone is lost. A client that has only finished sending looks the same, and is owed what
 // is there. So a withdrawn request goes on until it has to wait, or to be sent elsewhere.
 
@@ -289,47 +395,33 @@ void Coordinator::handle_reply(Now now, NodeIndex from, uint64_t id, const Forwa
   if (op != nullptr) proceed(now, *op, forwarder_.handle_reply(*op, from, reply));
 }
 
-Handled Coordinator::handle_compare_answer(Now now, NodeIndex from, uint64_t id,
-                                           const CompareAnswer& answer) {
-  Operation* op = repair_.asker_of(from, id);
-  if (op != nullptr && op->kind() == Operation::Kind::kPull) {
-    if (fetcher_.handle_answer(now, *op, answer) == Handled::kNotYet) return Handled::kNotYet;
-  } else if (op != nullptr) {
-    const std::optional<NextStep> step = quorums_.handle_answer(now, *op, from, answer);
-    if (!step) return Handled::kNotYet;
-    proceed(now, *op, *step);
-  }
-  repair_.note_answer(now, from, id, answer);
-  return Handled::kDone;
-}
-
 void Coordinator::handle_held(Now now, NodeIndex from, uint64_t id, const Held& held) {
-  if (DependencyTracker::is_own_pull(id)) {
-    for (const uint64_t write : dependencies_.handle_held(now, from, id, held.held)) {
-      Operation& op = *operations_.find(write);
-      proceed(now, op, quorums_.look_at_basis(now, op));
-    }
-  } else if (Operation* op = operations_.find(id)) {
-    proceed(now, *op, quorums_.handle_held(now, *op, from, held.held));
-  }
+  Operation* op = operations_.find(id);
+  if (op == nullptr || op->phase() != Operation::Phase::kAcking) return;
+  acks_.handle_held(*op, from, held.held);
+  proceed(now, *op, acks_.judge(*op));
 }
 
 void Coordinator::handle_acknowledged(Now now, NodeIndex from,
                                       const StreamSender::Acknowledged& acks) {
-  dependencies_.note_acknowledged(from, acks);
-  while (const std::optional<AckTracker::Acked> acked = acks_.take(from, acks.through)) {
-    proceed(now, *acked->op, quorums_.handle_ack(now, *acked, acks));
+  judge_acks(now, acks_.acknowledge(from, acks));
+}
+
+void Coordinator::judge_acks(Now now, const std::vector<uint64_t>& ids) {
+  for (const uint64_t id : ids) {
+    Operation* op = operations_.find(id);
+    if (op != nullptr && op->phase() == Operation::Phase::kAcking)
+      proceed(now, *op, acks_.judge(*op));
   }
 }
 
 void Coordinator::follow() {
-  std::unique_ptr<const QuorumRules> former = replicas_.follow();
+  replicas_.follow();
   moving_locks_.follow();
   acks_.follow();
-  repair_.follow();
   fetcher_.follow();
   // Pops that wait here go on at the next owner.
-  for (const uint64_t id : drain_.begin(std::move(former))) {
+  for (const uint64_t id : drain_.begin()) {
     pass_on_withdrawal(operations_.withdraw(operations_.find(id)->requester));
   }
 }
@@ -337,7 +429,8 @@ void Coordinator::follow() {
 void Coordinator::set_view(Now now, SharedView view) {
   replicas_.set_view(std::move(view));
   fetcher_.pull_lacking(now);
-  // Pops that wait here go on at the next primary.
+  judge_acks(now, operations_.ids());
+  // Pops that wait here go on at the next runner.
   for (const uint64_t id : primaries_.follow_view()) {
     pass_on_withdrawal(operations_.withdraw(operations_.find(id)->requester));
   }
@@ -345,13 +438,10 @@ void Coordinator::set_view(Now now, SharedView view) {
 
 void Coordinator::link_up(Now now, NodeIndex node, uint32_t incarnation) {
   replicas_.link_up(now, node, incarnation);
-  dependencies_.link_up(node);
 }
 
 void Coordinator::link_down(Now now, NodeIndex node) {
   replicas_.link_down(node);
-  dependencies_.link_down(node);
-  repair_.link_down(node);
   lose(now, operations_.ids(), node);
 }
 
@@ -382,28 +472,26 @@ void Coordinator::lose(Now now, const std::vector<uint64_t>& ids, NodeIndex node
     if (op == nullptr) continue;
     if (op->kind() == Operation::Kind::kPull) {
       fetcher_.lose(now, *op, node);
-      continue;
+    } else if (op->phase() == Operation::Phase::kForwarded) {
+      proceed(now, *op, forwarder_.lose(now, *op, node));
+    } else if (op->phase() == Operation::Phase::kAcking) {
+      // Frames are sent again on the next link, and questions are not.
+      acks_.handle_held(*op, node, /*is_held=*/false);
+      proceed(now, *op, acks_.judge(*op));
     }
-    // One that is forwarded by now may have compared before.
-    NextStep step = quorums_.lose(now, *op, node);
-    if (op->phase() == Operation::Phase::kForwarded) step = forwarder_.lose(*op, node);
-    proceed(now, *op, step);
   }
 }
 
 // --- Time ---------------------------------------------------------------------------------------
 
 int64_t Coordinator::next_timeout() const {
-  return throttle_.has_vacated() || dependencies_.has_moved() ? 0 : operations_.next_timer_us();
+  return throttle_.has_vacated() ? 0 : operations_.next_timer_us();
 }
 
 void Coordinator::handle_timeout(Now now) {
   while (next_timeout() <= now.mono_us) {
     if (throttle_.has_vacated()) {
       throttle_.hand_on(now, [&](Operation& op) { proceed(now, op, NextStep::kRoute); });
-    } else if (dependencies_.has_moved()) {
-      dependencies_.take_watched(
-          [&](Operation& op) { proceed(now, op, quorums_.look_at_basis(now, op)); });
     } else if (Operation* due = operations_.take_timer()) {
       const bool is_pull = due->kind() == Operation::Kind::kPull;
       is_pull ? fetcher_.handle_timer(now, *due) : proceed(now, *due, handle_timer(now, *due));
@@ -413,25 +501,20 @@ void Coordinator::handle_timeout(Now now) {
 
 NextStep Coordinator::handle_timer(Now now, Operation& op) {
   if (op.request.deadline_us <= now.mono_us) return expire(op);
-  if (op.is_withdrawn && op.is_preparing() && !op.is_confirming()) return op.conclude_withdrawn();
-  if (op.phase() == Operation::Phase::kWaiting && op.write.permit.free_us <= now.mono_us) {
-    return quorums_.begin_comparing(now, op);
-  }
-  if (op.compare.again_us <= now.mono_us) {
-    if (const std::optional<NextStep> step = quorums_.reconsider(now, op)) return *step;
-    fetcher_.ask_again(now, op);
-    return NextStep::kWait;
-  }
-  if (op.hedge_us <= now.mono_us) return hedge(now, op);
-  return op.needs_basis() ? quorums_.look_at_basis(now, op) : NextStep::kWait;
+  return op.hedge_us <= now.mono_us ? hedge(now, op) : NextStep::kWait;
 }
 
 NextStep Coordinator::hedge(Now now, Operation& op) {
   op.hedge_us = kNever;
-  if (op.phase() == Operation::Phase::kComparing) repair_.ask_more(now, op, /*all=*/true);
   if (op.phase() == Operation::Phase::kParked) return NextStep::kRoute;
   if (op.phase() != Operation::Phase::kForwarded) return NextStep::kWait;
-  const NodeIndex node = op.request.level == Level::kDcPrimary
+  if (op.request.runs_once()) {
+    if (op.request.ticket.id == 0) return NextStep::kWait;
+    if (tickets_.abandon(now, op)) return NextStep::kTryElsewhere;
+    operations_.wake_at(op, op.hedge_us = now.mono_us + Tickets::kLookUs);
+    return NextStep::kWait;
+  }
+  const NodeIndex node = has_one_runner(op)
                              ? primaries_.hedge(now, op)
                              : replicas_.next_node(op.request, op.tokens, op.forward.tried);
   return node == kNoNode ? NextStep::kWait : dispatch(now, op, node);
@@ -439,11 +522,13 @@ NextStep Coordinator::hedge(Now now, Operation& op) {
 
 NextStep Coordinator::expire(Operation& op) {
   if (op.phase() == Operation::Phase::kParked) {
-    const bool is_for_primary = op.request.level == Level::kDcPrimary;
+    if (!has_one_runner(op)) {
+      return op.conclude(Outcome::kNotApplied,
+                         resp_error("TRYAGAIN the keys were not handed over in time"));
+    }
+    const bool has_leader = replicas_.rule(op.request.level).has_leader();
     return op.conclude(Outcome::kNotApplied,
-                       is_for_primary
-                           ? std::string(kNoPrimaryError)
-                           : resp_error("TRYAGAIN the keys were not handed over in time"));
+                       std::string(has_leader ? kNoLeaderError : kNoPrimaryError));
   }
   if (op.phase() == Operation::Phase::kQueued) {
     return op.conclude(Outcome::kNotApplied,
@@ -460,7 +545,14 @@ NextStep Coordinator::expire(Operation& op) {
     throttle_.leave(op);
     return NextStep::kWait;
   }
-  return quorums_.give_up(op);
+  if (op.phase() == Operation::Phase::kCommitting) {
+    const bool has_written = op.receipt.has_written() || op.request.only_node != kNoNode;
+    if (op.request.write && has_written) return op.conclude_unknown();
+    return op.conclude(Outcome::kNotApplied, std::string(kNoLeaderError));
+  }
+  if (!replicas_.rule(op.request.level).awaits_other_dcs) return op.conclude_unknown();
+  return op.conclude(op.request.write ? Outcome::kUnknown : Outcome::kNotApplied,
+                     std::string(kSafeQuorumError));
 }
 
 }  // namespace dyno

@@ -10,17 +10,14 @@
 //   OperationTable      operations by id, their bytes and timers
 //   ReplySender         answers, and their wait for the log
 //   Forwarder           requests that run at another node
-//   PrimaryRouter       requests that meet the change of a primary
-//   MovingLocks         locks on keys that get another owner or origin
+//   Tickets             writes whose leader fails meanwhile
+//   PrimaryRouter       requests that meet the change of a primary or a leader
+//   MovingLocks         locks on keys that get another owner
 //   EpochDrain          requests that outlast an epoch
 //   WriteThrottle       large writes that wait for each other
-//   WriteArbiter        which node may write: leases and reservations
-//   AckTracker          the frames of a write, and their acknowledgements
-//   DependencyTracker   what a write has built on
-//   ReadRepair          asks for versions, and merges states
-//   CompareResponder    answers such questions
+//   AckTracker          writes that wait for streams
+//   CompareResponder    gives other nodes the state of keys
 //   KeyFetcher          pulls keys
-//   QuorumRunner        the phases of a request at a quorum level
 //
 // What an answer says about a write. kDone: it was applied as the level requires. kNotApplied:
 // nothing was applied, nor will be. kUnknown: it may have been applied.
@@ -36,9 +33,10 @@
 #include <vector>
 
 #include "protocol/peer_message.h"
+#include "ring/consensus/held_exports.h"
+#include "ring/consensus/receipt_watch.h"
 #include "ring/coordinator/ack_tracker.h"
 #include "ring/coordinator/compare_responder.h"
-#include "ring/coordinator/dependency_tracker.h"
 #include "ring/coordinator/epoch_drain.h"
 #include "ring/coordinator/error_replies.h"
 #include "ring/coordinator/forwarder.h"
@@ -46,11 +44,9 @@
 #include "ring/coordinator/operation_table.h"
 #include "ring/coordinator/options.h"
 #include "ring/coordinator/primary_router.h"
-#include "ring/coordinator/quorum_runner.h"
-#include "ring/coordinator/read_repair.h"
 #include "ring/coordinator/replica_selector.h"
 #include "ring/coordinator/reply_sender.h"
-#include "ring/coordinator/write_arbiter.h"
+#include "ring/coordinator/tickets.h"
 #include "ring/coordinator/write_throttle.h"
 
 namespace dyno {
@@ -63,9 +59,19 @@ class Coordinator {
   static constexpr std::string_view kFullReply =
       "-TRYAGAIN too many requests wait for other nodes\r\n";
 
+  // What the command of an Outbox::Run has done.
+  struct Ran {
+    std::string reply;
+    std::vector<Frame> frames = {};
+    LogPosition logged = 0;     // kDone is answered only when the disk has reached it.
+    Receipt receipt = {};       // Of its writes, if it has run in tenures.
+    bool uses_any_key = false;  // It may have read keys that it has not named.
+    bool was_served = false;    // It has waited, and another command has given it an element.
+  };
+
   Coordinator(const Topology& topology, NodeIndex self, uint16_t lane,
-              const CoordinatorOptions& options, Store& store, Leases& leases, WriteBoard& board,
-              Streams& streams, LogDisk* log, Outbox& outbox);
+              const CoordinatorOptions& options, Store& store, SharedLogs& logs, Streams& streams,
+              LogDisk* log, Outbox& outbox);
   // The parts refer to each other.
   Coordinator(const Coordinator&) = delete;
   Coordinator& operator=(const Coordinator&) = delete;
@@ -75,20 +81,12 @@ class Coordinator {
                           Level level) const {
     return replicas_.plan(tokens, write, may_split, level);
   }
-  [[nodiscard]] uint32_t companions(Token token, bool write, Level level) const {
-    return replicas_.companions(token, write, level);
-  }
-  [[nodiscard]] NodeIndex origin(Token token) const { return replicas_.origin(token); }
+  [[nodiscard]] const ReplicaSelector& replicas() const { return replicas_; }
   // Where a write of the token is expected to run; kNoNode: nowhere.
   [[nodiscard]] NodeIndex runner_of(Token token, Level level) const {
-    return replicas_.part_of(token, /*write=*/true, in_force(level));
+    return replicas_.part_of(token, /*write=*/true, replicas_.in_force(level));
   }
-  [[nodiscard]] bool is_quorum(Level level) const { return replicas_.is_quorum(level); }
-  [[nodiscard]] Level in_force(Level level) const { return replicas_.in_force(level); }
-  [[nodiscard]] RackNumber near_rack() const { return replicas_.near_rack(); }
-  [[nodiscard]] NodeIndex sole_primary() const { return replicas_.sole_primary(); }
-  [[nodiscard]] bool is_primary_of_own() const { return replicas_.view().is_primary_of_own; }
-  // This node may be giving up keys, as their primary or their owner. Before the next drain(),
+  // This node may be giving up keys, as their runner or their owner. Before the next drain(),
   // commands that ran under a local plan and wait for an element must stop waiting here, unless
   // their plan still is local.
   [[nodiscard]] bool is_yielding() const {
@@ -106,32 +104,25 @@ class Coordinator {
   void withdraw_all_of(LinkId link);
   [[nodiscard]] bool is_withdrawn(uint64_t run) const;
 
-  // A command that the outbox requested is about to lock its keys. It may be left out if no other
-  // command runs before ran().
-  void running(uint64_t run) { dependencies_.enter_board(*operations_.find(run)); }
-  // It has to wait, and has written nothing so far.
-  void paused(uint64_t run) { dependencies_.leave_board(*operations_.find(run)); }
-  // It has begun to wait for an element. It will write no frames of its own.
-  void blocked(uint64_t run);
-  // It has run, and wrote these frames. They are sent at once, but
-  // kDone is answered only when the log has reached `logged`.
-  void ran(Now now, uint64_t run, std::string reply, std::vector<Frame> frames, LogPosition logged);
+  // A command that the outbox requested has begun to wait for an element. It will write no frames
+  // of its own.
+  void blocked(Now now, uint64_t run);
+  void ran(Now now, uint64_t run, Ran result);
 
   // Answers of other nodes.
   void handle_reply(Now now, NodeIndex from, uint64_t id, const ForwardReply& reply);
   [[nodiscard]] Handled handle_compare_answer(Now now, NodeIndex from, uint64_t id,
-                                              const CompareAnswer& answer);
+                                              const CompareAnswer& answer) {
+    return fetcher_.handle_answer(now, from, id, answer);
+  }
   void handle_held(Now now, NodeIndex from, uint64_t id, const Held& held);
   // See StreamSender::acknowledge().
   void handle_acknowledged(Now now, NodeIndex from, const StreamSender::Acknowledged& acks);
 
-  // What one part handles alone. answer_logged() and tell_...() are called in every turn.
-  [[nodiscard]] Handled handle_compare(Now now, LinkId link, NodeIndex from, uint64_t id,
+  // What one part handles alone.
+  [[nodiscard]] Handled handle_compare(LinkId link, NodeIndex from, uint64_t id,
                                        const Compare& compare, int64_t waited_us) {
-    return responder_.handle_compare(now, link, from, id, compare, waited_us);
-  }
-  void handle_unreserve(Now now, NodeIndex from, const Unreserve& unreserve) {
-    arbiter_.handle_unreserve(now, from, unreserve);
+    return responder_.handle_compare(link, from, id, compare, waited_us);
   }
   void handle_hold(Now now, LinkId link, NodeIndex from, uint64_t id, const Hold& hold) {
     fetcher_.handle_hold(now, link, from, id, hold);
@@ -143,13 +134,9 @@ class Coordinator {
     return fetcher_.lacks_any(writer, keys);
   }
   [[nodiscard]] const LackingKeys& lacking() const { return fetcher_.lacking(); }
-  void answer_logged() { replies_.send_logged(); }
-  void tell_lanes() { dependencies_.tell_lanes(); }
-  void tell_steward() {
-    primaries_.tell_steward();
-    drain_.tell_steward();
-  }
-  void lane_moved() { dependencies_.lane_moved(); }
+
+  // Goes on with what has waited for a log, and tells the steward what it waits for.
+  void end_turn(Now now);
 
   void link_up(Now now, NodeIndex node, uint32_t incarnation);
   void link_down(Now now, NodeIndex node);
@@ -178,7 +165,7 @@ class Coordinator {
   // Takes steps until the operation waits, or has ended.
   void proceed(Now now, Operation& op, NextStep step);
   NextStep route(Now now, Operation& op);
-  NextStep route_to_primary(Now now, Operation& op);
+  NextStep route_to_runner(Now now, Operation& op);
   NextStep try_elsewhere(Now now, Operation& op);
   // This node does not run its keys: not yet, or no longer.
   NextStep pass_on(Now now, Operation& op);
@@ -187,13 +174,20 @@ class Coordinator {
   [[nodiscard]] bool has_come_apart(const Operation& op) const;
   // Sends it to that node, which may be this one.
   NextStep dispatch(Now now, Operation& op, NodeIndex node);
+  NextStep begin_here(Now now, Operation& op);
   void run(Operation& op);
+  // The fate of its receipt is known.
+  NextStep go_on(Now now, Operation& op, Receipt::Fate fate);
+  void judge_acks(Now now, const std::vector<uint64_t>& ids);
   void finish(Operation& op);
 
   void pass_on_withdrawal(const Operation* op);
   void lose(Now now, const std::vector<uint64_t>& ids, NodeIndex node);
   NextStep handle_timer(Now now, Operation& op);
   NextStep hedge(Now now, Operation& op);
+  [[nodiscard]] bool has_one_runner(const Operation& op) const {
+    return op.request.only_node == kNoNode && replicas_.rule(op.request.level).has_one_runner();
+  }
   NextStep expire(Operation& op);
 
   Streams& streams_;
@@ -203,17 +197,17 @@ class Coordinator {
   OperationTable operations_;
   ReplySender replies_;
   Forwarder forwarder_;
+  Tickets tickets_;
   PrimaryRouter primaries_;
   MovingLocks moving_locks_;
   EpochDrain drain_;
   WriteThrottle throttle_;
-  WriteArbiter arbiter_;
   AckTracker acks_;
-  DependencyTracker dependencies_;
-  ReadRepair repair_;
+  HeldExports exports_;
   CompareResponder responder_;
   KeyFetcher fetcher_;
-  QuorumRunner quorums_;
+  ReceiptWatch watch_;
+  std::vector<uint64_t> committing_;
 };
 
 }  // namespace dyno

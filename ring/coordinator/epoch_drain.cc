@@ -1,8 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "ring/coordinator/epoch_drain.h"
 
-#include <utility>
-
 #include "ring/core/planted_fault.h"
 
 namespace dyno {
@@ -12,14 +10,14 @@ bool EpochDrain::has_moved(const Operation& op) const {
          replicas_.owner_of_all(replicas_.own().rack_number, op.tokens) != replicas_.self();
 }
 
-std::vector<uint64_t> EpochDrain::begin(std::unique_ptr<const QuorumRules> former) {
-  former_.push_back(std::move(former));
+std::vector<uint64_t> EpochDrain::begin() {
+  is_draining_ = true;
   since_ = store_.clock();
   awaited_.clear();
   std::vector<uint64_t> moved;
   for (const uint64_t id : operations_.ids()) {
     const Operation& op = *operations_.find(id);
-    if (!op.tally.is_pinned()) continue;
+    if (!op.epoch) continue;
     awaited_.push_back(id);
     if (has_moved(op)) moved.push_back(id);
   }
@@ -32,13 +30,14 @@ std::vector<uint64_t> EpochDrain::begin(std::unique_ptr<const QuorumRules> forme
 void EpochDrain::tell_steward() {
   if (!is_draining()) return;
   std::erase_if(awaited_, [this](uint64_t id) {
-    Operation* op = operations_.find(id);
-    if (op == nullptr) return true;
-    if (op->is_blocked && !has_moved(*op)) op->tally.pin(&replicas_.rules());
-    return &op->tally.rules(replicas_) == &replicas_.rules();
+    const Operation* op = operations_.find(id);
+    // The log puts what has run before the end of its group.
+    const bool is_in_log = op != nullptr && op->phase() == Operation::Phase::kCommitting;
+    return op == nullptr || !op->epoch || op->epoch == replicas_.topology().epoch() || is_in_log ||
+           (op->is_blocked && !has_moved(*op));
   });
   if (!awaited_.empty() || store_.runs_command_from(since_) || locks_.are_held()) return;
-  former_.clear();
+  is_draining_ = false;
   outbox_.notes.emplace_back(LaneDrained{lane_, replicas_.topology().epoch()});
 }
 

@@ -9,7 +9,6 @@
 #pragma once
 
 #include <cstdint>
-#include <memory>
 #include <vector>
 
 #include "ring/coordinator/moving_locks.h"
@@ -31,10 +30,10 @@ class EpochDrain {
         store_(store),
         outbox_(outbox) {}
 
-  // The lane has installed an epoch; `former` are the rules of the one before. Returns the requests
-  // that run here on keys that have moved away.
-  [[nodiscard]] std::vector<uint64_t> begin(std::unique_ptr<const QuorumRules> former);
-  [[nodiscard]] bool is_draining() const { return !former_.empty(); }
+  // The lane has installed an epoch. Returns the requests that run here on keys that have moved
+  // away.
+  [[nodiscard]] std::vector<uint64_t> begin();
+  [[nodiscard]] bool is_draining() const { return is_draining_; }
   // Called in every turn.
   void tell_steward();
 
@@ -47,7 +46,7 @@ class EpochDrain {
   MovingLocks& locks_;
   Store& store_;
   Outbox& outbox_;
-  std::vector<std::unique_ptr<const QuorumRules>> former_;  // Requests may be pinned to them.
+  bool is_draining_ = false;
   std::vector<uint64_t> awaited_;
   Stamp since_ = 0;
 };

@@ -12,6 +12,8 @@ namespace dyno {
 
 inline constexpr std::string_view kWithdrawnError = "-TRYAGAIN the request was withdrawn\r\n";
 inline constexpr std::string_view kNoPrimaryError = "-TRYAGAIN no node is ready as the primary\r\n";
+inline constexpr std::string_view kNoLeaderError =
+    "-TRYAGAIN no leader with a majority has run the command in time\r\n";
 inline constexpr std::string_view kUnknownOutcomeError =
     "-UNKNOWN write applied on 0 or more replicas; outcome unknown\r\n";
 

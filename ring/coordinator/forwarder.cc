@@ -37,6 +37,7 @@ void Forwarder::send(Now now, Operation& op, NodeIndex node) {
   if (withdrawable.is_withdrawable) append_extension(kWithdrawableTag, withdrawable, &extensions);
   Inquiry inquiry{op.request.is_inquiry};
   if (inquiry.is_inquiry) append_extension(kInquiryTag, inquiry, &extensions);
+  if (op.request.ticket.id != 0) append_extension(kTicketTag, op.request.ticket, &extensions);
   const std::optional<int64_t> epoch_ms = replicas_.view().nodes[node].epoch_ms;
   if (op.request.write && op.request.deadline_us != kNever && epoch_ms) {
     Expiry expiry{*epoch_ms + op.request.deadline_us / kMicrosPerMs};
@@ -57,31 +58,26 @@ void Forwarder::send_withdrawal(const Operation& op) {
 NextStep Forwarder::handle_reply(Operation& op, NodeIndex from, const ForwardReply& reply) const {
   ForwardState& state = op.forward;
   const auto pending = std::ranges::find(state.pending, from);
-  // This node may be about to run a repeatable request itself, since the other one took long.
-  const bool is_open = op.phase() == Operation::Phase::kForwarded || op.is_preparing();
-  if (pending == state.pending.end() || !is_open) return NextStep::kWait;
+  if (pending == state.pending.end()) return NextStep::kWait;
   state.pending.erase(pending);
   const auto outcome = static_cast<Outcome>(reply.outcome);
   state.maybe_applied |= outcome == Outcome::kUnknown;
-  if (outcome != Outcome::kDone && op.is_preparing()) return NextStep::kWait;
+  // This node has begun to run a repeatable request itself, since the other one took long.
+  if (op.phase() != Operation::Phase::kForwarded) return NextStep::kWait;
   op.reply = std::string(reply.bytes);
   if (outcome == Outcome::kDone || (outcome == Outcome::kUnknown && op.request.runs_once())) {
     if (op.request.runs_once()) state.writer = from;
     return op.conclude(outcome);
   }
   if (!state.pending.empty()) return NextStep::kWait;
-  return may_pass_over(op, from, outcome) ? NextStep::kTryElsewhere
-                                          : op.conclude(Outcome::kNotApplied);
+  return may_pass_over(op, outcome) ? NextStep::kTryElsewhere : op.conclude(Outcome::kNotApplied);
 }
 
-// Standing in for an origin that still writes would only make both wait for each other.
-bool Forwarder::may_pass_over(const Operation& op, NodeIndex node, Outcome outcome) const {
-  if (op.request.level == Level::kDcPrimary) return outcome == Outcome::kElsewhere;
-  return !op.request.runs_once() || !replicas_.is_quorum(op.request.level) ||
-         !replicas_.can_run(node, true) || outcome == Outcome::kElsewhere;
+bool Forwarder::may_pass_over(const Operation& op, Outcome outcome) const {
+  return outcome == Outcome::kElsewhere || !replicas_.rule(op.request.level).has_one_runner();
 }
 
-NextStep Forwarder::lose(Operation& op, NodeIndex node) const {
+NextStep Forwarder::lose(Now now, Operation& op, NodeIndex node) const {
   DYNO_CHECK(op.phase() == Operation::Phase::kForwarded);
   const auto pending = std::ranges::find(op.forward.pending, node);
   if (pending == op.forward.pending.end()) return NextStep::kWait;
@@ -91,7 +87,9 @@ NextStep Forwarder::lose(Operation& op, NodeIndex node) const {
     op.forward.maybe_applied = false;
     return op.conclude(Outcome::kNotApplied, replicas_.refusal_for(op.tokens));
   }
-  if (op.request.runs_once() && !is_planted(PlantedFault::kRetriesWrites)) {
+  if (op.request.ticket.id != 0) {
+    op.forward.doubt(now, op.request.ticket.term);
+  } else if (op.request.runs_once() && !is_planted(PlantedFault::kRetriesWrites)) {
     return op.conclude_unknown();
   }
   return op.forward.pending.empty() ? NextStep::kTryElsewhere : NextStep::kWait;
@@ -116,6 +114,7 @@ Request Forwarder::request_of(Now now, const Forward& forward) const {
     request.is_inquiry =
         read_extension(forward.extensions, kInquiryTag, &marked) && marked.is_inquiry;
   }
+  if (!read_extension(forward.extensions, kTicketTag, &request.ticket)) request.ticket = {};
   if (Withdrawable marked; read_extension(forward.extensions, kWithdrawableTag, &marked)) {
     request.is_withdrawable = marked.is_withdrawable;
   }

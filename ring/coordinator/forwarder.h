@@ -2,7 +2,8 @@
 //
 // Requests that run at another node: both ends of the message, and what follows from its reply, or
 // from the lack of one. A node never forwards a request that was forwarded to it. A request that is
-// not repeatable is tried at another node only if it was certainly not applied.
+// not repeatable is tried at another node only if it was certainly not applied, or has a
+// ticket (tickets.h).
 #pragma once
 
 #include <string>
@@ -26,7 +27,7 @@ class Forwarder {
   void send_withdrawal(const Operation& op);
   NextStep handle_reply(Operation& op, NodeIndex from, const ForwardReply& reply) const;
   // The node will not reply. REQUIRES: Phase::kForwarded.
-  NextStep lose(Operation& op, NodeIndex node) const;
+  NextStep lose(Now now, Operation& op, NodeIndex node) const;
 
   // At the other end.
   [[nodiscard]] Request request_of(Now now, const Forward& forward) const;
@@ -34,8 +35,8 @@ class Forwarder {
   [[nodiscard]] static std::string check_arrival(Now now, const Forward& forward, Request* request);
 
  private:
-  // Whether another node may run what that node has refused.
-  [[nodiscard]] bool may_pass_over(const Operation& op, NodeIndex node, Outcome outcome) const;
+  // Whether another node may run what one has refused.
+  [[nodiscard]] bool may_pass_over(const Operation& op, Outcome outcome) const;
 
   const ReplicaSelector& replicas_;
   Outbox& outbox_;

@@ -30,22 +30,39 @@ bool is_trusted(const View::NodeView& node) {
 }  // namespace
 
 KeyFetcher::KeyFetcher(const ReplicaSelector& replicas, OperationTable& operations,
-                       ReadRepair& repair, ReplySender& replies, Store& store, WriteBoard& board,
-                       Outbox& outbox, CoordinatorCounts& counts)
+                       ReplySender& replies, Store& store, Outbox& outbox,
+                       CoordinatorCounts& counts)
     : replicas_(replicas),
       operations_(operations),
-      repair_(repair),
+      comparer_(replicas, operations, store, outbox, counts),
       replies_(replies),
       store_(store),
-      board_(board),
       outbox_(outbox),
       counts_(counts),
-      lacking_(board, replicas.topology().nodes().size()),
+      lacking_(replicas.topology().nodes().size()),
       unawaited_pulls_(replicas.topology().nodes().size()) {}
 
 void KeyFetcher::follow() {
   unawaited_pulls_.resize(replicas_.topology().nodes().size());
   lacking_.add_nodes(unawaited_pulls_.size());
+}
+
+size_t KeyFetcher::fetch_from_far(Now now, const Operation& read) {
+  const Topology& topology = replicas_.topology();
+  std::map<NodeIndex, std::vector<RequestKey>> sources;
+  for (uint16_t dc = 0; dc < topology.dcs().size(); ++dc) {
+    if (dc == replicas_.dc() || topology.dcs()[dc].racks.empty()) continue;
+    for (const RequestKey& key : read.request.keys) {
+      sources[replicas_.far_runner(dc, key.token)].push_back(key);
+    }
+  }
+  if (sources.contains(kNoNode)) return 0;
+  ++counts_.compared;
+  const uint64_t reader = read.id;
+  for (auto& [node, keys] : sources) {
+    (void)pull(now, std::move(keys), {.is_client = false}, {.source = node, .reader = reader});
+  }
+  return sources.size();
 }
 
 void KeyFetcher::handle_hold(Now now, LinkId link, NodeIndex from, uint64_t id, const Hold& hold) {
@@ -78,7 +95,7 @@ uint64_t KeyFetcher::pull(Now now, std::vector<RequestKey> keys, Requester reque
   op.compare.losses = store_.losses();
   op.pull = state;
   if (!state.is_awaited) ++unawaited_pulls_[from];
-  can_pull ? repair_.ask(now, op, from) : end_pull(now, op, false);
+  can_pull ? comparer_.ask(op) : end_pull(now, op, false);
   return id;
 }
 
@@ -114,28 +131,26 @@ void KeyFetcher::pull_lacking(Now now) {
   }
 }
 
-void KeyFetcher::ask_again(Now now, Operation& op) {
-  for (auto& [node, key] : repair_.ask_again(now, op)) catch_up(now, node, std::move(key));
-}
-
 bool KeyFetcher::lacks_any(NodeIndex writer, std::span<const std::string_view> keys) const {
-  const auto lacks = [&](auto key) { return board_.lacks(replicas_.token(key), writer); };
-  return (board_.lacks_any(writer) && std::ranges::any_of(keys, lacks)) || store_.is_any_lost(keys);
+  const auto lacks = [&](auto key) { return lacking_.has_token(writer, replicas_.token(key)); };
+  const bool lacks_some = lacking_.oldest(writer) != LackingKeys::kNoWrite;
+  return (lacks_some && std::ranges::any_of(keys, lacks)) || store_.is_any_lost(keys);
 }
 
-Handled KeyFetcher::handle_answer(Now now, Operation& op, const CompareAnswer& answer) {
-  DYNO_CHECK(op.phase() == Operation::Phase::kPulling);
-  const NodeIndex from = op.pull.source;
-  ReadRepair::Reported reported;
-  const Handled merged = repair_.merge(now, op, from, answer, &reported);
+Handled KeyFetcher::handle_answer(Now now, NodeIndex from, uint64_t id,
+                                  const CompareAnswer& answer) {
+  Operation* asker = comparer_.asker_of(from, id);
+  if (asker == nullptr) return Handled::kDone;
+  Operation& op = *asker;
+  const Handled merged = comparer_.merge(now, op, answer);
   if (merged == Handled::kNotYet) return merged;
   const bool is_good = merged == Handled::kDone;
   if (is_good && op.compare.begins_to_ask_all()) {
     op.compare.later.clear();
     op.compare.losses = store_.losses();
-    repair_.ask(now, op, from);
-  } else if (is_good && op.compare.has_to_ask_again(from)) {
-    repair_.ask_again_at(op, now.mono_us + ReadRepair::kAgainUs);
+    comparer_.ask(op);
+  } else if (is_good && !op.compare.later.empty()) {
+    comparer_.ask_again_at(op, now.mono_us + KeyComparer::kAgainUs);
   } else {
     end_pull(now, op, is_good);
   }
@@ -148,7 +163,8 @@ void KeyFetcher::handle_timer(Now now, Operation& op) {
   } else if (op.pull.rested_us <= now.mono_us) {
     rested(now, op);
   } else if (op.compare.again_us <= now.mono_us) {
-    ask_again(now, op);
+    const NodeIndex from = op.pull.source;
+    for (RequestKey& key : comparer_.ask_again(now, op)) catch_up(now, from, std::move(key));
   }
 }
 
@@ -210,6 +226,7 @@ NodeIndex KeyFetcher::source_of(Token token, NodeIndex writer) const {
 
 void KeyFetcher::finish(Operation& op, bool held) {
   if (!op.pull.is_awaited) --unawaited_pulls_[op.pull.source];
+  if (op.pull.reader != 0) fetched_.push_back({op.pull.reader, held});
   if (op.requester.id != 0) {
     Held body{held && (!op.pull.is_for_write || replies_.can_confirm())};
     const LinkId link = op.requester.link;

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Pulls the state of keys from another node: because a request there has used it, or because a
-// write that arrived from there does not fit the value here (lacking_keys.h). A pull is an
-// operation that compares with that one node.
+// Pulls the state of keys from another node: because a request here or there waits for that, or
+// because a write that arrived from there does not fit the value here (lacking_keys.h). A pull is
+// an operation that compares with that one node.
 #pragma once
 
 #include <cstdint>
@@ -11,40 +11,48 @@
 #include <string>
 #include <string_view>
 #include <tuple>
+#include <utility>
 #include <vector>
 
 #include "protocol/peer_message.h"
+#include "ring/coordinator/key_comparer.h"
 #include "ring/coordinator/lacking_keys.h"
 #include "ring/coordinator/operation_table.h"
-#include "ring/coordinator/read_repair.h"
 #include "ring/coordinator/replica_selector.h"
 #include "ring/coordinator/reply_sender.h"
-#include "ring/coordinator/write_board.h"
 
 namespace dyno {
 
 class KeyFetcher {
  public:
-  KeyFetcher(const ReplicaSelector& replicas, OperationTable& operations, ReadRepair& repair,
-             ReplySender& replies, Store& store, WriteBoard& board, Outbox& outbox,
-             CoordinatorCounts& counts);
+  // The end of a pull that a read waits for.
+  struct Fetched {
+    uint64_t reader = 0;
+    bool is_here = false;
+  };
 
+  KeyFetcher(const ReplicaSelector& replicas, OperationTable& operations, ReplySender& replies,
+             Store& store, Outbox& outbox, CoordinatorCounts& counts);
+
+  // Begins the pulls of a read's keys from the leaders of all other data centers, and returns how
+  // many they are. 0: some data center has none.
+  [[nodiscard]] size_t fetch_from_far(Now now, const Operation& read);
+  [[nodiscard]] std::vector<Fetched> take_fetched() { return std::exchange(fetched_, {}); }
   // That node wants this one to pull keys. If `id` is not 0, the link is told when they are here.
   void handle_hold(Now now, LinkId link, NodeIndex from, uint64_t id, const Hold& hold);
   // A write of that node says how a value changed, but the value here is another: pull the key.
   void pull_unmerged(Now now, NodeIndex from, const RequestKey& key, Stamp stamp);
   // Begins the pulls of such keys that have become possible.
   void pull_lacking(Now now);
-  // ReadRepair::ask_again() for any operation, with the pulls that it calls for.
-  void ask_again(Now now, Operation& op);
 
   // Events of a pull, which may end with any of them.
-  [[nodiscard]] Handled handle_answer(Now now, Operation& op, const CompareAnswer& answer);
+  [[nodiscard]] Handled handle_answer(Now now, NodeIndex from, uint64_t id,
+                                      const CompareAnswer& answer);
   void handle_timer(Now now, Operation& op);
   // The node will not answer.
   void lose(Now now, Operation& op, NodeIndex node);
 
-  // Whether any lane has yet to pull one of these keys, or the store has lost it.
+  // Whether this lane has yet to pull one of these keys, or the store has lost it.
   [[nodiscard]] bool lacks_any(NodeIndex writer, std::span<const std::string_view> keys) const;
   [[nodiscard]] const LackingKeys& lacking() const { return lacking_; }
   // How many operations are pulls that this node has begun for itself.
@@ -66,15 +74,15 @@ class KeyFetcher {
 
   const ReplicaSelector& replicas_;
   OperationTable& operations_;
-  ReadRepair& repair_;
+  KeyComparer comparer_;
   ReplySender& replies_;
   Store& store_;
-  const WriteBoard& board_;
   Outbox& outbox_;
   CoordinatorCounts& counts_;
   // The pulls of catch_up() that run, or rest: by node, database and key name.
   std::map<std::tuple<NodeIndex, DatabaseIndex, std::string>, uint64_t> catching_up_;
   LackingKeys lacking_;
+  std::vector<Fetched> fetched_;
   std::vector<int> unawaited_pulls_;  // By the node pulled from.
 };
 

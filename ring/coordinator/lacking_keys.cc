@@ -22,11 +22,11 @@ bool LackingKeys::add(NodeIndex writer, const RequestKey& key, Stamp stamp) {
   if (is_new) {
     of.bytes += entry_bytes(key);
     of.stamps.insert(entry.oldest);
-    board_.set_lacking(key.token, true);
+    of.tokens.insert(key.token);
   }
   set_oldest(writer, entry, std::min(entry.oldest, stamp));
   entry.unasked = std::min(entry.unasked.value_or(kNoWrite), stamp);
-  mark(writer, key.token, entry, /*is_aside=*/false);
+  entry.is_aside = false;
   of.due.insert(key);
   return true;
 }
@@ -49,8 +49,7 @@ void LackingKeys::note_pulled(NodeIndex writer, const RequestKey& key) {
   if (found == of.keys.end()) return;
   Entry& entry = found->second;
   if (entry.unasked) return set_oldest(writer, entry, *entry.unasked);
-  mark(writer, key.token, entry, /*is_aside=*/false);
-  board_.set_lacking(key.token, false);
+  of.tokens.erase(of.tokens.find(key.token));
   of.stamps.erase(of.stamps.find(entry.oldest));
   of.bytes -= entry_bytes(key);
   of.due.erase(key);
@@ -59,7 +58,7 @@ void LackingKeys::note_pulled(NodeIndex writer, const RequestKey& key) {
 
 void LackingKeys::set_aside(NodeIndex writer, const RequestKey& key) {
   Writer& of = writers_[writer];
-  mark(writer, key.token, of.keys.at(key), /*is_aside=*/true);
+  of.keys.at(key).is_aside = true;
   of.has_aside = true;
 }
 
@@ -67,8 +66,7 @@ void LackingKeys::note_returned(NodeIndex writer) {
   Writer& of = writers_[writer];
   if (!std::exchange(of.has_aside, false)) return;
   for (auto& [key, entry] : of.keys) {
-    if (entry.is_aside) of.due.insert(key);
-    mark(writer, key.token, entry, /*is_aside=*/false);
+    if (std::exchange(entry.is_aside, false)) of.due.insert(key);
   }
 }
 
@@ -77,11 +75,6 @@ void LackingKeys::set_oldest(NodeIndex writer, Entry& entry, Stamp stamp) {
   std::multiset<Stamp>& stamps = writers_[writer].stamps;
   stamps.erase(stamps.find(std::exchange(entry.oldest, stamp)));
   stamps.insert(stamp);
-}
-
-void LackingKeys::mark(NodeIndex writer, Token token, Entry& entry, bool is_aside) {
-  if (std::exchange(entry.is_aside, is_aside) != is_aside)
-    board_.set_aside(token, writer, is_aside);
 }
 
 }  // namespace dyno

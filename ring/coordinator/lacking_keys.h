@@ -3,7 +3,7 @@
 // The keys of which a lane has acknowledged a write that it could not merge: a change of a part of
 // a string that it does not have, or a later deadline for data that it has dropped. Each stays
 // until a pull from that writer has succeeded which began after the write. Meanwhile the node must
-// not count as a copy: not for quorum writes of the key (write_board.h), nor for WAIT (oldest()).
+// not count as a copy: not for writes of the key that wait for it, nor for WAIT (oldest()).
 //
 //   due      no pull has begun since the last such write
 //   asked    one has; the coordinator repeats it if it fails
@@ -22,7 +22,6 @@
 #include <vector>
 
 #include "engine/replica/delta/stamp.h"
-#include "ring/coordinator/write_board.h"
 #include "ring/core/request.h"
 
 namespace dyno {
@@ -34,7 +33,7 @@ class LackingKeys {
   // In place of a stamp: later than all.
   static constexpr Stamp kNoWrite = std::numeric_limits<Stamp>::max();
 
-  LackingKeys(WriteBoard& board, size_t node_count) : board_(board), writers_(node_count) {}
+  explicit LackingKeys(size_t node_count) : writers_(node_count) {}
 
   // Makes the key due. `stamp` is that of the write's frame. False if there is no room.
   [[nodiscard]] bool add(NodeIndex writer, const RequestKey& key, Stamp stamp);
@@ -49,6 +48,9 @@ class LackingKeys {
 
   [[nodiscard]] bool contains(NodeIndex writer, const RequestKey& key) const {
     return writers_[writer].keys.contains(key);
+  }
+  [[nodiscard]] bool has_token(NodeIndex writer, Token token) const {
+    return writers_[writer].tokens.contains(token);
   }
   // The first stamp among the writes that are lacking.
   [[nodiscard]] Stamp oldest(NodeIndex writer) const {
@@ -68,14 +70,13 @@ class LackingKeys {
     std::map<RequestKey, Entry> keys;
     std::set<RequestKey> due;
     std::multiset<Stamp> stamps;  // Entry::oldest of each key.
+    std::multiset<Token> tokens;
     size_t bytes = 0;
     bool has_aside = false;
   };
 
   void set_oldest(NodeIndex writer, Entry& entry, Stamp stamp);
-  void mark(NodeIndex writer, Token token, Entry& entry, bool is_aside);
 
-  WriteBoard& board_;
   std::vector<Writer> writers_;  // By node.
 };
 

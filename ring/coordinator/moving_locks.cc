@@ -13,37 +13,21 @@ MovingLocks::MovingLocks(const ReplicaSelector& replicas, const LockTable* table
   follow();
 }
 
-RangeSet MovingLocks::originated() const {
-  RangeSet ranges;
-  for (const TokenRange& own : replicas_.own().ranges) {
-    for (uint32_t slot = slot_of(own.first); slot <= slot_of(own.last); ++slot) {
-      const TokenRange tokens = tokens_of(slot);
-      if (replicas_.origin(std::max(tokens.first, own.first)) != replicas_.self()) continue;
-      if (ranges.empty() || uint64_t{ranges.back().last} + 1 < tokens.first)
-        ranges.push_back(tokens);
-      ranges.back().last = tokens.last;
-    }
-  }
-  return ranges;
-}
-
 void MovingLocks::follow() {
   const ChangePhase phase = replicas_.topology().phase();
   last_holder_.reset();
-  lost_ = lost_origins_ = {};
+  lost_ = {};
   if (table_ != nullptr && phase == ChangePhase::kJoint) {
     owned_ = replicas_.own().ranges;
-    originated_ = originated();
   } else if (table_ != nullptr && phase == ChangePhase::kSwitch) {
     lost_ = without(owned_, replicas_.own().ranges);
-    lost_origins_ = without(originated_, originated());
   }
 }
 
 bool MovingLocks::are_held() {
-  if (lost_.empty() && lost_origins_.empty()) return false;
+  if (lost_.empty()) return false;
   if (!last_holder_) last_holder_ = table_->last_holder();
-  return table_->holds_any(lost_, *last_holder_) || table_->holds_any(lost_origins_, *last_holder_);
+  return table_->holds_any(lost_, *last_holder_);
 }
 
 bool MovingLocks::is_place_of(const Operation& op) const {
@@ -69,13 +53,21 @@ bool MovingLocks::may_extend(const Operation& op) const {
   });
 }
 
+bool MovingLocks::may_lock_in_tenure(const Operation& op) const {
+  std::string context = op.request.context;
+  const std::optional<LockOrder> order = take_lock_order(&context);
+  if (!order || order->verb != LockOrder::Verb::kLock) return true;
+  return std::ranges::all_of(op.tokens, [this](Token token) {
+    const Tenure* tenure = replicas_.view().leaders->ending->of(token);
+    return tenure != nullptr && tenure->is_leading();
+  });
+}
+
 bool MovingLocks::holds_back(const Operation& op) const {
   const Request& request = op.request;
-  if (table_ == nullptr || !request.write || replicas_.topology().document().switched == 0) {
-    return false;
-  }
-  if (request.is_under_locks) return !is_place_of(op) && !may_extend(op);
-  return request.only_node == kNoNode && replicas_.is_quorum(request.level) && !is_place_of(op);
+  if (table_ == nullptr || !request.write || !request.is_under_locks) return false;
+  if (replicas_.rule(request.level).has_leader()) return !may_lock_in_tenure(op);
+  return replicas_.topology().document().switched != 0 && !is_place_of(op) && !may_extend(op);
 }
 
 }  // namespace dyno

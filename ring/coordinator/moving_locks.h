@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Keeps transactions over several owners isolated while the layout switches. A key is locked where
-// its writes run. That place changes with its owner and, at quorum levels, with its origin.
+// its writes run. That place changes with its owner. A leader whose group ends waits for all locks
+// (primary_router.h).
 //
 // The former place does not count as drained while transactions have such locks there, and still
 // runs their steps and commits. The new place waits for its handoff. A request for locks never
@@ -31,19 +32,14 @@ class MovingLocks {
   [[nodiscard]] bool holds_back(const Operation& op) const;
 
  private:
-  [[nodiscard]] RangeSet originated() const;
   [[nodiscard]] bool is_place_of(const Operation& op) const;
+  [[nodiscard]] bool may_lock_in_tenure(const Operation& op) const;
   [[nodiscard]] bool may_extend(const Operation& op) const;
 
   const ReplicaSelector& replicas_;
   const LockTable* const table_;
-  // What this node had in JOINT,
-  RangeSet owned_;
-  RangeSet originated_;
-  // and of that, what it has lost in SWITCH.
-  RangeSet lost_;
-  RangeSet lost_origins_;
-  // Later holders of the latter are of other levels.
+  RangeSet owned_;  // What this node had in JOINT,
+  RangeSet lost_;   // and of that, what it has lost in SWITCH.
   std::optional<uint64_t> last_holder_;
 };
 

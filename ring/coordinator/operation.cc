@@ -1,11 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "ring/coordinator/operation.h"
 
-#include <algorithm>
-
 #include "protocol/check.h"
 #include "ring/coordinator/error_replies.h"
-#include "ring/core/planted_fault.h"
 #include "ring/core/pool.h"
 
 namespace dyno {
@@ -16,80 +13,45 @@ void ForwardState::reset() {
 }
 
 void CompareState::reset() {
-  clear_for_reuse(later, postponed, equal);
-  *this = {.later = std::move(later), .postponed = std::move(postponed), .equal = std::move(equal)};
-}
-
-void CompareState::begin_round(uint32_t store_losses) {
-  losses = store_losses;
-  reported.clear();
-  equal.clear();
-  later.clear();
-  postponed.clear();
-}
-
-bool CompareState::has_to_ask_again(NodeIndex node) const {
-  return std::ranges::any_of(later, [node](const auto& each) { return each.first == node; });
-}
-
-auto CompareState::find_postponed(NodeIndex node, size_t index)
-    -> std::vector<Postponed>::iterator {
-  return std::ranges::find_if(
-      postponed, [&](const Postponed& each) { return each.node == node && each.index == index; });
+  *this = {};
 }
 
 void WriteState::reset() {
-  clear_for_reuse(permit.stands_in, permit.turns, acks.sent, acks.outrun);
+  clear_for_reuse(owed);
   room = {};
-  permit = {.stands_in = std::move(permit.stands_in), .turns = std::move(permit.turns)};
-  acks = {.sent = std::move(acks.sent), .outrun = std::move(acks.outrun)};
-  basis.reset();
-  has_rival = false;
-}
-
-void ConfirmState::reset() {
-  clear_for_reuse(doubted, shown, latest);
+  has_lock_order = false;
 }
 
 bool OperationHead::may_enter(Kind kind, Phase from, Phase to) {
   using enum Phase;
-  const bool is_read = kind == Kind::kRead;
-  const bool is_write = kind == Kind::kWrite;
-  const bool is_confirmation = kind == Kind::kConfirmation;
-  const bool is_routed = (is_read || is_write) &&
-                         (from == kNew || from == kForwarded || from == kQueued || from == kParked);
-  const bool prepares_write = is_write && (from == kWaiting || from == kComparing);
+  const bool is_routed = kind != Kind::kPull && from != kRunning && from != kAcking;
   switch (to) {
     case kNew:
       return false;
     case kQueued:
-    case kWaiting:
-      return (is_write && is_routed) || prepares_write;
+      return kind == Kind::kWrite && is_routed;
+    case kFetching:
+      return kind == Kind::kRead && is_routed;
     case kForwarded:
-      return is_routed || prepares_write;
-    case kComparing:
-      return is_routed || prepares_write || from == kComparing || (is_read && from == kRunning) ||
-             (is_confirmation && from == kAcking);
     case kRunning:
-      return is_routed || ((is_read || is_write) && from == kComparing);
-    case kHolding:
-      return (is_read && from == kRunning) || (is_confirmation && from == kComparing);
+    case kParked:
+      return is_routed;
+    case kCommitting:
+      return from == kRunning;
     case kAcking:
-      return is_write && from == kRunning;
+      return kind == Kind::kWrite && from == kCommitting;
     case kPulling:
       return kind == Kind::kPull && from == kNew;
     case kResting:
       return from == kPulling;
-    case kParked:
-      return is_routed || prepares_write;
   }
   return false;
 }
 
 std::string_view OperationHead::phase_name() const {
-  static constexpr std::string_view kNames[] = {"new",       "queued",  "forwarded", "waiting",
-                                                "comparing", "running", "holding",   "acking",
-                                                "pulling",   "resting", "parked"};
+  static constexpr std::string_view kNames[] = {"new",     "queued",     "forwarded", "fetching",
+                                                "running", "committing", "acking",    "pulling",
+                                                "resting", "parked"};
   return kNames[static_cast<size_t>(phase_)];
 }
 
@@ -112,43 +74,17 @@ void OperationHead::become_pull() {
   enter(Phase::kPulling);
 }
 
-void OperationHead::become_confirmation() {
-  DYNO_CHECK(kind_ == Kind::kWrite && phase_ == Phase::kAcking);
-  kind_ = Kind::kConfirmation;
-  request.write = false;
-}
-
 void Operation::reset() {
   // Assigning an empty string keeps the memory, so the old head is moved out as a whole.
   (void)std::exchange(static_cast<OperationHead&>(*this), {});
   clear_for_reuse(tokens, frames);
-  tally.reset();
+  receipt.begin(nullptr);
+  fetches = 0;
+  has_fetched = false;
   forward.reset();
   compare.reset();
   write.reset();
-  confirm.reset();
   pull = {};
-}
-
-// A node that holds what a safe read showed must also hold the tombstones of what the read did not
-// show: another read might show that again. So must a node that pulls for a read. A write must not
-// mistake data for new that arrives late and was removed elsewhere. And only a version with
-// tombstones tells which place in the history of a large key a node has reached.
-std::vector<size_t> Operation::keys_at(const ReplicaSelector& replicas, NodeIndex node) const {
-  const Topology& topology = tally.rules(replicas).topology;
-  std::vector<size_t> indexes;
-  indexes.reserve(tokens.size());
-  for (size_t i = 0; i < tokens.size(); ++i) {
-    const bool is_its =
-        tally.is_pinned() ? topology.votes(node, tokens[i]) : topology.holds(node, tokens[i]);
-    if (is_its) indexes.push_back(i);
-  }
-  return indexes;
-}
-
-bool Operation::compares_tombstones() const {
-  if (is_planted(PlantedFault::kAliveVersions)) return false;
-  return kind() != Kind::kRead || compare.is_postponed || is_safe(request.level);
 }
 
 NextStep Operation::conclude(Outcome result) {

@@ -28,32 +28,22 @@ struct CoordinatorOptions {
   // still accepted.
   size_t requests_max = 65536;
   size_t request_bytes_max = size_t{256} << 20;
-  size_t slow_state_bytes = size_t{32} << 10;  // See CompareWindow.
   WriteWindowLimits writes;
   const LockTable* locks = nullptr;  // The node's; null: it grants none.
 };
 
 struct CoordinatorCounts {
-  uint64_t forwarded = 0;        // To another node.
-  uint64_t failed_over = 0;      // Forwarded again, to another node.
-  uint64_t queued = 0;           // Large writes that had to wait for others.
-  uint64_t compared = 0;         // Reads that asked other racks.
-  uint64_t writes_compared = 0;  // Writes that asked other racks.
-  uint64_t confirmed = 0;        // Writes that asked other racks after they had run.
-  uint64_t bases_pulled = 0;     // Replicas that were told to pull what a write had built on.
-  uint64_t stood_in = 0;         // Writes that ran here in place of their usual origin.
-  uint64_t asked_whole = 0;      // Reads whose keys changed while they were compared.
-  uint64_t states_merged = 0;    // Keys that a read found outdated here.
-  uint64_t parts_merged = 0;     // Keys of which only the latest writes were sent.
-  uint64_t awaited = 0;          // Large keys that the streams have brought instead.
-  uint64_t asked_again = 0;      // Nodes that could not yet say what differs in a large key.
-  uint64_t deferred = 0;         // Comparisons that had to wait for others.
-  uint64_t left_lacking = 0;     // Keys for which LackingKeys had no room.
-  uint64_t declined = 0;         // Comparisons whose states were too large to send, or to read.
-  uint64_t racks_behind = 0;     // Racks that a read found behind and told to pull.
-  uint64_t restamped = 0;        // Writes at a safe level that met a later one.
-  uint64_t overtaken = 0;        // Writes that were not acknowledged because of a rival.
-  uint64_t refused = 0;          // Not applied.
+  uint64_t forwarded = 0;      // To another node.
+  uint64_t failed_over = 0;    // Forwarded again, to another node.
+  uint64_t queued = 0;         // Large writes that had to wait for others.
+  uint64_t compared = 0;       // Reads that asked other data centers.
+  uint64_t states_merged = 0;  // Keys that a pull found outdated here.
+  uint64_t parts_merged = 0;   // Keys of which only the latest writes were sent.
+  uint64_t awaited = 0;        // Large keys that the streams have brought instead.
+  uint64_t asked_again = 0;    // Nodes that could not yet say what differs in a large key.
+  uint64_t left_lacking = 0;   // Keys for which LackingKeys had no room.
+  uint64_t declined = 0;       // Comparisons whose states were too large to send, or to read.
+  uint64_t refused = 0;        // Not applied.
   uint64_t unknown = 0;
 };
 

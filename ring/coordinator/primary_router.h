@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// A lane's part in the change of a primary (ring/membership/primacy.h). Requests at DC_PRIMARY that
-// meet one are parked at their client's node, and routed again until their deadline. A node that is
-// not settled as their primary sends them back unapplied.
+// A lane's part in the change of a primary or a leader. Requests that meet one are parked at their
+// client's node, and routed again until their deadline. A node that is not their runner sends them
+// back unapplied.
 //
-// When this node stops being the primary of some keys, the lane tells the steward as soon as no
+// When this node stops being the runner of some keys, the lane tells the steward as soon as no
 // request on them runs here any more, and the transactions that held locks here have ended.
 #pragma once
 
@@ -50,7 +50,8 @@ class PrimaryRouter {
 
  private:
   [[nodiscard]] bool is_ready(NodeIndex node, const Operation& op) const;
-  void want_primary(Now now);
+  void want_primary(Now now, const Operation& op);
+  [[nodiscard]] bool is_displaced(const Operation& op) const;
 
   const uint16_t lane_;
   const ReplicaSelector& replicas_;
@@ -58,7 +59,8 @@ class PrimaryRouter {
   Store& store_;
   const LockTable* const locks_;
   Outbox& outbox_;
-  uint64_t handover_ = 0;  // View::handovers.
+  uint64_t handover_ = 0;  // Both as in View.
+  uint64_t resignation_ = 0;
   bool is_yielding_ = false;
   Stamp yielding_since_ = 0;
   std::vector<uint64_t> running_;        // The operations that it waits for.

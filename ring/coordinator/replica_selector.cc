@@ -22,19 +22,18 @@ ReplicaSelector::ReplicaSelector(const Topology& topology, NodeIndex self,
       hash_(options.hash),
       may_leave_dc_(options.may_leave_dc),
       streams_(streams) {
-  (void)follow();
+  follow();
   auto view = std::make_shared<View>();
   view->nodes.resize(topology.nodes().size());
   view_ = std::move(view);
 }
 
-std::unique_ptr<const QuorumRules> ReplicaSelector::follow() {
+void ReplicaSelector::follow() {
   dc_ = topology_.serving_dc(self_);
   const std::vector<RackNumber>& racks = topology_.dcs()[dc_].racks;
   near_rack_ = contains(racks, own().rack_number) ? own().rack_number : racks[self_ % racks.size()];
-  has_no_choice_ = !may_leave_dc_ && topology_.dcs()[dc_].racks.size() == 1;
   links_.resize(topology_.nodes().size());
-  return std::exchange(rules_, std::make_unique<QuorumRules>(topology_, dc_));
+  rules_ = LevelRules(topology_, dc_, may_leave_dc_);
 }
 
 void ReplicaSelector::set_view(SharedView view) {
@@ -46,6 +45,15 @@ void ReplicaSelector::set_view(SharedView view) {
       if (view_->nodes[node].primary_rank >= least) continue;
       least = view_->nodes[node].primary_rank;
       sole_primary_ = topology_.owns_all(node) ? node : kNoNode;
+    }
+  }
+  if (view_->leaders == nullptr) return;
+  const Leaders& leaders = *view_->leaders;
+  has_older_nodes_ = leaders.has_older_nodes;
+  sole_leader_ = leader_of(0).node;
+  for (const Group& group : leaders.groups->all()) {
+    if (group.dc == dc_ && leader_of(group.ranges.front().first).node != sole_leader_) {
+      sole_leader_ = kNoNode;
     }
   }
 }
@@ -79,10 +87,6 @@ bool ReplicaSelector::takes_part(NodeIndex node, bool write) const {
   return can_run(node, false) && (sender == nullptr || !sender->is_unlogged());
 }
 
-NodeIndex ReplicaSelector::origin(Token token) const {
-  return topology_.owner(topology_.preferred_rack(dc_, slot_of(token)), token);
-}
-
 bool ReplicaSelector::awaits_handoff(std::span<const Token> tokens, bool of_all_racks) const {
   return std::ranges::any_of(own().sharers, [&](NodeIndex node) {
     const auto has_run = [&](Token token) {
@@ -114,33 +118,68 @@ bool ReplicaSelector::has_owner_of_all(std::span<const Token> tokens) const {
   });
 }
 
-ReplicaSelector::Primary ReplicaSelector::primary_of(Token token) const {
+ReplicaSelector::Runner ReplicaSelector::primary_of(Token token) const {
   const uint16_t near = dc_;
   NodeIndex node = view_->primary_of(topology_, near, token);
-  if (node != kNoNode) return {Primary::kOne, node};
+  if (node != kNoNode) return {Runner::kOne, node};
   const auto is_normal = [&](RackNumber rack) {
     return view_->nodes[topology_.owner(rack, token)].state == NodeState::kNormal;
   };
-  if (std::ranges::any_of(topology_.dcs()[near].racks, is_normal)) return {Primary::kSoon};
+  if (std::ranges::any_of(topology_.dcs()[near].racks, is_normal)) return {Runner::kSoon};
   for (uint16_t dc = 0; may_leave_dc_ && dc < topology_.dcs().size(); ++dc) {
     node = view_->primary_of(topology_, dc, token);
-    if (node != kNoNode) return {Primary::kOne, node};
+    if (node != kNoNode) return {Runner::kOne, node};
   }
   return {};
 }
 
-ReplicaSelector::Primary ReplicaSelector::primary_of(std::span<const Token> tokens) const {
-  Primary all = primary_of(tokens.front());
+ReplicaSelector::Runner ReplicaSelector::leader_of(Token token) const {
+  if (view_->leaders == nullptr) return {};
+  const Leaders::OfGroup& group =
+      view_->leaders->by_group[view_->leaders->groups->find(dc_, token)];
+  // Another leader may reach members that this node does not.
+  if (group.node != kNoNode && (group.has_majority || group.node != self_)) {
+    return {Runner::kOne, group.node};
+  }
+  if (group.older != kNoNode) return {Runner::kOne, group.older};
+  if (group.has_majority) return {Runner::kSoon};
+  for (uint16_t dc = 0; may_leave_dc_ && group.members_up == 0 && dc < topology_.dcs().size();
+       ++dc) {
+    const NodeIndex node = dc == dc_ ? kNoNode : far_runner(dc, token);
+    if (node != kNoNode) return {Runner::kOne, node};
+  }
+  return {};
+}
+
+NodeIndex ReplicaSelector::far_runner(uint16_t dc, Token token) const {
+  const std::vector<RackNumber>& racks = topology_.dcs()[dc].racks;
+  if (racks.empty() || view_->leaders == nullptr) return kNoNode;
+  const NodeIndex node =
+      racks.size() == 1 ? topology_.owner(racks.front(), token) : view_->leaders->of(dc, token);
+  return node != kNoNode && can_run(node, /*write=*/false) ? node : kNoNode;
+}
+
+ReplicaSelector::Runner ReplicaSelector::runner_of(std::span<const Token> tokens,
+                                                   Level level) const {
+  const auto runner = [&](Token token) {
+    return rule(level).has_leader() ? leader_of(token) : primary_of(token);
+  };
+  Runner all = runner(tokens.front());
   for (const Token token : tokens.subspan(1)) {
-    const Primary each = primary_of(token);
+    const Runner each = runner(token);
     if (each.kind > all.kind) all = each;
-    if (all.kind == Primary::kOne && each.node != all.node) all = {Primary::kSeveral};
+    if (all.kind == Runner::kOne && each.node != all.node) all = {Runner::kSeveral};
   }
   return all;
 }
 
-bool ReplicaSelector::is_settled_primary(std::span<const Token> tokens) const {
+bool ReplicaSelector::is_runner(std::span<const Token> tokens, bool write, Level level) const {
   if (view_->awaits_handoff && awaits_handoff(tokens, /*of_all_racks=*/true)) return false;
+  if (rule(level).has_leader()) {
+    const auto leads = [this](Token token) { return leader_of(token).node == self_; };
+    return can_run(self_, write) && (sole_leader_ == self_ || std::ranges::all_of(tokens, leads)) &&
+           !(write && std::ranges::any_of(tenures()->all, &Tenure::is_full));
+  }
   if (view_->is_primary_of_own) return owner_of_all(own().rack_number, tokens) == self_;
   return std::ranges::all_of(
       tokens, [this](Token token) { return view_->is_settled_primary(topology_, self_, token); });
@@ -157,34 +196,27 @@ NodeIndex ReplicaSelector::choose_in(uint16_t dc_index, std::span<const Token> t
   return rack == 0 ? kNoNode : owner_of_all(rack, tokens);
 }
 
-NodeIndex ReplicaSelector::runner(Token token) const {
-  const NodeIndex usual = origin(token);
-  if (can_run(usual, true)) return usual;
-  return choose_in(dc_, {&token, 1}, true, {}, token);
-}
-
 NodeIndex ReplicaSelector::choose(std::span<const Token> tokens, bool write, Level level,
                                   std::span<const NodeIndex> but) const {
-  const bool has_origin = write && is_quorum(level);
   Token by = tokens.front();
-  if (const NodeIndex near = has_origin ? kNoNode : owner_of_all(near_rack_, tokens);
-      near != kNoNode) {
+  if (const NodeIndex near = owner_of_all(near_rack_, tokens); near != kNoNode) {
     if (can_run(near, write) && !contains(but, near)) return near;
     // One rack stands in for all its keys, so that a command on several sees what those on each of
     // them have written.
     by = topology_.node(near).tokens.front();
   }
-  const bool is_usual = has_origin && tokens.size() == 1 && but.empty();
-  NodeIndex node = is_usual ? runner(by) : choose_in(dc_, tokens, write, but, by);
+  NodeIndex node = choose_in(dc_, tokens, write, but, by);
   if (node != kNoNode || !may_leave_dc_) return node;
   // While any of the keys is served here, another data center would run the request without knowing
-  // of that. A quorum request that was refused here is not served there either.
-  const auto failed = is_quorum(level) ? std::span<const NodeIndex>() : but;
+  // of that.
   for (size_t i = 0; i < tokens.size(); ++i) {
-    if (choose_in(dc_, tokens.subspan(i, 1), write, failed, by) != kNoNode) return kNoNode;
+    if (choose_in(dc_, tokens.subspan(i, 1), write, but, by) != kNoNode) return kNoNode;
   }
   for (uint16_t dc = 0; dc < topology_.dcs().size() && node == kNoNode; ++dc) {
-    if (dc != dc_) node = choose_in(dc, tokens, write, but, by);
+    if (dc == dc_) continue;
+    const bool has_leader = level != Level::kDcOne && topology_.dcs()[dc].racks.size() > 1;
+    node = has_leader ? far_runner(dc, tokens.front()) : choose_in(dc, tokens, write, but, by);
+    if (contains(but, node)) node = kNoNode;
   }
   return node;
 }
@@ -200,15 +232,10 @@ NodeIndex ReplicaSelector::other_replica(Token token) const {
   return choose_in(dc_, {&token, 1}, /*write=*/false, {&self_, 1}, token);
 }
 
-uint32_t ReplicaSelector::companions(Token token, bool write, Level level) const {
+// Tokens with the same owners have the same runner, whichever that is.
+uint32_t ReplicaSelector::companions(Token token, Level level) const {
   const uint32_t owners = topology_.owner_set(slot_of(token));
-  // At the safe levels, one write that meets a later one fails the whole request.
-  if (owners == 0 || (write && is_safe(level))) return 0;
-  // Tokens with the same owners have the same primary, whichever that is.
-  if (in_force(level) == Level::kDcPrimary) return owners << 16 | kNoNode;
-  const bool has_origin = write && is_quorum(level);
-  const NodeIndex node = has_origin ? runner(token) : self_;
-  return node == kNoNode ? 0 : owners << 16 | node;
+  return owners == 0 ? 0 : owners << 16 | (rule(level).has_one_runner() ? kNoNode : self_);
 }
 
 Plan ReplicaSelector::plan(std::span<const Token> tokens, bool write, bool may_split,
@@ -219,15 +246,10 @@ Plan ReplicaSelector::plan(std::span<const Token> tokens, bool write, bool may_s
     return plan;
   }
   level = in_force(level);
-  if (level == Level::kDcPrimary) return plan_at_primary(tokens, write, may_split);
-  bool quorum = is_quorum(level);
-  if (!quorum && can_run(self_, write) && runs_here(tokens)) {
-    plan.kind = Plan::Kind::kLocal;
-    return plan;
-  }
-  if (quorum && tokens.size() == 1) {
-    // It waits for other nodes wherever it runs, so begin() chooses the node, or refuses.
-    plan.kind = Plan::Kind::kBegin;
+  if (rule(level).has_one_runner()) return plan_at_runner(tokens, write, may_split, level);
+  const bool waits = rule(level).awaits_streams(write);
+  if (can_run(self_, write) && runs_here(tokens)) {
+    plan.kind = waits ? Plan::Kind::kBegin : Plan::Kind::kLocal;
     return plan;
   }
   if (may_split && tokens.size() > 1) return split(tokens, write, level);
@@ -236,18 +258,26 @@ Plan ReplicaSelector::plan(std::span<const Token> tokens, bool write, bool may_s
     plan.refusal = has_owner_of_all(tokens) ? refusal_for(tokens) : resp_error(kCrossSlot);
   } else {
     plan.kind =
-        node == self_ && !quorum && runs_here(tokens) ? Plan::Kind::kLocal : Plan::Kind::kBegin;
+        node == self_ && !waits && runs_here(tokens) ? Plan::Kind::kLocal : Plan::Kind::kBegin;
   }
   return plan;
 }
 
-Plan ReplicaSelector::plan_at_primary(std::span<const Token> tokens, bool write,
-                                      bool may_split) const {
+Plan ReplicaSelector::plan_at_runner(std::span<const Token> tokens, bool write, bool may_split,
+                                     Level level) const {
   Plan plan;
-  plan.kind = is_settled_primary(tokens) ? Plan::Kind::kLocal : Plan::Kind::kBegin;
-  if (plan.kind == Plan::Kind::kLocal || tokens.size() == 1) return plan;
-  if (may_split) return split(tokens, write, Level::kDcPrimary);
-  if (!has_owner_of_all(tokens) || primary_of(tokens).kind == Primary::kSeveral) {
+  const bool is_here = is_runner(tokens, write, level);
+  // The coordinator refuses a write that too few could store.
+  const auto lacks_disk = [this](NodeIndex node) {
+    return view_->nodes[node].state == NodeState::kFenced && !takes_part(node, /*write=*/true);
+  };
+  const bool is_inline =
+      is_here && !rule(level).awaits_streams(write) &&
+      !(write && rule(level).has_leader() && std::ranges::any_of(own().sharers, lacks_disk));
+  plan.kind = is_inline ? Plan::Kind::kLocal : Plan::Kind::kBegin;
+  if (is_here || tokens.size() == 1) return plan;
+  if (may_split) return split(tokens, write, level);
+  if (!has_owner_of_all(tokens) || runner_of(tokens, level).kind == Runner::kSeveral) {
     plan.kind = Plan::Kind::kRefuse;
     plan.refusal = resp_error(kCrossSlot);
   }
@@ -255,10 +285,9 @@ Plan ReplicaSelector::plan_at_primary(std::span<const Token> tokens, bool write,
 }
 
 NodeIndex ReplicaSelector::part_of(Token token, bool write, Level level) const {
-  if (level != Level::kDcPrimary) return choose({&token, 1}, write, level, {});
-  const Primary primary = primary_of(token);
-  if (primary.kind != Primary::kSoon) return primary.node;
-  return topology_.owner(near_rack_, token);
+  if (!rule(level).has_one_runner()) return choose({&token, 1}, write, level, {});
+  const Runner runner = runner_of({&token, 1}, level);
+  return runner.kind == Runner::kSoon ? topology_.owner(near_rack_, token) : runner.node;
 }
 
 Plan ReplicaSelector::split(std::span<const Token> tokens, bool write, Level level) const {
@@ -268,7 +297,7 @@ Plan ReplicaSelector::split(std::span<const Token> tokens, bool write, Level lev
     NodeIndex node = part_of(tokens[i], write, level);
     if (node == kNoNode) {
       plan.groups.clear();
-      plan.refusal = refusal_for(tokens.subspan(i, 1));
+      plan.refusal = refusal_for(tokens.subspan(i, 1), write, level);
       return plan;
     }
     auto found = std::find(nodes.begin(), nodes.end(), node);
@@ -281,6 +310,38 @@ Plan ReplicaSelector::split(std::span<const Token> tokens, bool write, Level lev
   }
   plan.kind = nodes.size() > 1 ? Plan::Kind::kScatter : Plan::Kind::kBegin;
   return plan;
+}
+
+std::string ReplicaSelector::refusal_for(std::span<const Token> tokens, bool write,
+                                         Level level) const {
+  if (!rule(level).has_leader() || view_->leaders == nullptr ||
+      view_->nodes[self_].is_being_filled()) {
+    return refusal_for(tokens);
+  }
+  const Leaders& leaders = *view_->leaders;
+  for (const Token token : tokens) {
+    const size_t group = leaders.groups->find(dc_, token);
+    const Leaders::OfGroup& of = leaders.by_group[group];
+    if (of.has_majority || of.members_up == 0) continue;
+    const size_t needed = leaders.groups->all()[group].quorum(topology_);
+    return refusal_without_quorum(level, write, std::min(of.members_up, needed - 1), needed);
+  }
+  return refusal_for(tokens);
+}
+
+std::string ReplicaSelector::refusal_for_all(Level level) const {
+  if (!rule(level).is_quorum() || view_->leaders == nullptr) return "";
+  for (const Group& group : view_->leaders->groups->all()) {
+    const Token token = group.ranges.front().first;
+    if (group.dc != dc_) {
+      const bool is_away = rule(level).awaits_other_dcs && far_runner(group.dc, token) == kNoNode;
+      if (is_away) return std::string(kSafeQuorumError);
+    } else if (rule(level).has_leader() &&
+               !view_->leaders->by_group[view_->leaders->groups->find(dc_, token)].has_majority) {
+      return refusal_for({&token, 1}, /*write=*/false, level);
+    }
+  }
+  return "";
 }
 
 std::string ReplicaSelector::refusal_for(std::span<const Token> tokens) const {

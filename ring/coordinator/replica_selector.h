@@ -3,11 +3,9 @@
 // Which nodes a request involves, by the topology, the latest view and this lane's links. The other
 // parts of the coordinator learn of all three from here.
 //
-// Reads, and writes at DC_ONE, run at the owner of the keys in this rack. When that node is down or
-// not filled, they run at the owner in another rack of the data center, then in another data center
-// if that is allowed and none of the keys is served in this one. A write at a quorum level runs at
-// the owner in the slot's preferred rack, so that one node normally originates all quorum writes of
-// a key. A request at DC_PRIMARY runs at the primary of its keys (ring/membership/primacy.h).
+// The level says where a request runs (level_rules.h). The nearest owner is that in this rack. When
+// that node is down or not filled, it is the owner in another rack of the data center, then in
+// another data center if that is allowed and none of the keys is served in this one.
 //
 // A spare whose rack has no owners acts as one of a rack that has; if need be, of another data
 // center.
@@ -21,8 +19,9 @@
 #include <vector>
 
 #include "protocol/peer_message.h"
+#include "ring/consensus/leaders.h"
+#include "ring/coordinator/level_rules.h"
 #include "ring/coordinator/options.h"
-#include "ring/coordinator/quorum.h"
 #include "ring/core/machine.h"
 #include "ring/core/request.h"
 #include "ring/core/topology.h"
@@ -34,7 +33,9 @@ namespace dyno {
 // What to do with a request, before it begins.
 struct Plan {
   enum class Kind : uint8_t {
-    kLocal,    // Run it here, and pass its frames to Lane::publish(): nothing to wait for.
+    // Run it here, and pass its frames to Lane::publish(). At a leader, run it in tenures(), and
+    // hold its reply for its receipt. A command that may block has to be begun there.
+    kLocal,
     kBegin,    // Pass it to Lane::begin().
     kScatter,  // Begin each group as a request of its own, and gather the answers.
     kRefuse,   // Answer with `refusal`.
@@ -53,11 +54,11 @@ class ReplicaSelector {
     int64_t since_us = 0;      // and when that was first met.
   };
 
-  // Who runs requests at DC_PRIMARY on some tokens.
-  struct Primary {
+  // The primary or the leader of some tokens.
+  struct Runner {
     enum Kind : uint8_t {
       kOne,   // `node`, which may not be settled yet.
-      kSoon,  // Some have no candidate, but an owner that may become one.
+      kSoon,  // Some have none, but owners that may agree on one.
       kSeveral,
       kNone,
     };
@@ -68,8 +69,8 @@ class ReplicaSelector {
   ReplicaSelector(const Topology& topology, NodeIndex self, const CoordinatorOptions& options,
                   Streams& streams);
 
-  // The topology has another epoch. Returns the rules of the one before.
-  [[nodiscard]] std::unique_ptr<const QuorumRules> follow();
+  // The topology has another epoch.
+  void follow();
   void set_view(SharedView view);
   void link_up(Now now, NodeIndex node, uint32_t incarnation);
   void link_down(NodeIndex node) { links_[node].is_up = false; }
@@ -91,8 +92,6 @@ class ReplicaSelector {
   }
   // kNoNode: the rack has no single owner for them.
   [[nodiscard]] NodeIndex owner_of_all(RackNumber rack, std::span<const Token> tokens) const;
-  // The owner that normally runs this data center's quorum writes on the token.
-  [[nodiscard]] NodeIndex origin(Token token) const;
 
   // This node owns the tokens, and no handoff of one of them is outstanding.
   [[nodiscard]] bool runs_here(std::span<const Token> tokens) const {
@@ -104,25 +103,31 @@ class ReplicaSelector {
   // The tokens have the same owner in each rack of this data center.
   [[nodiscard]] bool belong_together(std::span<const Token> tokens) const;
 
-  [[nodiscard]] Primary primary_of(std::span<const Token> tokens) const;
-  // Whether this node may run requests at DC_PRIMARY on them now.
-  [[nodiscard]] bool is_settled_primary(std::span<const Token> tokens) const;
-  // The node that is the primary of all keys, or about to be; kNoNode: there are several, or none.
-  [[nodiscard]] NodeIndex sole_primary() const { return sole_primary_; }
-  // DC_PRIMARY means DC_ONE where there is only one owner to choose, and see View::has_primaries.
-  [[nodiscard]] Level in_force(Level level) const {
-    return level == Level::kDcPrimary && (has_no_choice_ || !view_->has_primaries) ? Level::kDcOne
-                                                                                   : level;
+  [[nodiscard]] const LevelRule& rule(Level level) const { return rules_.of(level); }
+  [[nodiscard]] Level in_force(Level level) const { return rules_.in_force(level); }
+  [[nodiscard]] Level default_level(Level former = Level::kDcOne) const {
+    return rules_.by_default(has_older_nodes_, former);
   }
-  // It does so also for a request that names its node.
+  // A request that names its node has no primary.
   [[nodiscard]] Level level_of(const Request& request) const {
     const bool is_pinned = request.only_node != kNoNode;
     return request.level == Level::kDcPrimary && is_pinned ? Level::kDcOne
                                                            : in_force(request.level);
   }
 
-  [[nodiscard]] const QuorumRules& rules() const { return *rules_; }
-  [[nodiscard]] bool is_quorum(Level level) const { return rules_->is_quorum(level); }
+  // These three REQUIRE a level with one runner.
+  [[nodiscard]] Runner runner_of(std::span<const Token> tokens, Level level) const;
+  // Whether this node may run such a request now.
+  [[nodiscard]] bool is_runner(std::span<const Token> tokens, bool write, Level level) const;
+  // The node that is the runner of all keys, or about to be; kNoNode: there are several, or none.
+  [[nodiscard]] NodeIndex sole_runner(Level level) const {
+    return rule(level).has_leader() ? sole_leader_ : sole_primary_;
+  }
+  // In which this node runs commands as a leader.
+  [[nodiscard]] const SharedTenures& tenures() const { return view_->leaders->serving; }
+  // The leader in another data center, or its only owner; kNoNode: it has none that is linked.
+  [[nodiscard]] NodeIndex far_runner(uint16_t dc, Token token) const;
+  [[nodiscard]] uint16_t dc() const { return dc_; }
 
   // Whether this node would now let that one run a read, or a write.
   [[nodiscard]] bool can_run(NodeIndex node, bool write) const;
@@ -139,28 +144,36 @@ class ReplicaSelector {
   // Requests on one key each may be begun as one request with all their keys if this returns the
   // same number for them: they run at the same node, and involve the same others. 0: begin the
   // request alone. Valid until the view or a link changes.
-  [[nodiscard]] uint32_t companions(Token token, bool write, Level level) const;
+  [[nodiscard]] uint32_t companions(Token token, Level level) const;
   // The node by which plan() groups the token; kNoNode: none can run it.
   [[nodiscard]] NodeIndex part_of(Token token, bool write, Level level) const;
-  // Where a request at another level than DC_PRIMARY may run next; kNoNode: nowhere.
+  // Where a request that names its node, or goes to the nearest owner, may run next; kNoNode:
+  // nowhere.
   [[nodiscard]] NodeIndex next_node(const Request& request, std::span<const Token> tokens,
                                     std::span<const NodeIndex> tried) const;
   // Another node of this data center that serves reads of the token; kNoNode: there is none.
   [[nodiscard]] NodeIndex other_replica(Token token) const;
   // Why no node runs a request, in RESP.
   [[nodiscard]] std::string refusal_for(std::span<const Token> tokens) const;
+  [[nodiscard]] std::string refusal_for(std::span<const Token> tokens, bool write,
+                                        Level level) const;
+  // The same for a read of all keys; empty: they have their quorums.
+  [[nodiscard]] std::string refusal_for_all(Level level) const;
+  // Some owner of the token in this data center can run it.
+  [[nodiscard]] bool has_able_owner(Token token, bool write) const {
+    return choose_in(dc_, {&token, 1}, write, {}, token) != kNoNode;
+  }
 
  private:
   [[nodiscard]] NodeIndex choose(std::span<const Token> tokens, bool write, Level level,
                                  std::span<const NodeIndex> but) const;
-  // choose() for a quorum write on one key.
-  [[nodiscard]] NodeIndex runner(Token token) const;
   // Prefers racks as the slot of `by` does.
   [[nodiscard]] NodeIndex choose_in(uint16_t dc_index, std::span<const Token> tokens, bool write,
                                     std::span<const NodeIndex> but, Token by) const;
-  [[nodiscard]] Primary primary_of(Token token) const;
-  [[nodiscard]] Plan plan_at_primary(std::span<const Token> tokens, bool write,
-                                     bool may_split) const;
+  [[nodiscard]] Runner primary_of(Token token) const;
+  [[nodiscard]] Runner leader_of(Token token) const;
+  [[nodiscard]] Plan plan_at_runner(std::span<const Token> tokens, bool write, bool may_split,
+                                    Level level) const;
   [[nodiscard]] bool has_owner_of_all(std::span<const Token> tokens) const;
   [[nodiscard]] Plan split(std::span<const Token> tokens, bool write, Level level) const;
 
@@ -170,12 +183,13 @@ class ReplicaSelector {
   const bool may_leave_dc_;
   uint16_t dc_ = 0;  // Where its requests run.
   RackNumber near_rack_ = 0;
-  bool has_no_choice_ = false;
   Streams& streams_;
   SharedView view_;
   NodeIndex sole_primary_ = kNoNode;
+  NodeIndex sole_leader_ = kNoNode;
   std::vector<Link> links_;  // By node.
-  std::unique_ptr<const QuorumRules> rules_;
+  LevelRules rules_;
+  bool has_older_nodes_ = false;
 };
 
 }  // namespace dyno

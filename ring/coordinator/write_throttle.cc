@@ -13,7 +13,7 @@ bool WriteThrottle::needs_window(const Operation& op, NodeIndex node) const {
   const Request& request = op.request;
   return op.bytes >= limits_.large_bytes && request.runs_once() && request.deadline_us != kNever &&
          !request.is_withdrawable &&
-         (node != replicas_.self() || replicas_.is_quorum(request.level));
+         (node != replicas_.self() || replicas_.rule(request.level).is_quorum());
 }
 
 bool WriteThrottle::admit(Now now, Operation& op, NodeIndex node) {

@@ -21,6 +21,7 @@ struct Frame {
   std::string bytes;
   uint16_t owner_set = 0;     // Of all its tokens (topology.h); 0: they may differ.
   bool is_eviction = false;   // It has made room for a command, and is no part of it.
+  bool is_in_log = false;     // The members of its group get it from there.
   mutable uint16_t logs = 0;  // How many streams hold it; all are of one thread.
 };
 using SharedFrame = std::shared_ptr<const Frame>;

@@ -4,7 +4,7 @@
 // up its share of the turn (store.h).
 //
 // Messages of one link are handled in order, so the others wait behind the first. Some kinds may
-// pass: heartbeats, leases and addresses, what quorum reads and writes wait for, and what clients
+// pass: heartbeats and addresses, the groups' logs, what requests wait for, and what clients
 // publish. Other nodes wait for these, and they say nothing about what they overtake: they would be
 // just as true on another lane's link.
 //
@@ -27,6 +27,15 @@ namespace dyno {
 // parts that are done are not repeated.
 enum class Handled : uint8_t { kDone, kBroken, kNotYet };
 
+// Reads the body of a message and passes it on.
+template <class Body>
+[[nodiscard]] Handled with_body(const PeerMessage& message, const auto& use) {
+  Body body;
+  if (!read_body(message.body, &body)) return Handled::kBroken;
+  use(body);
+  return Handled::kDone;
+}
+
 // Of one link.
 class HeldMessages {
  public:
@@ -39,7 +48,6 @@ class HeldMessages {
     switch (kind) {
       case MessageKind::kHeartbeat:
       case MessageKind::kHeartbeatAnswer:
-      case MessageKind::kLease:
       case MessageKind::kAck:
       case MessageKind::kClean:
       case MessageKind::kRefused:
@@ -50,8 +58,14 @@ class HeldMessages {
       case MessageKind::kPublished:
       case MessageKind::kReads:
       case MessageKind::kAddresses:
-      case MessageKind::kUnreserve:
       case MessageKind::kDocument:
+      case MessageKind::kAppend:
+      case MessageKind::kAppended:
+      case MessageKind::kBallot:
+      case MessageKind::kVote:
+      case MessageKind::kTakeOver:
+      case MessageKind::kLogStatus:
+      case MessageKind::kLeads:
         return true;
       default:
         return false;

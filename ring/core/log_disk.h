@@ -2,8 +2,7 @@
 //
 // The node's log of writes, where acknowledged writes must survive the end of all processes. A lane
 // then holds back the reply to a write, and its acks of other nodes' writes, until the log has
-// them: so a quorum is one of disks, which all sync at the same time. The driver implements it. No
-// call waits for the disk.
+// them. The driver implements it. No call waits for the disk.
 #pragma once
 
 #include <cstdint>

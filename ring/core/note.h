@@ -54,10 +54,12 @@ struct SlotsClean {
   uint16_t lane = 0;
   uint64_t epoch = 0;
 };
-// A lane that this one watches has moved (write_board.h). To `lane`.
-struct LaneMoved {
+// The fate of a receipt that the lane waits for may have changed (ring/consensus/). To `lane`.
+struct LogsMoved {
   uint16_t lane = 0;
 };
+// The lane's thread has written entries, which lane 0 has to send. To the steward.
+struct EntriesWritten {};
 // The steward has a new view. To every lane.
 struct ViewChanged {
   SharedView view;
@@ -71,11 +73,12 @@ struct Superseded {
 
 // Requests on the lane wait for a primary. To the steward.
 struct PrimaryWanted {};
-// The lane has seen a view with this many `handovers`, and has ended all requests that it ran as a
-// primary and would not begin under that view. To the steward.
+// The lane has seen a view with so many `handovers` and `resignations`, and has ended all requests
+// that it ran as a primary or leader and would not begin under that view. To the steward.
 struct LaneYielded {
   uint16_t lane = 0;
   uint64_t handover = 0;
+  uint64_t resignation = 0;
 };
 
 // The lane has installed this epoch, and none of its requests is of an earlier one. To the steward.
@@ -99,8 +102,8 @@ struct PeersAwaited {
   std::vector<NodeIndex> nodes;
 };
 
-using Note =
-    std::variant<PeerSeen, MarkSeen, SlotsDirty, SlotsClean, LaneMoved, ViewChanged, Superseded,
-                 PrimaryWanted, LaneYielded, LaneDrained, EpochSeen, EditEnded, PeersAwaited>;
+using Note = std::variant<PeerSeen, MarkSeen, SlotsDirty, SlotsClean, LogsMoved, EntriesWritten,
+                          ViewChanged, Superseded, PrimaryWanted, LaneYielded, LaneDrained,
+                          EpochSeen, EditEnded, PeersAwaited>;
 
 }  // namespace dyno

@@ -27,19 +27,24 @@ namespace dyno {
 // A link that another node dialed. The driver numbers them, uniquely while the process runs.
 using LinkId = uint64_t;
 
+struct Tenures;
+
 struct Outbox {
-  // Call Lane::running(), run this command here, then call Lane::ran() with its frames.
+  // Run this command here, then call Lane::ran().
   struct Run {
     uint64_t run = 0;
     LinkId link = 0;  // On which it came, and its reply goes; 0: it is of this node's clients.
     bool write = false;
-    bool is_quorum = false;
+    // Not null: its writes go into the logs of these (ring/consensus/tenure.h).
+    std::shared_ptr<const Tenures> tenures;
+    uint64_t ticket = 0;        // For Receipt::begin().
+    bool runs_all_keys = true;  // Otherwise some keys that this node holds have another leader.
     // By then the node that has sent it gives up. A command that has to wait must not begin later:
     // it would undo what its client has written since.
     int64_t begins_by_us = kNever;
     std::string context;
     std::string command;
-    // What each of its commands writes must stay a separate frame.
+    // The lane needs its frames, even those that are in a log.
     bool keeps_frames = false;
     // The keys it touches, for prefetching; valid until ran().
     std::span<const RequestKey> keys;

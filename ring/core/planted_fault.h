@@ -26,18 +26,10 @@ enum class PlantedFault : uint8_t {
   kAnyPullFills,         // A pull from a peer that is being filled counts like one from a donor.
   kPartCovers,           // A donor of some keys counts for all.
   kCompleteAtEnd,        // A pull brings what the peer has when it ends.
-  kBlindWrites,          // A quorum write never compares before it runs.
   kHintCounts,           // A frame queued for a replica counts as acknowledged.
   kSkippedCounts,        // A skipped frame counts as acknowledged.
-  kDeadAckCounts,        // An acknowledgement counts although its process has ended since.
   kPullsAtOnce,          // A new process pulls before its peers know that the old one has ended.
-  kAliveVersions,        // A safe read compares without tombstones.
-  kNoHold,               // A safe read does not wait until others hold what it shows.
-  kNoConfirming,         // A quorum write that changes nothing is answered at once.
-  kLanesUnordered,       // A quorum write does not wait for earlier ones in other streams.
-  kBehindCounts,         // A rack counts although it lacks the writes of the former origin.
-  kSettlesAlone,         // An origin is settled before the others have what it has missed.
-  kStaleCompare,         // A quorum read compares, but does not merge.
+  kStaleCompare,         // A read compares with other data centers, but does not merge.
   kNothingAwaited,       // A postponed answer counts before the streams have brought what it had.
   kClaimsAllWrites,      // A node that pulls a large key claims to have every write so far.
   kRefusesLate,          // A write whose link broke counts as not applied.
@@ -49,9 +41,6 @@ enum class PlantedFault : uint8_t {
   kKeepsBirth,           // Data that was dropped, or has a gap, keeps its birth.
   kIgnoresGaps,          // A stale node drops what a peer has lost, and the others have missed.
   kForeignHorizon,       // A horizon is passed on to nodes that it did not wait for.
-  kNoReservations,       // Two nodes may compare for a write of the same key at the same time.
-  kNoRivals,             // A write counts although another rack has written without knowing it.
-  kNoClaims,             // A slot stays with whoever has it, however old the writes of others are.
   kSameIncarnation,      // A process that lost its memory keeps its incarnation.
   kLeasesAtOnce,         // A process counts as its rack's actor as soon as it serves.
   kAnyIncarnation,       // Frames that a gateway relays count whichever process has sent them.
@@ -72,9 +61,7 @@ enum class PlantedFault : uint8_t {
   kPrimaryLacksStream,   // Or before the writes of the former one have arrived.
   kIgnoresAccepted,      // A proposer does not repeat a document that some node has accepted.
   kPromisesUndrained,    // A node votes while requests of an earlier epoch still run.
-  kNoJointQuorum,        // In JOINT, the next owners do not count yet.
   kNoBarrier,            // A phase ends before the writes of the one before have arrived.
-  kLeasesInJoint,        // Nodes keep their leases while origins shift.
   kAwaitsDeparted,       // A node that no longer shares keys stays in the frontier.
   kNoHandoff,            // A node runs commands on a range as soon as it owns it.
   kHorizonMoves,         // Tombstones are dropped while a range is copied.
@@ -87,6 +74,15 @@ enum class PlantedFault : uint8_t {
   kCommitsAfterNo,       // An owner that has said no accepts the coordinator's commit.
   kLocksForEver,         // A lock whose coordinator has gone does not expire.
   kYieldsLocks,          // A primary hands over while transactions hold locks on it.
+  kRepliesUncommitted,   // A reply does not wait for the commit of what it has written or seen.
+  kReadsWithoutLease,    // A leader answers reads whether or not it has the lease.
+  kExportsUncommitted,   // Repair passes on writes that are not committed.
+  kForgetfulVotes,       // A member that has lost its log votes like any other.
+  kVotesDespiteLease,    // A member votes while the leader may still count on its promise.
+  kMarksPassLog,         // A watermark passes writes that the node has not got from a log yet.
+  kRepeatsBlindly,       // A write in doubt runs again, whatever the log has.
+  kIgnoresSeal,          // A new group serves before the former one has ended.
+  kKeepsRejected,        // A deposed leader keeps the writes that were not committed.
 };
 
 #ifdef DYNO_PLANTED_FAULTS

@@ -15,7 +15,7 @@ constexpr std::string_view kLevelNames[kLevelCount] = {"DC_ONE", "DC_QUORUM", "D
 }  // namespace
 
 std::string_view level_name(Level level) {
-  return kLevelNames[static_cast<size_t>(level)];
+  return kLevelNames[static_cast<size_t>(named(level))];
 }
 
 std::optional<Level> parse_level(std::string_view name) {

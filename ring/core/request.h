@@ -10,6 +10,7 @@
 #include <string_view>
 #include <vector>
 
+#include "protocol/request_messages.h"
 #include "protocol/token.h"
 #include "ring/core/topology.h"
 
@@ -19,30 +20,29 @@ namespace dyno {
 // popped for that one is lost. So its blocking pops take what is there only for so long.
 inline constexpr int64_t kLastPopsUs = 250'000;
 
-// How many racks must confirm before a read is answered, or after a write has run. If a data center
-// has one rack, that rack is its quorum.
+// What each one means is in ring/coordinator/level_rules.h. The numbers are part of the protocol.
 enum class Level : uint8_t {
-  kDcOne = 0,             // One replica.
-  kDcQuorum = 1,          // A majority of the racks of this data center.
-  kDcSafeQuorum = 2,      // Likewise; none knew a later write, and all hold what a read shows.
-  kDcEachSafeQuorum = 3,  // The same in every data center.
-  kDcPrimary = 4,         // One replica, the same for all clients of the data center.
+  kDcOne = 0,
+  kDcQuorum = 1,
+  kDcSafeQuorum = 2,
+  kDcEachSafeQuorum = 3,
+  kDcPrimary = 4,
+  kDcPair = 5,  // Has no name: it is the default where a data center has two racks.
 };
-inline constexpr size_t kLevelCount = 5;
+inline constexpr size_t kLevelCount = 5;  // Of those with a name.
+[[nodiscard]] constexpr bool is_level(uint8_t number) {
+  return number <= static_cast<uint8_t>(Level::kDcPair);
+}
+// The level that it is shown as.
+[[nodiscard]] constexpr Level named(Level level) {
+  return level == Level::kDcPair ? Level::kDcQuorum : level;
+}
 [[nodiscard]] std::string_view level_name(Level level);  // "DC_ONE"
 // Ignores case.
 [[nodiscard]] std::optional<Level> parse_level(std::string_view name);
-[[nodiscard]] constexpr bool is_safe(Level level) {
-  return level == Level::kDcSafeQuorum || level == Level::kDcEachSafeQuorum;
-}
-// Whether no other rack has to confirm anything, however many there are.
-[[nodiscard]] constexpr bool needs_one_replica(Level level) {
-  return level == Level::kDcOne || level == Level::kDcPrimary;
-}
-// The numbers of levels are those of the protocol, and not their order.
 [[nodiscard]] constexpr Level stronger(Level a, Level b) {
-  if (needs_one_replica(a) != needs_one_replica(b)) return needs_one_replica(a) ? b : a;
-  return a < b ? b : a;
+  constexpr int kStrengths[] = {0, 3, 4, 5, 1, 2};
+  return kStrengths[static_cast<size_t>(a)] < kStrengths[static_cast<size_t>(b)] ? b : a;
 }
 
 struct RequestKey {
@@ -79,9 +79,9 @@ struct Request {
   std::vector<RequestKey> keys;  // At least one.
   std::string context;           // What the command needs to know of its session.
   std::string command;
+  Ticket ticket = {};  // The coordinator gives it one.
 
-  // A write for one node only is a flush. Its key merely leads there, so it needs neither a lease
-  // nor a reservation for that key.
+  // A write for one node only is a flush. Its key merely leads there.
   [[nodiscard]] bool is_flush() const { return write && only_node != kNoNode && !is_under_locks; }
 };
 

@@ -23,11 +23,19 @@ class SharedLevel {
  public:
   [[nodiscard]] Level get() const { return level_of(word_.load(std::memory_order_relaxed)); }
   void set(Level level, int64_t unix_ms) {
+    is_chosen_.store(true);
     uint64_t old = word_.load();
     const auto time = static_cast<uint64_t>(std::max<int64_t>(unix_ms, 0));
     while (!word_.compare_exchange_weak(old, word_of(std::max(time, time_of(old) + 1), level))) {
     }
   }
+  // Otherwise it is the default, which depends on the ring (ring/coordinator/level_rules.h).
+  [[nodiscard]] bool is_chosen() const { return is_chosen_.load(std::memory_order_relaxed); }
+  // Nobody has asked for the level that it has now.
+  void set_default() { is_chosen_.store(false); }
+  // The default that the ring has had in versions without leaders.
+  [[nodiscard]] Level former() const { return former_.load(std::memory_order_relaxed); }
+  void set_former(Level level) { former_.store(level); }
   // The level is this node's own from now on, and yields to every change.
   void set_configured() { word_.store(word_of(0, get())); }
 
@@ -36,16 +44,13 @@ class SharedLevel {
     const uint64_t word = word_.load();
     return time_of(word) == 0 ? 0 : word;
   }
-  // The same for a node that does not know DC_PRIMARY, and would take it for a broken message.
-  [[nodiscard]] uint64_t change_without_primary() const {
-    const uint64_t word = change();
-    return level_of(word) == Level::kDcPrimary ? 0 : word;
-  }
   // Takes what change() has returned at another node. False if it cannot have.
   [[nodiscard]] bool merge(uint64_t change) {
     if (static_cast<size_t>(level_of(change)) >= kLevelCount) return false;
     // Later changes need room above it.
-    if (time_of(change) != 0 && time_of(change) < kTimeMax) raise_to(word_, change);
+    if (time_of(change) == 0 || time_of(change) >= kTimeMax) return true;
+    raise_to(word_, change);
+    is_chosen_.store(true);
     return true;
   }
 
@@ -60,6 +65,8 @@ class SharedLevel {
   static Level level_of(uint64_t word) { return static_cast<Level>(word & UINT8_MAX); }
 
   std::atomic<uint64_t> word_{0};
+  std::atomic<bool> is_chosen_{false};
+  std::atomic<Level> former_{Level::kDcOne};
 };
 
 struct SharedLevels {

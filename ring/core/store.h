@@ -69,8 +69,6 @@ class Store {
   };
   struct Applied {
     Refusal refusal = Refusal::kNone;
-    // The latest stamp of a write that overrode something in the frame; 0: none.
-    Stamp dominated = 0;
     // Keys for which a write says how a value changed, but this node has another value: their state
     // must be pulled from the sender of the frames.
     std::vector<std::pair<DatabaseIndex, std::string>> to_pull;
@@ -97,13 +95,35 @@ class Store {
   // Hint: clients of another node have read these keys.
   virtual void note_reads(std::span<const KeyRead> /*keys*/) {}
   // Merges frames in order, each as a whole or not at all if its values fit into memory. Skips keys
-  // that this node does not hold. `applied.dominated` is meaningful only for a single frame. They
-  // are writes of a node of the rack `writer`: one that adds data in another rack's name, or has
-  // nothing for this node, is broken.
+  // that this node does not hold. They are writes of a node of the rack `writer`: one that adds
+  // data in another rack's name, or has nothing for this node, is broken.
   virtual Applied apply(std::string_view frames, RackNumber writer) = 0;
   // The same for requested states, which do not say what their writes replaced. Skips states that
   // are refused, and reports the refusal at the end.
   virtual Applied apply_state(std::string_view frames) = 0;
+
+  // For the entries of a group's log (ring/consensus/entry_log.h), whose frames have one token
+  // each, or are flushes.
+  struct Committed {
+    size_t taken = 0;             // Bytes of the frames that are done with.
+    std::vector<Token> unmerged;  // Their keys must be pulled from another member.
+    bool has_to_wait = false;     // For the disk, or for a long command.
+  };
+  // Merges about `bytes_max`, and at least one frame. Deadlines count as they did when the frames
+  // were written, which was at `stamp` or later.
+  [[nodiscard]] virtual Committed apply_committed(std::string_view frames, Stamp stamp,
+                                                  size_t bytes_max) = 0;
+  // As frames for streams, without the flushes, which streams get at once.
+  [[nodiscard]] virtual std::vector<Frame> split(std::string_view frames, Stamp stamp) = 0;
+  [[nodiscard]] std::vector<Token> tokens_in(std::string_view frames) {
+    std::vector<Token> tokens;
+    for (const Frame& frame : split(frames, 0)) {
+      tokens.insert(tokens.end(), frame.tokens.begin(), frame.tokens.end());
+    }
+    return tokens;
+  }
+  // Forgets their keys without a trace. False: a long command has one, and it must be repeated.
+  [[nodiscard]] virtual bool undo(std::string_view frames) = 0;
 
   // Zero for a key that never existed. With `tombstones`, the version covers tombstones;
   // without, it need not.
@@ -150,13 +170,8 @@ class Store {
   [[nodiscard]] virtual bool may_await(const RequestKey& /*key*/) { return false; }
   // The stamp of the key's latest change, a removal included; 0 if none is known.
   virtual Stamp latest(const RequestKey& /*key*/) { return 0; }
-  // Changes whenever the slot learns of a write that another process of this data center has made.
-  // Takes no lock.
-  [[nodiscard]] virtual uint32_t merges(SlotIndex slot) = 0;
   // Whether all or some of the key's value is only on disk.
   [[nodiscard]] virtual bool is_cold(const RequestKey& /*key*/) { return false; }
-  // The key changed so recently that the change may still be on its way to other nodes.
-  virtual bool was_written_lately(const RequestKey& /*key*/) { return false; }
   // This node's place in `node`'s history of the key, or HistoryPlace::waiting().
   virtual HistoryPlace had_from(NodeIndex /*node*/, const RequestKey& /*key*/) { return {}; }
   // Grows whenever this node loses part of a key, which invalidates the places that it has reached.
@@ -180,6 +195,8 @@ class Store {
   // first pages of a large slot are empty: each is a step of the work that the others need.
   virtual uint64_t list(SlotIndex slot, TokenRange range, ListPage page,
                         std::vector<KeyDigest>* keys) = 0;
+  // A long command has the slot. To wait for it would silence the node.
+  [[nodiscard]] virtual bool must_await(SlotIndex /*slot*/) { return false; }
   // A step of that work for list_same(). True: none is left. `begins`: before the first page.
   virtual bool prepare_list(SlotIndex /*slot*/, bool /*begins*/) { return true; }
   // Like list(), for the keys of another node's page.
@@ -217,13 +234,6 @@ class Store {
     return true;
   }
 
-  // Gives the facts of one of this node's frames a new stamp above `stamp`, that of a write that
-  // won over the frame elsewhere, merges them here, and returns them as a frame. None if the new
-  // stamp would change their meaning (a counter's totals keep their own stamps). None also if the
-  // winning write may come from a client that saw the frame, as any write of this data center may:
-  // that write would be undone.
-  virtual std::optional<Frame> restamp(const Frame& frame, Stamp stamp) = 0;
-
   // Saves with the data that this node knows every write up to `known`, and that tombstones
   // up to `horizon`, which is not larger, may be dropped. Returns up to which stamp the node would
   // know every write after a restart; `known`, if no data outlives the process.
@@ -233,6 +243,8 @@ class Store {
   virtual void keep_lineage(const Lineage& /*lineage*/) {}
   // Increments up to `until` may count as those of the rack's actor for data of this birth.
   virtual void lease_actor(Stamp /*born*/, Stamp /*until*/) {}
+  // Keys with a later deadline must stay, since an entry that is not merged yet may extend it.
+  virtual void limit_expiry(int64_t /*unix_ms*/) {}
   // Drops everything up to `limit`, including tombstones, and nothing later or in the slots
   // `spared`. Called repeatedly until it returns true: everything is dropped.
   virtual bool drop_until(Stamp limit, const SlotSet& spared) = 0;

@@ -6,7 +6,7 @@
 // it has racks.
 //
 //   owns    the node runs the commands on the token in its rack
-//   votes   it counts in quorums: the owner, and in the phase JOINT also the next one
+//   votes   it must have all writes: the owner, and in the phase JOINT also the next one
 //   holds   it gets the writes: the owner, and from COPY to SWITCH also the next or the former one
 //
 // In epoch 0, all nodes compute the same topology from the same list, in whatever order it was
@@ -218,10 +218,10 @@ class Topology {
   // has keys that the node lacks.
   [[nodiscard]] std::vector<TokenRange> flushed_ranges(NodeIndex index) const;
 
-  // The rack of a data center that originates quorum writes to a slot, among the healthy ones; 0 if
-  // there is none. Nodes that agree on which racks are healthy agree on the result. Adjacent slots
-  // with the same owners are divided evenly, in one stretch for each rack. When a rack leaves, its
-  // stretch is divided among the others in the same way, and no other slot moves.
+  // The rack of a data center that is asked for a slot when any may be, among the healthy ones; 0
+  // if there is none. Nodes that agree on which racks are healthy agree on the result. Adjacent
+  // slots with the same owners are divided evenly, in one stretch for each rack. When a rack
+  // leaves, its stretch is divided among the others in the same way, and no other slot moves.
   [[nodiscard]] RackNumber preferred_rack(uint16_t dc_index, SlotIndex slot,
                                           const RackSet& healthy) const;
   // The same when all racks are healthy. REQUIRES: the data center is not retired.
@@ -237,8 +237,8 @@ class Topology {
   // The replies of RING, with lines ended by \n: every range with its owner in each rack; the
   // owners of a token; one line per node. `addresses` (current ones) and `statuses` are by node.
   [[nodiscard]] std::string describe(std::span<const PeerAddress> addresses) const;
-  [[nodiscard]] std::string describe_owners(Token token,
-                                            std::span<const PeerAddress> addresses) const;
+  [[nodiscard]] std::string describe_owners(Token token, std::span<const PeerAddress> addresses,
+                                            std::span<const NodeIndex> leaders = {}) const;
   [[nodiscard]] std::string describe_status(std::span<const NodeStatus> statuses,
                                             std::span<const PeerAddress> addresses) const;
   // Dynomite's /cluster_describe.

@@ -23,16 +23,15 @@ std::string Topology::describe(std::span<const PeerAddress> addresses) const {
   return text;
 }
 
-std::string Topology::describe_owners(Token token, std::span<const PeerAddress> addresses) const {
+std::string Topology::describe_owners(Token token, std::span<const PeerAddress> addresses,
+                                      std::span<const NodeIndex> leaders) const {
   std::string text = "token " + std::to_string(token) + ", slot " + std::to_string(slot_of(token));
   text += "\n";
   for (const Rack& rack : racks_) {
     NodeIndex index = owner(rack.number, token);
     const Node& node = nodes_[index];
     text += "  " + node.dc + " " + node.rack + " " + addresses[index].text();
-    const bool is_origin = dcs_[rack.dc_index].racks.size() > 1 &&
-                           preferred_rack(rack.dc_index, slot_of(token)) == rack.number;
-    text += is_origin ? " origin\n" : "\n";
+    text += std::ranges::count(leaders, index) != 0 ? " leader\n" : "\n";
   }
   return text;
 }

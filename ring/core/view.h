@@ -17,6 +17,8 @@
 
 namespace dyno {
 
+struct Leaders;
+
 // The numbers are part of the protocol (Heartbeat::state).
 enum class NodeState : uint8_t {
   kDown = 0,     // Not heard from for a while, or never.
@@ -78,7 +80,7 @@ struct View {
     Stamp untold_horizon = 0;
     uint16_t primary_rank = kNoCandidate;
     bool holds_up_primary = false;  // This node waits for it to yield, or for its writes.
-    bool lacks_primaries = false;   // Its last process was of a version without DC_PRIMARY.
+    bool lacks_logs = false;        // Its last process was of a version without leaders.
 
     // It has run commands on keys that this node now owns, and may not have stopped, or this node
     // lacks its last writes. See ring/change/handoff.h.
@@ -116,8 +118,6 @@ struct View {
   // which are not awaited. It is 0 while older data than this node's has yet to be pulled.
   Stamp received = 0;
   std::vector<NodeIndex> passed_over;
-  // This node and its replicas in the data center have all writes of that up to this stamp.
-  Stamp known = 0;
   Stamp born = 0;  // See completeness.h for both.
   Stamp sound = 0;
   GapList gaps;  // See gaps.h.
@@ -131,11 +131,13 @@ struct View {
   bool has_wrong_list = false;
   bool would_flush_others = false;  // Likewise: see Steward::note_early_flush().
   bool takes_hints = false;         // See Feature::kTakesHints.
-  // All nodes of the data center that are up know DC_PRIMARY. Otherwise it means DC_ONE.
-  bool has_primaries = true;
+  // See ring/consensus/leaders.h. Null only before a lane has its first view.
+  std::shared_ptr<const Leaders> leaders;
   bool is_primary_of_own = false;  // is_settled_primary() of all tokens that this node owns.
-  // How often this node has stopped being the primary of some keys. See LaneYielded.
+  // How often this node has stopped being the primary of some keys, and their leader. See
+  // LaneYielded.
   uint64_t handovers = 0;
+  uint64_t resignations = 0;
   bool awaits_handoff = false;   // Some node owes one,
   bool is_handoff_late = false;  // and one of this rack is down, or takes long.
   bool wants_marks = false;      // At once: a new primary may wait for them.

@@ -124,9 +124,7 @@ void Primacy::decide(View* view) {
     is_candidate_ = false;
     resigned_until_us_ = now_us_ + kPatienceUs;
   }
-  view->nodes[self_].primary_rank =
-      is_candidate_ ? View::primary_rank(is_preferred_, topology_.node(self_).rack_number)
-                    : View::kNoCandidate;
+  view->nodes[self_].primary_rank = is_candidate_ ? own_rank() : View::kNoCandidate;
   claim(*view);
   settle(view);
   view->handovers = handovers_;
@@ -136,13 +134,9 @@ void Primacy::rank(View* view) const {
   for (NodeIndex node = 0; node < peers_.size(); ++node) {
     const Peer& peer = peers_[node];
     View::NodeView& seen = view->nodes[node];
-    seen.lacks_primaries = peer.lacks_level;
     if (peer.report.is_candidate && seen.state == NodeState::kNormal) {
       seen.primary_rank =
           View::primary_rank(peer.report.is_preferred, topology_.node(node).rack_number);
-    }
-    if (peer.lacks_level && seen.state != NodeState::kDown && topology_.same_dc(node, self_)) {
-      view->has_primaries = false;
     }
   }
 }
@@ -208,7 +202,7 @@ void Primacy::claim(const View& view) {
 // A peer that has yielded runs again only if it takes this node for down. It then says so.
 bool Primacy::is_settled_with(const View& view, NodeIndex node) const {
   const Peer& peer = peers_[node];
-  if (view.nodes[node].state == NodeState::kDown || peer.lacks_level) return true;
+  if (view.nodes[node].state == NodeState::kDown) return true;
   if (peer.report.ran_until == PrimaryReport::kRunning || !peer.has_yielded) {
     return is_planted(PlantedFault::kPrimaryWithoutYield);
   }

@@ -48,8 +48,6 @@ class Primacy {
   void follow();
   // The peer has another process, with so many lanes.
   void replace_process(NodeIndex node, uint16_t lanes);
-  // The process has greeted this one. `knows_level`: see Feature::kHasPrimaries.
-  void greeted(NodeIndex node, bool knows_level) { peers_[node].lacks_level = !knows_level; }
   // A lane of the process has opened a link to this one.
   void reached_by(NodeIndex node, uint16_t lane);
   // The peer's other lanes than lane 0 dial on demand.
@@ -68,11 +66,14 @@ class Primacy {
   void decide(View* view);
   [[nodiscard]] PrimaryReport report_for(NodeIndex node) const;
   [[nodiscard]] bool is_candidate() const { return is_candidate_; }
+  // What this node has as a candidate.
+  [[nodiscard]] uint16_t own_rank() const {
+    return View::primary_rank(is_preferred_, topology_.node(self_).rack_number);
+  }
   // See applied().
   [[nodiscard]] bool has_applied(NodeIndex node, Stamp stamp) const {
     return peers_[node].has_sent(stamp);
   }
-  [[nodiscard]] bool lacks_level(NodeIndex node) const { return peers_[node].lacks_level; }
 
   // Requests wait for a primary: at this node, or at a peer that has said so.
   enum class Hurry : uint8_t { kNone, kForPeer, kForRequests };
@@ -86,7 +87,6 @@ class Primacy {
  private:
   struct Peer {
     // What is known of its present process.
-    bool lacks_level = false;
     bool is_sparse = false;
     bool has_reported = false;
     PrimaryReport report;

@@ -113,6 +113,13 @@ uint64_t AntiEntropy::fetch(NodeIndex node, const SlotSet& slots) {
   return ++peer.last_ticket;
 }
 
+uint64_t AntiEntropy::demand_slots(NodeIndex node, const SlotSet& slots) {
+  if (!peers_.contains(node)) return UINT64_MAX;
+  Peer& peer = peers_.at(node);
+  peer.wants_slots.merge(slots);
+  return fetch(node, {});
+}
+
 void AntiEntropy::peer_seen(NodeIndex node, uint32_t incarnation) {
   auto found = peers_.find(node);
   if (found == peers_.end() || !is_later_incarnation(incarnation, found->second.incarnation))
@@ -134,6 +141,7 @@ void AntiEntropy::abort(Now now, Peer& peer) {
   for (const SlotsDirty& dirty : peer.round->dirty) {
     peer.wants_dirty.try_emplace(dirty.lane, dirty);
   }
+  peer.wants_slots.merge(peer.round->demanded);
   peer.wants_fetched.merge(peer.round->fetched);
   peer.round.reset();
   peer.not_before_us = now.mono_us + kPullAgainUs;
@@ -148,7 +156,8 @@ void AntiEntropy::start(Now now, NodeIndex node, Peer& peer, bool background) {
   round.supply = peer.supply;
   round.pace = PullPace(peer.round_trip_us);
   if (background) note_busy(now, peer, round);
-  SlotSet slots;
+  round.demanded = std::exchange(peer.wants_slots, {});
+  SlotSet slots = round.demanded;
   for (const auto& [lane, dirty] : peer.wants_dirty) {
     slots.merge(dirty.slots);
     round.dirty.push_back(dirty);

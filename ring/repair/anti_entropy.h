@@ -151,8 +151,11 @@ class AntiEntropy {
   // For restoration.h: lists these slots even if their digests are equal, and pulls what differs.
   // Returns a ticket, which is not 0.
   [[nodiscard]] uint64_t fetch(NodeIndex node, const SlotSet& slots);
+  // Likewise, but only those whose digests differ.
+  [[nodiscard]] uint64_t demand_slots(NodeIndex node, const SlotSet& slots);
   [[nodiscard]] bool has_fetched(NodeIndex node, uint64_t ticket) const {
-    return peers_.at(node).ended_ticket >= ticket;
+    const auto found = peers_.find(node);
+    return found != peers_.end() && found->second.ended_ticket >= ticket;
   }
   [[nodiscard]] bool shares_any(NodeIndex node, const SlotSet& slots) const {
     return !pieces_of(node, &slots).empty();
@@ -162,6 +165,7 @@ class AntiEntropy {
     SlotSet reported;
     SlotSet omitted;  // See Damaged::has_omitted.
     SlotSet doubted;  // In a demanded pull that was more than a fetch.
+    SlotSet undone;   // Not by peers: this node has forgotten some of their keys.
   };
   [[nodiscard]] Damage& damage() { return damage_; }
   // The peer has a new incarnation: what was demanded of the old one can no longer be had from it.
@@ -257,6 +261,7 @@ class AntiEntropy {
     int look = 1;  // In the background: up to kLooks, and more for hot slots.
     int64_t hot_until_us = 0;
     Stamp watermark = 0;
+    SlotSet demanded;
     SlotSet fetched;
     uint64_t ticket = 0;                   // The last that was given out when it began.
     std::deque<Piece> ranges;              // Their sums are to be compared.
@@ -301,6 +306,7 @@ class AntiEntropy {
     // What the next pull must cover.
     bool wants_all = false;
     std::map<uint16_t, SlotsDirty> wants_dirty;  // By lane; the latest.
+    SlotSet wants_slots;
     SlotSet wants_fetched;
     uint64_t last_ticket = 0;
     uint64_t ended_ticket = 0;
@@ -311,7 +317,7 @@ class AntiEntropy {
 
     [[nodiscard]] bool can_be_asked() const { return linked && allowed; }
     [[nodiscard]] bool wants() const {
-      return wants_all || !wants_dirty.empty() || !wants_fetched.empty();
+      return wants_all || !wants_dirty.empty() || !wants_slots.empty() || !wants_fetched.empty();
     }
   };
 

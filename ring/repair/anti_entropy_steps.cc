@@ -132,7 +132,8 @@ void AntiEntropy::ask_lists(Now now, NodeIndex node, Round& round) {
   const size_t count = std::min(round.lists_at_once, round.differ.size());
   for (size_t i = 0; i < count; ++i) {
     Place& place = round.differ[i];
-    if (!store_.prepare_list(place.slot, !std::exchange(place.is_begun, true))) {
+    if (store_.must_await(place.slot) ||
+        !store_.prepare_list(place.slot, !std::exchange(place.is_begun, true))) {
       return pause(round, now.mono_us + kMicrosPerMs);
     }
   }

@@ -12,7 +12,7 @@
 // node for its quorums, and send requests here.
 //
 // A write that the former process acknowledged may still be on its way to the donors, and its
-// origin counts that acknowledgement until it learns of the restart (quorum_runner.h). So no pull
+// origin counts that acknowledgement until it learns of the restart. So no pull
 // begins before every peer has been heard from, or kGraceUs have passed, which outlasts a request.
 // In a ring of up to three racks no read can miss such a write, and pulls begin at once.
 //

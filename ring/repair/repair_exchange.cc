@@ -31,6 +31,7 @@ Handled answer_repair_question(Now now, NodeIndex from, const PeerMessage& messa
     case MessageKind::kList: {
       ListKeys list;
       if (!read_body(message.body, &list) || list.slot >= kSlotCount) return Handled::kBroken;
+      if (store.must_await(list.slot)) return Handled::kNotYet;
       std::string bytes;
       ListAnswer answer = AntiEntropy::answer(store, list, &bytes);
       write_message(MessageKind::kListAnswer, message.id, answer, out);
@@ -39,6 +40,7 @@ Handled answer_repair_question(Now now, NodeIndex from, const PeerMessage& messa
     case MessageKind::kPull: {
       Pull pull;
       if (!read_body(message.body, &pull) || pull.slot >= kSlotCount) return Handled::kBroken;
+      if (store.must_await(pull.slot)) return Handled::kNotYet;
       PullAnswer answer;
       std::string bytes;
       if (!anti_entropy.answer(now, from, pull, &answer, &bytes)) return Handled::kNotYet;

@@ -18,7 +18,7 @@ Restoration::Restoration(const Topology& topology, NodeIndex self, Store& store,
       peer_of_(std::move(peer_of)) {}
 
 void Restoration::follow() {
-  for (std::optional<Fetch>* fetch : {&unreadable_, &lost_, &doubted_}) {
+  for (std::optional<Fetch>* fetch : {&unreadable_, &lost_, &doubted_, &undone_}) {
     if (*fetch) *fetch = make_fetch((*fetch)->slots, (*fetch)->after);
   }
 }
@@ -29,6 +29,11 @@ void Restoration::advance(Now now) {
   if (lost_ && pursue(now, *lost_)) end_losses(now);
   if (!doubted_) doubted_ = make_fetch(std::exchange(anti_entropy_.damage().doubted, {}));
   if (doubted_ && pursue(now, *doubted_)) doubted_.reset();
+  if (SlotSet& undone = anti_entropy_.damage().undone; !undone.empty()) {
+    if (undone_) undone.merge(undone_->slots);
+    undone_ = make_fetch(std::exchange(undone, {}), store_.clock());
+  }
+  if (undone_ && pursue(now, *undone_)) undone_.reset();
 }
 
 Stamp Restoration::limit_claims(Stamp claimed) {

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Makes up for values that a disk does not give back, by fetching their slots from all replicas
-// (anti_entropy.h). Part of the steward. There are three reasons, and one fetch at a time for each:
+// (anti_entropy.h). Part of the steward. There are four reasons, and one fetch at a time for each:
 //
 //   unreadable  This node cannot read a value (unreadable_keys.h). The first copy that
 //               arrives makes it a lost key, so nothing is fetched while that could not end.
@@ -10,8 +10,10 @@
 //               Until then an old state may bring back what was removed, so the others must keep
 //               their tombstones. The key stays lost while a peer has a copy that it cannot send.
 //   doubted     A peer has had such keys in a slot that this node had to pull from it. Until the
-//               others have been asked, this node claims no further writes. It would otherwise run
-//               quorum writes without comparing, and let the others drop their tombstones.
+//               others have been asked, this node claims no further writes. It would otherwise let
+//               the others drop their tombstones.
+//   undone      It has forgotten keys with writes that were not committed (ring/consensus/). What
+//               streams had brought of them may have reached its group's other members only later.
 //
 // An acknowledged write may survive at just one peer, so absent ones are waited for. A doubt waits
 // for no peer's claims, so two nodes never wait for each other.
@@ -56,8 +58,8 @@ class Restoration {
   void advance(Now now);
   // Up to which stamp this node may claim to have all writes, if it has claimed `claimed` so far.
   [[nodiscard]] Stamp limit_claims(Stamp claimed);
-  [[nodiscard]] bool needs_tombstones() const { return lost_.has_value(); }
-  [[nodiscard]] bool is_quiet() const { return !unreadable_ && !lost_ && !doubted_; }
+  [[nodiscard]] bool needs_tombstones() const { return lost_ || undone_; }
+  [[nodiscard]] bool is_quiet() const { return !unreadable_ && !lost_ && !doubted_ && !undone_; }
 
  private:
   struct Source {
@@ -86,6 +88,7 @@ class Restoration {
   std::optional<Fetch> unreadable_;
   std::optional<Fetch> lost_;
   std::optional<Fetch> doubted_;
+  std::optional<Fetch> undone_;
   uint64_t last_lost_ = 0;      // That lost_ covers.
   int64_t rests_until_us_ = 0;  // Unless there is a further loss.
   std::optional<Stamp> claims_max_;

@@ -83,12 +83,15 @@ std::optional<StreamReceiver::Mark> StreamReceiver::take_mark() {
 std::optional<Ack> StreamReceiver::take_ack(LogDisk* log) {
   // The sender would not even begin a write that needs this node's ack.
   if (was_unlogged_ && !log->is_failing()) ack_due_ = std::exchange(was_unlogged_, false);
+  // A leader sends no frames, and has to learn it nevertheless.
+  if (is_known_ && !was_unlogged_ && held_acks_.empty() && log != nullptr && log->is_failing()) {
+    ack_due_ |= log->end() == 0 || !log->has(log->end());
+  }
   if (ack_due_ && held_acks_.size() < kHeldAcksMax) {
     ack_due_ = false;
     const bool waits = log != nullptr && !is_planted(PlantedFault::kAcksBeforeSync);
     held_acks_.push_back({waits ? log->end() : 0,
                           {next_ - 1, std::exchange(gap_, false), std::exchange(dominated_, {})},
-                          std::exchange(rivals_, {}),
                           lacking_});
   }
   if (held_acks_.empty()) return std::nullopt;
@@ -100,7 +103,6 @@ std::optional<Ack> StreamReceiver::take_ack(LogDisk* log) {
   Unlogged unlogged{fails && (is_pending || first.logged == 0)};
   was_unlogged_ = unlogged.is_unlogged;
   ack_extensions_.clear();
-  if (!first.rivals.frames.empty()) append_extension(kRivalsTag, first.rivals, &ack_extensions_);
   if (unlogged.is_unlogged) append_extension(kUnloggedTag, unlogged, &ack_extensions_);
   if (first.lacking != Lacking{}) append_extension(kLackingTag, first.lacking, &ack_extensions_);
   Ack ack = std::move(first.ack);

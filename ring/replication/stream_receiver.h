@@ -49,9 +49,8 @@ class StreamReceiver {
   void applied(uint64_t number);
   // Instead of applied(). False if this frame was refused before.
   bool refuse(uint64_t number, std::string_view reason);
-  // This node already had a later write than the one in frame `number`.
-  void note_dominated(uint64_t number, Stamp stamp) { dominated_.push_back({number, stamp}); }
-  void note_rival(const Rival& rival) { rivals_.frames.push_back(rival); }
+  // A key of the frame has to be pulled.
+  void note_unmerged(uint64_t number) { dominated_.push_back({number, DominatedFrame::kUnmerged}); }
   // Comes with each ack. A change is worth one of its own.
   void set_lacking(Lacking lacking) {
     if (std::exchange(lacking_, lacking) != lacking && is_known_) ack_due_ = true;
@@ -81,7 +80,6 @@ class StreamReceiver {
   struct HeldAck {
     LogPosition logged = 0;
     Ack ack;
-    Rivals rivals;
     Lacking lacking;
   };
 
@@ -98,7 +96,6 @@ class StreamReceiver {
   uint64_t refused_ = 0;      // The last frame that was refused.
   std::string refusal_;       // Why.
   std::vector<DominatedFrame> dominated_;
-  Rivals rivals_;
   Lacking lacking_;
   std::deque<HeldAck> held_acks_;
   std::string ack_extensions_;

@@ -119,9 +119,7 @@ StreamSender::Acknowledged StreamSender::acknowledge(const Ack& ack) {
   Unlogged unlogged;
   Lacking lacking;
   if (!read_extension(ack.extensions, kUnloggedTag, &unlogged) ||
-      !read_extension(ack.extensions, kLackingTag, &lacking) ||
-      !read_extension(ack.extensions, kRivalsTag, &result.rivals) ||
-      !std::ranges::is_sorted(result.rivals.frames, {}, &Rival::number)) {
+      !read_extension(ack.extensions, kLackingTag, &lacking)) {
     return result;
   }
   result.valid = true;
@@ -132,14 +130,11 @@ StreamSender::Acknowledged StreamSender::acknowledge(const Ack& ack) {
   const bool counts = !unlogged.is_unlogged || is_planted(PlantedFault::kUnloggedCounts);
   result.first = counts ? first_ : ack.through + 1;
   result.through = ack.through;
-  uint64_t last_unmerged = 0;  // A false ack may name a frame a million times.
   for (const DominatedFrame& frame : ack.dominated) {
-    if (frame.number < first_ || frame.number > ack.through) continue;
-    result.dominated.push_back(frame);
-    if (frame.stamp != DominatedFrame::kUnmerged || frame.number <= last_unmerged) continue;
-    last_unmerged = frame.number;
-    const std::vector<Token>& tokens = log_[frame.number - first_].frame->tokens;
-    result.unmerged.insert(result.unmerged.end(), tokens.begin(), tokens.end());
+    // A false ack may name a frame a million times.
+    const uint64_t least = result.unmerged.empty() ? first_ : result.unmerged.back() + 1;
+    const bool is_new = frame.number >= least && frame.number <= ack.through;
+    if (is_new && frame.stamp == DominatedFrame::kUnmerged) result.unmerged.push_back(frame.number);
   }
   while (first_ <= ack.through) {
     // Frames after sent_ had arrived, although they were to be sent again.

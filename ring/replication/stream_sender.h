@@ -61,10 +61,8 @@ class StreamSender {
     bool valid = false;  // False: the ack is broken, or names frames that were never sent.
     uint64_t first = 1;
     uint64_t through = 0;
-    size_t window_bytes = 0;  // What it has freed of the window.
-    std::vector<DominatedFrame> dominated;
-    std::vector<Token> unmerged;  // Of those that it has reported as DominatedFrame::kUnmerged.
-    Rivals rivals;                // In the order of the frames.
+    size_t window_bytes = 0;         // What it has freed of the window.
+    std::vector<uint64_t> unmerged;  // Those of which the peer has to pull a key.
   };
 
   explicit StreamSender(const StreamLimits& limits, HintDisk* disk = nullptr)

@@ -2,8 +2,9 @@
 #include "ring/replication/streams.h"
 
 #include <algorithm>
-
 #include <utility>
+
+#include "protocol/contains.h"
 
 namespace dyno {
 
@@ -42,12 +43,13 @@ bool Streams::has_same_holders(const Frame& frame) const {
          });
 }
 
-void Streams::publish(const SharedFrame& frame,
-                      std::vector<std::pair<NodeIndex, uint64_t>>* queued) {
+void Streams::publish(const SharedFrame& frame, std::vector<std::pair<NodeIndex, uint64_t>>* queued,
+                      std::span<const NodeIndex> except) {
   ++published_;
   auto queue = [&](NodeIndex node) {
     StreamSender* sender = to(node);
     if (sender == nullptr) return;  // It is this node, or this one does not hold the key.
+    if (contains(except, node)) return;
     uint64_t number = sender->append(frame, published_);
     if (queued != nullptr) queued->push_back({node, number});
   };

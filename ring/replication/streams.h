@@ -23,8 +23,10 @@ class Streams {
   // The topology has another epoch. Returns the nodes that have got a stream.
   [[nodiscard]] std::vector<NodeIndex> follow();
 
-  // Queues the frame for its receivers. Appends (node, number) for each to `queued`, if not null.
-  void publish(const SharedFrame& frame, std::vector<std::pair<NodeIndex, uint64_t>>* queued);
+  // Queues the frame for its receivers, but for those in `except`. Appends (node, number) for each
+  // to `queued`, if not null.
+  void publish(const SharedFrame& frame, std::vector<std::pair<NodeIndex, uint64_t>>* queued,
+               std::span<const NodeIndex> except = {});
   // The other nodes that hold one of these tokens, ascending.
   [[nodiscard]] std::vector<NodeIndex> receivers(std::span<const Token> tokens) const;
 

@@ -31,7 +31,7 @@ struct OrderBody {
     codec(verb, order.id.process, order.id.number, order.is_exclusive, order.is_whole,
           order.is_patient, order.prepares, order.extends, level, order.age, order.timeout_us,
           others);
-    codec.require(verb <= static_cast<uint8_t>(LockOrder::Verb::kResolve) && level < kLevelCount &&
+    codec.require(verb <= static_cast<uint8_t>(LockOrder::Verb::kResolve) && is_level(level) &&
                   order.timeout_us > 0 && order.timeout_us <= kLockTimeoutMaxUs);
   }
 };

@@ -17,7 +17,9 @@ class LockTable::Change {
  public:
   explicit Change(LockTable& table) : table_(table), guard_(table.mutex_) {}
   ~Change() {
-    table_.is_active_.store(!table_.locks_.empty() || !table_.whole_.is_unused());
+    const bool is_active = !table_.locks_.empty() || !table_.whole_.is_unused();
+    // A script that may use any key waits until there is no lock at all.
+    table_.has_changed_ |= table_.is_active_.exchange(is_active) && !is_active;
     if (!std::exchange(table_.has_changed_, false)) return;
     table_.epoch_.fetch_add(1);
     guard_.unlock();

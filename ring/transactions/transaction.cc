@@ -159,10 +159,10 @@ void Transaction::end_attempt(LockReply reply) {
 }
 
 NodeIndex Transaction::runner_of(Token token) const {
-  // A primary that is handing over waits for this transaction, and its successor for that.
+  // A runner that is handing over waits for this transaction, and its successor for that.
   for (const auto& [node, asked] : asked_) {
     const bool is_granted = asked.sure_until_us != kNever;
-    if (level_ == Level::kDcPrimary && is_granted &&
+    if (host_.has_one_runner(level_) && is_granted &&
         have_same_owners(host_.topology(), asked.key.token, token))
       return node;
   }
@@ -176,23 +176,21 @@ NodeIndex Transaction::awaited_owner(NodeIndex owner, Token token) const {
   const Topology& topology = host_.topology();
   if (topology.phase() != ChangePhase::kSwitch || owner == kNoNode || !has_written_) return kNoNode;
   const Topology before = before_switch(topology);
-  const bool has_origins = !needs_one_replica(level_);
-  const auto former_place = [&](NodeIndex node, Token of) {
-    const Topology::Node& place = topology.node(node);
-    const bool had_racks = !before.dcs()[place.dc_index].racks.empty();
-    return before.owner(has_origins && had_racks
-                            ? before.preferred_rack(place.dc_index, slot_of(of))
-                            : place.rack_number,
-                        of);
-  };
-  const NodeIndex former = former_place(owner, token);
+  if (host_.has_leader(level_)) {
+    // The former group does not end while its leader has locks.
+    for (const auto& [node, asked] : asked_) {
+      if (asked.sure_until_us != kNever && asked.switched != topology.document().switched &&
+          have_same_owners(before, asked.key.token, token))
+        return node;
+    }
+    return kNoNode;
+  }
+  const NodeIndex former = before.owner(topology.node(owner).rack_number, token);
   const auto holds_up_handoff = [&](const std::pair<Token, NodeIndex>& lock) {
     const auto [locked, node] = lock;
     const auto asked = asked_.find(node);
     if (asked == asked_.end() || asked->second.sure_until_us == kNever) return false;
-    if (!has_origins) return node == former && !topology.owns(node, locked);
-    return before.owns(node, token) && former_place(node, locked) == node &&
-           host_.runner_of(locked, level_) != node;
+    return node == former && !topology.owns(node, locked);
   };
   const bool by_turn = has_turn_ && holds_up_handoff({wish_.turn->token, turn_node_});
   return by_turn || std::ranges::any_of(placed_, holds_up_handoff) ? former : kNoNode;
@@ -236,13 +234,14 @@ void Transaction::ask(const std::shared_ptr<Round>& round, Part* part) {
   for (const Part& other : parts_) {
     if (lock.prepares && &other != part) lock.others.push_back({other.node, other.keys.front()});
   }
-  const Asked& asked = asked_.try_emplace(part->node, Asked{part->keys.front()}).first->second;
+  const Asked anew{.key = part->keys.front(), .switched = host_.topology().document().switched};
+  const Asked& asked = asked_.try_emplace(part->node, anew).first->second;
   // See runner_of(). Any other request goes wherever the keys' writes run by now.
   const Token first = part->keys.front().token;
   const bool is_of_former_layout =
       !lock.is_whole && part->node != kNoNode &&
       awaited_owner(host_.runner_of(first, level_), first) == part->node;
-  lock.extends = !is_of_former_layout && level_ == Level::kDcPrimary &&
+  lock.extends = !is_of_former_layout && host_.has_one_runner(level_) &&
                  asked.sure_until_us != kNever &&
                  std::ranges::all_of(part->keys, [&](const RequestKey& key) {
                    return have_same_owners(host_.topology(), asked.key.token, key.token);
@@ -277,7 +276,8 @@ void Transaction::answered(const std::shared_ptr<Round>& round, Part* part, cons
     return ask(round, part);
   }
   if (reply.verdict == LockVerdict::kDone) {
-    Asked& asked = asked_.try_emplace(reply.node, Asked{part->keys.front()}).first->second;
+    const Asked anew{.key = part->keys.front(), .switched = host_.topology().document().switched};
+    Asked& asked = asked_.try_emplace(reply.node, anew).first->second;
     asked.sure_until_us = asked_us + timeout_us_;
     part->reply = std::move(reply.bytes);
   }
@@ -316,7 +316,13 @@ void Transaction::lock_further(std::vector<Part> parts, LockOrder order, Then th
     const bool has_moved = reply.bytes == kMovedError;
     if (!has_written_ && (!has_turn_ || has_moved)) return then(std::string(kNeedsTurn));
     const bool may_have_moved = reply.bytes.starts_with("-TRYAGAIN") && !order.is_whole;
-    const int64_t patience_us = has_moved ? kBusyTimeouts * timeout_us_ : timeout_us_ / 2;
+    // The group that it waits for may wait for its locks, and with it all clients of that group.
+    const auto is_of_former_group = [this](const auto& each) {
+      return host_.has_leader(level_) &&
+             each.second.switched != host_.topology().document().switched;
+    };
+    const bool may_wait = has_moved && std::ranges::none_of(asked_, is_of_former_group);
+    const int64_t patience_us = may_wait ? kBusyTimeouts * timeout_us_ : timeout_us_ / 2;
     if (!may_have_moved || now_us >= troubled_us_ + patience_us) {
       return then(failure(error_of(std::move(reply))));
     }

@@ -101,7 +101,8 @@ class Transaction : public std::enable_shared_from_this<Transaction> {
   struct Asked {
     RequestKey key;
     int64_t sure_until_us =
-        kNever;  // Its locks hold at least so long; kNever: it has granted none.
+        kNever;             // Its locks hold at least so long; kNever: it has granted none.
+    uint32_t switched = 0;  // RingDocument::switched when it was first asked.
   };
   // Requests for locks that are on their way together.
   struct Round;

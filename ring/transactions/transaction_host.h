@@ -38,6 +38,9 @@ class TransactionHost {
   [[nodiscard]] virtual TransactionCounts& counts() = 0;
   // See Coordinator::runner_of().
   [[nodiscard]] virtual NodeIndex runner_of(Token token, Level level) const = 0;
+  // Both as in LevelRule.
+  [[nodiscard]] virtual bool has_one_runner(Level level) const = 0;
+  [[nodiscard]] virtual bool has_leader(Level level) const = 0;
   [[nodiscard]] virtual const Topology& topology() const = 0;
   // `then` gets the bytes of the answer.
   virtual void send(Sent sent, std::function<void(std::string)> then) = 0;

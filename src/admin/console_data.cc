@@ -88,6 +88,22 @@ void add_ring_nodes(const RingNode& ring, const RingRecord& record, JsonWriter& 
   }
 }
 
+void add_group_rows(const RingNode& ring, JsonWriter& json) {
+  json.name("groups").open('[');
+  for (const GroupReport& group : ring.groups(*ring.view())) {
+    json.open('{').add("dc", group.dc).add("token", group.first_token).add("tokens", group.tokens);
+    if (group.leader != kNoNode)
+      json.add("leader", group.leader).add("elected_ms", group.elected_ms);
+    json.add("is_stalled", group.is_stalled()).add("elections", group.elections);
+    json.name("followers").open('[');
+    for (const GroupReport::Follower& each : group.followers) {
+      json.open('{').add("node", each.node).add("lag", each.lag).close('}');
+    }
+    json.close(']').close('}');
+  }
+  json.close(']');
+}
+
 void add_events(const EventLog& log, const std::vector<PeerAddress>& addresses, JsonWriter& json) {
   constexpr size_t kShownMax = 300;
   json.name("events").open('[');
@@ -146,6 +162,7 @@ std::string overview_json(Server& server, const RingRecord& record) {
   json.close(']');
   if (ring != nullptr) {
     const SharedLevels& levels = server.config().ring.levels;
+    add_group_rows(*ring, json);
     json.add("cluster", ring->identity().cluster).add("slots", kSlotCount);
     json.add("read_level", to_lower(level_name(levels.read.get())));
     json.add("write_level", to_lower(level_name(levels.write.get())));

@@ -31,6 +31,7 @@ dyno_server_sources += custom_target(
     'console/figures.css',
     'console/findings.js',
     'console/format.js',
+    'console/group_table.js',
     'console/layout.css',
     'console/node_page.js',
     'console/node_table.js',

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "src/admin/metrics.h"
 
+#include <algorithm>
 #include <map>
 #include <utility>
 #include <vector>
@@ -128,6 +129,40 @@ void add_peers(const RingNode& ring, const LaneFigures& figures, std::string* pa
       [](const Peer& peer) { return std::to_string(peer.sent.dirty_slots); });
 }
 
+// Of the groups of this node only, or the series of a ring would grow with the square of its nodes.
+void add_groups(const RingNode& ring, std::string* page) {
+  const SharedView view = ring.view();
+  std::vector<GroupReport> groups = ring.groups(*view);
+  std::erase_if(groups, [&](const GroupReport& group) {
+    return group.leader != ring.self() &&
+           std::ranges::count(group.followers, ring.self(), &GroupReport::Follower::node) == 0;
+  });
+  const auto labels = [](const GroupReport& group) {
+    return metric_label("dc", group.dc) + "," +
+           metric_label("group", std::to_string(group.first_token));
+  };
+  const auto add = [&](std::string_view name, std::string_view type, std::string_view help,
+                       const auto& value) {
+    MetricFamily family(page, name, type, help);
+    for (const GroupReport& group : groups) family.add(labels(group), std::to_string(value(group)));
+  };
+  add("group_is_leader", "gauge", "1 if this node leads the group.",
+      [&](const GroupReport& group) { return group.leader == ring.self(); });
+  add("group_lacks_leader", "gauge", "1 if the group needs a leader, and this node sees none.",
+      [](const GroupReport& group) { return group.is_stalled(); });
+  add("group_elections_total", "counter", "Leaders of the group that this node has seen begin.",
+      [](const GroupReport& group) { return group.elections; });
+  MetricFamily lag(page, "group_follower_lag_entries", "gauge",
+                   "At the leader: committed entries that the follower has not applied.");
+  for (const GroupReport& group : groups) {
+    if (group.leader != ring.self()) continue;
+    for (const GroupReport::Follower& each : group.followers) {
+      const std::string peer = (*view->addresses)[each.node].dialed.front().text();
+      lag.add(labels(group) + "," + metric_label("peer", peer), std::to_string(each.lag));
+    }
+  }
+}
+
 // Known before the node has loaded.
 void add_identity(Server& server, std::string* page) {
   MetricFamily(page, "build_info", "gauge", "1, with the build of the server.")
@@ -203,6 +238,7 @@ std::string metrics_text(Server& server, InfoNames names) {
     add_tasks(ring->tasks(), &page);
     add_requests(figures.request_times, &page);
     add_peers(*ring, figures, &page);
+    add_groups(*ring, &page);
   }
   add_info_metrics(server, names, &page);
   return page;

@@ -9,6 +9,7 @@
 #include "protocol/byte_buffer.h"
 #include "protocol/glob.h"
 #include "protocol/resp_reply.h"
+#include "ring/consensus/held_publications.h"
 #include "src/clients/client.h"
 #include "src/clients/client_home.h"
 
@@ -133,7 +134,10 @@ Channels::Audience Channels::publish(ChannelKind kind, std::string_view channel,
     auto publication = std::make_shared<const Publication>(
         Publication{each.kind, std::move(each.name), std::move(bytes)});
     for (auto& [thread, listeners] : each.threads) {
-      if (!thread->deliver(publication, std::move(listeners))) note_dropped(1);
+      auto deliver = [this, home = thread, publication, ids = std::move(listeners)]() mutable {
+        if (!home->deliver(publication, std::move(ids))) note_dropped(1);
+      };
+      HeldPublications::is_holding() ? HeldPublications::send(std::move(deliver)) : deliver();
       if (thread->is_late()) audience.late = thread;
     }
   }

@@ -51,7 +51,8 @@ class Channels {
     int64_t subscriptions = 0;
     ClientHome* late = nullptr;  // Has a long backlog: the publisher should wait for it.
   };
-  // `kind` is kChannel, which also reaches pattern subscriptions, or kShardChannel.
+  // `kind` is kChannel, which also reaches pattern subscriptions, or kShardChannel. The message of
+  // a leader's command is delivered later (ring/consensus/held_publications.h).
   Audience publish(ChannelKind kind, std::string_view channel, std::string_view message);
 
   [[nodiscard]] size_t count(ChannelKind kind) const;

@@ -27,6 +27,7 @@
 #include "ring/core/request.h"
 #include "src/clients/awaited_value.h"
 #include "src/clients/channels.h"
+#include "src/clients/led_command.h"
 #include "src/clients/pending_replies.h"
 #include "src/clients/used_streams.h"
 #include "src/os/event_loop.h"
@@ -242,6 +243,7 @@ class Client : public LoopMember, public Session {
   bool pops_on_ring = false;   // It is the former, which may have taken an element already.
   std::optional<Unblocking> unblocking;  // How CLIENT UNBLOCK wants that command to end.
   std::optional<CatchUp> catch_up;       // For its next request, which was parked meanwhile.
+  LedCommand led;
   std::optional<Level> read_level;
   std::optional<Level> write_level;
   UsedStreams used_streams;

@@ -100,6 +100,8 @@ class PendingReplies {
 
   [[nodiscard]] bool empty() const { return waiting_.empty(); }
   [[nodiscard]] size_t size() const { return size_; }
+  // Some request has yet to run; the replies of the others are only held.
+  [[nodiscard]] bool has_requests() const { return held_ != waiting_.size(); }
   // The place that was added last. REQUIRES: !empty().
   [[nodiscard]] PendingReply& last() const { return *waiting_.back().place; }
 
@@ -120,6 +122,12 @@ class PendingReplies {
     has_several_keys_ = true;
     added.tokens.assign(tokens.begin() + 1, tokens.end());
     std::ranges::sort(added.tokens);
+  }
+  // For the replies of commands that have run here.
+  void add_held(Place place) {
+    add(std::move(place), false, {});
+    waiting_.back().is_held = true;
+    ++held_;
   }
   // For a reply that is ready. REQUIRES: !empty().
   void add_ready(std::string_view bytes) {
@@ -162,6 +170,7 @@ class PendingReplies {
       if (!first.place->silent) out->append(first.place->bytes());
       if (first.replies > 1) out->append(first.place->take_behind());
       size_ -= first.replies;
+      held_ -= first.is_held ? 1 : 0;
       has_batch |= first.ends_batch;
     }
     if (!waiting_.empty()) return has_batch;
@@ -175,6 +184,7 @@ class PendingReplies {
     Place place;
     uint32_t replies = 1;  // With those behind it.
     bool ends_batch = false;
+    bool is_held = false;
     Token token = 0;  // The first one,
     bool has_token = false;
     bool is_exclusive = false;
@@ -200,6 +210,7 @@ class PendingReplies {
 
   std::deque<Waiting> waiting_;
   size_t size_ = 0;
+  size_t held_ = 0;
   // A bit for each token of all requests, and of exclusive ones, since nothing was last pending.
   Marks keys_;
   Marks exclusive_;

@@ -272,9 +272,6 @@ void set_client_level(Context& c, std::string_view name, bool of_reads, bool of_
         "ERR expected DC_ONE, DC_PRIMARY, DC_QUORUM, DC_SAFE_QUORUM, DC_EACH_SAFE_QUORUM or "
         "DEFAULT");
   }
-  if (const RingNode* ring = server_of(c).ring(); ring != nullptr && level) {
-    if (const auto why = ring->why_not_level(*level)) return c.error("ERR " + *why);
-  }
   if (of_reads) client_of(c).read_level = level;
   if (of_writes) client_of(c).write_level = level;
   c.reply.ok();

@@ -2,6 +2,7 @@
 //
 // INFO ring: what this node knows of other nodes, what it keeps for them, and conflicts between
 // replicas.
+#include <algorithm>
 #include <set>
 
 #include "engine/base/system_clock.h"
@@ -51,7 +52,6 @@ void add_nodes(const Topology& topology, const View& view, Section* s) {
 
 // For which of its keys this node runs requests at DC_PRIMARY.
 std::string_view primary_role(const Topology& topology, NodeIndex self, const View& view) {
-  if (!view.has_primaries) return "unavailable";
   if (view.is_primary_of_own) return "all";
   // Primaries change only where the range of some node begins.
   for (const Topology::Node& node : topology.nodes()) {
@@ -60,6 +60,16 @@ std::string_view primary_role(const Topology& topology, NodeIndex self, const Vi
     }
   }
   return "none";
+}
+
+void add_group_fields(const RingNode& ring, const View& view, Section* s) {
+  const std::vector<GroupReport> groups = ring.groups(view);
+  s->add("ring_groups", groups.size());
+  s->add("ring_groups_led", std::ranges::count(groups, ring.self(), &GroupReport::leader));
+  s->add("ring_groups_without_leader", std::ranges::count_if(groups, &GroupReport::is_stalled));
+  s->add("ring_elections_won", view.leaders->elections);
+  s->add("ring_log_bytes", view.leaders->log_bytes);
+  s->add("ring_log_entries_undone", view.leaders->undone);
 }
 
 void add_catalog(const CatalogKeeper* keeper, Section* s) {
@@ -130,6 +140,7 @@ void add_ring(RingNode& ring, std::string* text) {
   s.add("ring_phase", phase_name(topology.phase()));
   add_catalog(ring.catalog(), &s);
   add_nodes(topology, *view, &s);
+  add_group_fields(ring, *view, &s);
   add_hints(figures, &s);
   s.add("ring_requests_waiting", figures.unanswered);
   s.add("ring_pending_bytes", figures.pending_bytes);
@@ -140,19 +151,11 @@ void add_ring(RingNode& ring, std::string* text) {
   s.add("ring_requests_refused", figures.counts.refused);
   s.add("ring_requests_unknown", figures.counts.unknown);
   s.add("ring_reads_compared", figures.counts.compared);
-  s.add("ring_writes_compared", figures.counts.writes_compared);
-  s.add("ring_writes_confirmed", figures.counts.confirmed);
-  s.add("ring_bases_pulled", figures.counts.bases_pulled);
-  s.add("ring_writes_stood_in", figures.counts.stood_in);
-  s.add("ring_read_repairs",
-        figures.counts.states_merged + figures.counts.parts_merged + figures.counts.racks_behind);
+  s.add("ring_read_repairs", figures.counts.states_merged + figures.counts.parts_merged);
   s.add("ring_read_repairs_awaited", figures.counts.awaited);
   s.add("ring_fetches_dropped", figures.counts.left_lacking);
   s.add("ring_read_repairs_declined", figures.counts.declined);
-  s.add("ring_read_repairs_deferred", figures.counts.deferred);
   s.add("ring_key_histories", ring.replica().history_count());
-  s.add("ring_writes_restamped", figures.counts.restamped);
-  s.add("ring_writes_overtaken", figures.counts.overtaken);
   s.add("ring_gateway_writes", figures.gateways.frames);
   s.add("ring_gateway_copies", figures.gateways.copies);
   s.add("ring_gateways_left", figures.gateways.left);

@@ -299,7 +299,7 @@ void Migration::run() {
   c_.reply.simple(found_ ? "OK" : "NOKEY");
 }
 
-// Whether the command runs for a client of another node, or between the votes of a quorum. It then
+// Whether the command runs for a client of another node, or must wait for other nodes. It then
 // runs on the thread that talks to the other nodes, which must not wait.
 bool is_run_for_ring(const Client& client) {
   return client.facts.fd < 0;
@@ -307,8 +307,7 @@ bool is_run_for_ring(const Client& client) {
 
 void migrate(Context& c) {
   if (is_run_for_ring(client_of(c))) {
-    return c.error(
-        "ERR MIGRATE on a ring is possible at a node that owns the keys, with writes at DC_ONE");
+    return c.error("ERR MIGRATE on a ring is possible only at the node that runs the keys' writes");
   }
   Options options;
   if (auto error = read_options(c.args, &options); !error.empty()) return c.error(error);

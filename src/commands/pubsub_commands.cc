@@ -10,6 +10,7 @@
 #include "protocol/glob.h"
 #include "src/clients/channels.h"
 #include "src/commands/all_commands.h"
+#include "src/peers/ring_node.h"
 #include "src/server/server.h"
 
 namespace dyno {
@@ -77,10 +78,19 @@ void unsubscribe(Context& c) {
 template <ChannelKind Kind>
 void publish(Context& c) {
   Client& client = client_of(c);
+  RingNode* ring = server_of(c).ring();
+  // It must not overtake the message of a transaction that has been answered.
+  if (ring != nullptr) ring->logs().messages().release();
   const Channels::Audience audience = server_of(c).channels().publish(Kind, c.args[1], c.args[2]);
   if (audience.late != nullptr) client.awaited_thread = audience.late;
-  if (server_of(c).ring() != nullptr) {
-    client.thread->broadcast(Kind, c.args[1], c.args[2]);
+  if (ring != nullptr) {
+    if (HeldPublications::is_holding()) {
+      HeldPublications::send(
+          [home = client.thread, channel = std::string(c.args[1]),
+           message = std::string(c.args[2])] { home->broadcast(Kind, channel, message); });
+    } else {
+      client.thread->broadcast(Kind, c.args[1], c.args[2]);
+    }
     client.broadcast_ms = c.now_ms;
   }
   c.reply.integer(audience.subscriptions);

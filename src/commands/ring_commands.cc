@@ -44,7 +44,10 @@ void owners(Context& c) {
   if (node == nullptr) return;
   Token token = c.keyspace.hash(c.args[2]).token;
   const SharedView view = node->view();
-  std::string text = view->epoch->describe_owners(token, addresses_in(*view));
+  std::vector<NodeIndex> leaders;
+  for (uint16_t dc = 0; dc < view->epoch->dcs().size(); ++dc)
+    leaders.push_back(view->leaders->of(dc, token));
+  std::string text = view->epoch->describe_owners(token, addresses_in(*view), leaders);
   if (const std::string_view group = key_group_of(c.args[2], c.keyspace.hash_rule());
       !group.empty()) {
     text.append("key group ").append(group).append("\n");
@@ -53,9 +56,14 @@ void owners(Context& c) {
 }
 
 void status(Context& c) {
+  const bool is_of_groups = c.args.size() == 3 && is_word(c.args[2], "GROUPS");
+  if (c.args.size() > 2 && !is_of_groups) return c.error(errors::kSyntax);
   RingNode* node = ring_of(c);
   if (node == nullptr) return;
   const SharedView view = node->view();
+  if (is_of_groups) {
+    return c.reply.verbatim(describe_groups(node->groups(*view), *view, unix_time_ms()));
+  }
   const std::vector<PeerAddress> addresses = addresses_in(*view);
   std::string text = view->epoch->describe_status(node->statuses(*view), addresses);
   if (!view->epoch->is_listed(node->self())) {
@@ -289,8 +297,9 @@ const CommandSpec kRows[] = {
      "Shows every range of tokens with its owner in each rack.", "", describe_ring},
     {"RING|OWNERS", 3, kAny, {}, kGroup, "7.2.0", "O(N) with N the number of racks",
      "Shows the nodes that own a key.", "key", owners},
-    {"RING|STATUS", 2, kAny, {}, kGroup, "7.2.0", "O(N) with N the number of nodes",
-     "Shows every node: its state, what it owns and how far behind it is.", "", status},
+    {"RING|STATUS", -2, kAny, {}, kGroup, "7.2.0", "O(N) with N the number of nodes",
+     "Shows every node: its state, what it owns and leads, and how far behind it is. With GROUPS, "
+     "the leader and the followers of each group.", "[GROUPS]", status},
     {"RING|HINTS", 2, kAny | kAdmin, {}, kGroup, "7.2.0", "O(N) with N the number of nodes",
      "Shows the hints: the writes that each replica has not acknowledged.", "", hints},
     {"RING|REPAIR", 2, kAny | kAdmin, {}, kGroup, "7.2.0", "O(1)",

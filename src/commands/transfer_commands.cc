@@ -57,7 +57,7 @@ void replconf(Context& c) {
       client_of(c).wants_only_functions = true;
     } else if (!is_word(option, "capa") && !is_word(option, "rdb-only") &&
                !is_word(option, "version")) {
-      return c.error("ERR Unrecognized REPLCONF option: " + std::string(echo(option)));
+      return c.error("ERR Unrecognized REPLCONF option: " + std::string(dyno::echo(option)));
     }
   }
   c.reply.ok();
@@ -82,7 +82,6 @@ void transfer_begin(Context& c) {
   const RingNode* ring = server.ring();
   int64_t other_racks = 0;
   if (ring != nullptr) {
-    if (const auto why = ring->why_not_level(Level::kDcPrimary)) return c.error("ERR " + *why);
     client.read_level = client.write_level = Level::kDcPrimary;
     const SharedTopology topology = ring->topology();
     other_racks = std::ssize(topology->dcs()[topology->node(ring->self()).dc_index].racks) - 1;

@@ -42,6 +42,8 @@ ConfigTable::ConfigTable(Config& config, Limits& limits)
     DYNO_CHECK(!parsed.refusal);
     write(row, parsed.value);
   }
+  config.ring.levels.read.set_default();
+  config.ring.levels.write.set_default();
 }
 
 ConfigTable::~ConfigTable() = default;
@@ -267,6 +269,11 @@ bool ConfigTable::adopt(std::string_view name, std::string_view text) {
   const ParsedConfigValue parsed = parse(*row, text, "");
   if (!parsed.refusal) write(*row, parsed.value);
   return !parsed.refusal;
+}
+
+SharedLevel* ConfigTable::level(std::string_view name) const {
+  if (name == "ring.read_consistency") return &config_.ring.levels.read;
+  return name == "ring.write_consistency" ? &config_.ring.levels.write : nullptr;
 }
 
 const ConfigRow* ConfigTable::find(std::string_view name) const {

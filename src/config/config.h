@@ -334,6 +334,9 @@ class ConfigTable {
   // nobody. False if there is no such setting, or no such value.
   [[nodiscard]] bool adopt(std::string_view name, std::string_view text);
 
+  // Of ring.read_consistency or ring.write_consistency; null for any other name.
+  [[nodiscard]] SharedLevel* level(std::string_view name) const;
+
   // The whole table as a TOML file in which every key is a comment with its doc and default.
   [[nodiscard]] std::string print() const;
 

@@ -205,10 +205,9 @@ void add_request_rows(std::vector<ConfigRow>& rows, Config& config) {
         .change = ConfigChange::kLive,
         .number = bind_level(ring.levels.read),
         .is_reapplied = true,
-        .doc = "Consistency level of reads: one replica; a quorum of the datacenter's racks; a "
-               "quorum that also holds the returned value; that in every datacenter; or the key's "
-               "primary, one replica for all clients. A change at run time applies to all nodes, "
-               "including those that start later."},
+        .doc = "Where reads run: at any replica (dc_one), at the primary (dc_primary), or at the "
+               "elected leader. At dc_each_safe_quorum they first ask the other datacenters. A "
+               "change at run time applies to all nodes, including those that start later."},
        {.name = "ring.write_consistency",
         .alias = "write-consistency",
         .shape = one_of(kLevelNames),
@@ -216,15 +215,15 @@ void add_request_rows(std::vector<ConfigRow>& rows, Config& config) {
         .change = ConfigChange::kLive,
         .number = bind_level(ring.levels.write),
         .is_reapplied = true,
-        .doc =
-            "Consistency level of writes: where a write runs, and how many racks apply it before "
-            "it is acknowledged. See ring.read_consistency."},
+        .doc = "Where writes run, as for ring.read_consistency. At a quorum level they wait for a "
+               "majority of racks, at dc_each_safe_quorum in every datacenter. If no level is set, "
+               "one of two racks goes on alone when the other is down."},
        {.name = "ring.primary_rack",
         .alias = "ring-primary-rack",
         .shape = {.kind = ConfigKind::kText},
         .fallback = "",
         .text = &ring.primary_rack,
-        .doc = "The rack of this datacenter that runs requests at dc_primary while it is up. The "
+        .doc = "The rack of this datacenter that has the leaders and primaries while it is up. The "
                "others follow in the order of their names. Empty: the first by name."},
        {.name = "ring.failover",
         .alias = "ring-failover",

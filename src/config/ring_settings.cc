@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "engine/base/limits.h"
+#include "protocol/number.h"
 
 namespace dyno {
 namespace {
@@ -42,6 +43,9 @@ constexpr Shared kShared[] = {{"ring.cluster", Bond::kFixed},
                               {"ring.primary_rack", Bond::kOfDc},
                               {"appendonly", Bond::kContext},
                               {"ring.dc", Bond::kContext}};
+// No setting: it names the levels that somebody has chosen. Versions without leaders lack it, and
+// have passed on their defaults like any other value.
+constexpr std::string_view kChosenLevels = "chosen_levels";
 
 std::string setting_in(const ConfigTable& table, std::string_view name) {
   return table.get({&name, 1}).at(0).second;
@@ -65,9 +69,17 @@ std::string unknown_value(const RingSetting& ring) {
 
 std::vector<RingSetting> ring_settings(const ConfigTable& table) {
   std::vector<RingSetting> settings;
+  std::string chosen;
   for (const Shared& each : kShared) {
+    const SharedLevel* level = table.level(each.name);
+    if (level != nullptr && !level->is_chosen()) {
+      settings.push_back({std::string(each.name), to_lower(level_name(level->former()))});
+      continue;
+    }
+    if (level != nullptr) chosen += std::string(each.name) + " ";
     settings.push_back({std::string(each.name), setting_in(table, each.name)});
   }
+  settings.push_back({std::string(kChosenLevels), std::move(chosen)});
   Config config;
   Limits limits;
   const ConfigTable defaults(config, limits);
@@ -78,6 +90,13 @@ std::vector<RingSetting> ring_settings(const ConfigTable& table) {
     }
   }
   return settings;
+}
+
+bool is_former_default(std::span<const RingSetting> settings, const RingSetting& setting) {
+  const auto chosen = std::ranges::find(settings, kChosenLevels, &RingSetting::name);
+  return setting.name.ends_with("_consistency") &&
+         (setting.value == "dc_one" || setting.value == "dc_primary") &&
+         (chosen == settings.end() || chosen->value.find(setting.name) == std::string::npos);
 }
 
 std::vector<RingSetting> demanded_settings(const ConfigTable& table) {
@@ -92,11 +111,18 @@ std::vector<RingSetting> demanded_settings(const ConfigTable& table) {
 std::string adopt_settings(std::span<const RingSetting> settings, bool only_fixed,
                            ConfigTable& table) {
   const auto dc = std::ranges::find(settings, "ring.dc", &RingSetting::name);
+  const bool is_of_older = std::ranges::count(settings, kChosenLevels, &RingSetting::name) == 0;
   const bool is_of_dc = dc != settings.end() && dc->value == setting_in(table, "ring.dc");
   for (const auto& [name, bond] : kShared) {
     const auto ring = std::ranges::find(settings, name, &RingSetting::name);
     if (ring == settings.end() || bond == Bond::kContext || (bond == Bond::kOfDc && !is_of_dc) ||
         (only_fixed && bond != Bond::kFixed)) {
+      continue;
+    }
+    // Otherwise those that have joined would share nothing with founders that set no scope.
+    if (name == "ring.scope" && is_of_older) continue;
+    if (is_former_default(settings, *ring)) {
+      table.level(name)->set_former(ring->value == "dc_one" ? Level::kDcOne : Level::kDcPrimary);
       continue;
     }
     if (!is_configured(table, name)) {

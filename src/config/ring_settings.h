@@ -17,6 +17,9 @@ namespace dyno {
 // All of them, as this node has them now. Those that CONFIG SET may share are among them, unless
 // they have their default.
 [[nodiscard]] std::vector<RingSetting> ring_settings(const ConfigTable& table);
+// One of `settings` is a level that nobody is known to have chosen: see SharedLevel::former().
+[[nodiscard]] bool is_former_default(std::span<const RingSetting> settings,
+                                     const RingSetting& setting);
 // Those that are configured here, and in which a ring that admits this node must not differ.
 [[nodiscard]] std::vector<RingSetting> demanded_settings(const ConfigTable& table);
 

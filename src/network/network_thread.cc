@@ -389,6 +389,7 @@ bool NetworkThread::take_true_name(Request& request, Args args) {
 void NetworkThread::refuse(const Request& request, std::string_view error) {
   Client& client = *request.client;
   client.reply_begun = client.out.size();
+  client.led.is_on = false;
   client.multi_failed |= client.in_multi;
   count_error(error);
   client.reply.error(error);
@@ -468,11 +469,16 @@ void NetworkThread::execute(const Request& request, Args args) {
   const uint64_t position = written_position_;
   uint64_t turn = turn_.load(std::memory_order_relaxed) + 1;
   running_ = &client;
+  // The scope ends before the turn, after which the client may be another thread's.
+  const auto run = [&] {
+    const WrittenFrames::InTenures scope(client.led.messages, client.led.receipt_if_on());
+    executor.run(client, args, client.reply, now_ms, prefetch);
+  };
   if (is_short(args)) {
     // A short command skips the exchange in end_turn(), unless it has to wait for one that may be
     // long.
     SleepMark mark(&turn_, turn);
-    executor.run(client, args, client.reply, now_ms, prefetch);
+    run();
     if (!mark.is_set()) [[likely]]
       return;
     return end_turn(client, request.size, turn, position);
@@ -485,7 +491,7 @@ void NetworkThread::execute(const Request& request, Args args) {
   }
   // From here to the exchange in end_turn() the loop's fields may belong to another thread.
   turn_.store(turn, std::memory_order_release);
-  executor.run(client, args, client.reply, now_ms, prefetch);
+  run();
   end_turn(client, request.size, turn, position);
 }
 
@@ -543,9 +549,10 @@ void NetworkThread::after_command(Client& client) {
   }
   if (kHasReplication && has_disk_or_ring_) [[unlikely]] {
     if (is_durable()) note_written(client);
+    const bool is_held = client.led.is_on && gate_->hold_reply(client);
     if (std::exchange(client.has_changed_catalog, false) && !client.close_after_reply) {
       await_catalog(client);
-    } else if (is_of_ring() && !client.pending.empty()) {
+    } else if (is_of_ring() && !is_held && !client.pending.empty()) {
       client.pending.add_ready(client.out.view().substr(client.reply_begun));
       client.out.truncate(client.reply_begun);
     }

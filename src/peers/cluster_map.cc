@@ -32,7 +32,7 @@ std::string id_of(std::string_view cluster, const Topology& topology, NodeIndex 
 }  // namespace
 
 ClusterMap ClusterMap::of_ring(const Topology& topology, const Identity& identity, const View& view,
-                               bool shows_primaries) {
+                               const LevelRule& of_writes) {
   ClusterMap map;
   const uint16_t dc = topology.serving_dc(identity.self);
   std::vector<size_t> places(topology.nodes().size(), kNobody);
@@ -56,8 +56,10 @@ ClusterMap ClusterMap::of_ring(const Topology& topology, const Identity& identit
     }
     const RackNumber rack = topology.preferred_rack(dc, slot, healthy);
     if (rack == 0) continue;
-    const NodeIndex primary = shows_primaries ? view.primary_of(topology, dc, token) : kNoNode;
-    const size_t node = places[primary == kNoNode ? topology.owner(rack, token) : primary];
+    NodeIndex runner = of_writes.has_leader() ? view.leaders->of(dc, token) : kNoNode;
+    if (runner == kNoNode && of_writes.has_one_runner())
+      runner = view.primary_of(topology, dc, token);
+    const size_t node = places[runner == kNoNode ? topology.owner(rack, token) : runner];
     const bool goes_on =
         !map.ranges.empty() && map.ranges.back().node == node && map.ranges.back().last + 1 == slot;
     if (goes_on) {

@@ -3,12 +3,10 @@
 // How clients of Redis Cluster see a ring: each slot belongs to one node of this data center, and
 // no node has replicas.
 //
-// A slot is shown at the node that originates its writes at quorum levels, so that requests run
-// where they arrive, and all racks share the load (Topology::preferred_rack()). When nodes come and
-// go, the map changes. Clients with an old map are still served, since any node serves any key,
-// unless ring.redirect has them read the new one.
-//
-// While the ring writes at DC_PRIMARY, a slot is shown at its primary instead.
+// A slot is shown at the node that runs its writes, so that requests run where they arrive. If any
+// replica does, all racks share the load (Topology::preferred_rack()). When nodes come and go, the
+// map changes. Clients with an old map are still served, since any node serves any key, unless
+// ring.redirect has them read the new one.
 //
 // Immutable once made.
 #pragma once
@@ -17,6 +15,7 @@
 #include <vector>
 
 #include "engine/keyspace/keyspace.h"
+#include "ring/coordinator/level_rules.h"
 #include "ring/core/view.h"
 
 namespace dyno {
@@ -38,7 +37,7 @@ struct ClusterMap {
   };
 
   [[nodiscard]] static ClusterMap of_ring(const Topology& topology, const Identity& identity,
-                                          const View& view, bool shows_primaries);
+                                          const View& view, const LevelRule& of_writes);
   // For a node without a ring.
   [[nodiscard]] static ClusterMap of_one(std::string id, ClientAddress clients);
 

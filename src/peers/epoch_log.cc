@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "src/peers/epoch_log.h"
 
+#include "ring/consensus/leaders.h"
+
 #include <optional>
 #include <string>
 #include <string_view>
@@ -77,6 +79,31 @@ void log_epoch(const Log& log, const Topology& before, const Topology& now, Node
               "this node has left the ring, and may be stopped; until then it forwards the "
               "requests of its clients");
   }
+}
+
+bool log_leaders(const Log& log, const View& before, const View& now, NodeIndex self) {
+  bool has_changed = false;
+  for (size_t i = 0; i < now.leaders->by_group.size(); ++i) {
+    const Group& group = now.leaders->groups->all()[i];
+    const size_t earlier =
+        before.leaders->groups == now.leaders->groups ? i : before.leaders->groups->find(group.id);
+    const Leaders::OfGroup& is = now.leaders->by_group[i];
+    const NodeIndex was =
+        earlier == Groups::kNone ? kNoNode : before.leaders->by_group[earlier].node;
+    if (is.node == was) continue;
+    has_changed = true;
+    if (!group.has(self)) continue;
+    const std::string first = std::to_string(group.ranges.front().first);
+    if (is.node == kNoNode) {
+      log.write(LogLevel::kNotice, "a group has no leader", {{"first_token", first}});
+      continue;
+    }
+    log.write(LogLevel::kNotice, "a group has a leader",
+              {{"first_token", first},
+               {"leader", (*now.addresses)[is.node].dialed.front().text()},
+               {"term", std::to_string(is.term)}});
+  }
+  return has_changed;
 }
 
 }  // namespace dyno

@@ -28,11 +28,9 @@ class LaneEventRelay final : public EventRelay {
 };
 
 NodeIndex LaneEventRelay::writer_of(const View& view, uint16_t dc, Token token) const {
-  const Topology& topology = *view.epoch;
-  const Level level = node_.context().config.ring.levels.write.get();
-  if (level == Level::kDcPrimary) return view.primary_of(topology, dc, token);
-  if (level == Level::kDcOne) return kNoNode;
-  return topology.owner(topology.preferred_rack(dc, slot_of(token)), token);
+  const LevelRule rule = node_.rule_of(view, /*write=*/true);
+  if (!rule.has_one_runner()) return kNoNode;
+  return rule.has_leader() ? view.leaders->of(dc, token) : view.primary_of(*view.epoch, dc, token);
 }
 
 bool LaneEventRelay::announces_expiry(Token token) const {

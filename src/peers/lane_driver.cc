@@ -58,8 +58,8 @@ LaneDriver::LaneDriver(RingNode& node, LaneHost& thread, EventLoop& loop, uint16
                ? std::make_unique<LaneLog>(node.context().disks, thread)
                : nullptr),
       lane_(std::make_unique<Lane>(*node.topology(), node.identity(), number,
-                                   node.lane_options(hint_file_, log_.get()), store_, node.leases(),
-                                   node.write_board(), steward)),
+                                   node.lane_options(hint_file_, log_.get()), store_, node.logs(),
+                                   steward)),
       runs_(node, thread, loop, *lane_, store_, log_.get(),
             [this](LinkId id) { return unsent_on(id); }),
       authentication_(node.context().config.peer) {
@@ -91,6 +91,7 @@ void LaneDriver::run_here(std::function<void()> task) {
 
 void LaneDriver::wake() {
   is_awake_ = true;
+  if (number_ == 0 && log_ != nullptr) node_.open_logs(*log_);
   for (const auto& task : std::exchange(early_tasks_, {})) task();
 }
 
@@ -374,7 +375,7 @@ void LaneDriver::turn() {
     publish_written();
     Now now = ring_now();
     if (now.mono_us >= lane_->next_timeout()) lane_->handle_timeout(now);
-    std::swap(box_, lane_->drain());
+    std::swap(box_, lane_->drain(now));
     // Everything that this wake-up has for a peer is sent at once.
     if (box_.empty() && flush_links()) break;
     act(box_);
@@ -478,7 +479,7 @@ void LaneDriver::renew_figures() {
                            sender.disk_bytes(),
                            sender.dirty().size(),
                            false,
-                           sender.applied(watermark)};
+                           lane_->logs().limit_watermark(node, sender.applied(watermark))};
     figures.hint_bytes += sender.share_bytes();
   }
   for (const auto& [node, link] : own_links_) {

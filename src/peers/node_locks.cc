@@ -56,11 +56,6 @@ bool NodeLocks::is_everywhere() const {
   });
 }
 
-bool NodeLocks::was_used_lately() const {
-  const int64_t used_us = used_us_.load(std::memory_order_relaxed);
-  return used_us != 0 && clock_us() - used_us < 60 * kMinuteUs;
-}
-
 void NodeLocks::note_script_across(std::string_view key) {
   constexpr int64_t kManyInMinute = 100;
   const int64_t now_us = clock_us();

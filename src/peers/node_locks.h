@@ -39,9 +39,6 @@ class NodeLocks final : public KeyLocks {
   // No member of the ring was last seen with a release that lacks locks.
   [[nodiscard]] bool is_everywhere() const;
 
-  // This node has coordinated a transaction, or has been asked for a lock.
-  void note_use() { used_us_.store(clock_us(), std::memory_order_relaxed); }
-  [[nodiscard]] bool was_used_lately() const;
   // A script with this key has needed several owners. Now and then, the log suggests a key group.
   void note_script_across(std::string_view key);
 
@@ -63,7 +60,6 @@ class NodeLocks final : public KeyLocks {
   LockTable table_;
   TransactionCounts counts_;
   std::atomic<uint64_t> last_number_{0};
-  std::atomic<int64_t> used_us_{0};  // 0: never.
   std::atomic<bool> has_older_{false};
 
   mutable std::mutex mutex_;

@@ -40,6 +40,13 @@ constexpr std::string_view kTooManyReplies =
     "TRYAGAIN too many large replies at once: ask for less";
 constexpr std::string_view kTooLate = "TRYAGAIN the request has waited too long";
 
+bool may_use_any_key(const CommandTable& commands, Args args) {
+  const CommandSpec* spec = commands.find(args);
+  return spec != nullptr && spec->has_arity(args) &&
+         ((spec->flags & kRunsScript) != 0 ||
+          (spec->locks_all != nullptr && spec->locks_all(args)));
+}
+
 }  // namespace
 
 RemoteRuns::RemoteRuns(RingNode& node, LaneHost& thread, EventLoop& loop, Lane& lane,
@@ -67,7 +74,7 @@ void RemoteRuns::refuse(const Outbox::Run& run, std::string_view text) {
     for_each_request(run.command, [&](Args) { replies += error; });
   }
   if (replies.empty()) replies = error;
-  lane_.ran(ring_now(), run.run, std::move(replies), {});
+  lane_.ran(ring_now(), run.run, {std::move(replies)});
 }
 
 void RemoteRuns::end_turn() {
@@ -145,7 +152,7 @@ void RemoteRuns::retry(std::unique_ptr<Job> job) {
   if (ring_now().mono_us >= job->progress.overtaken_us &&
       lane_.coordinator().is_withdrawn(job->run.run)) {
     lane_.publish(std::move(job->progress.frames));
-    return lane_.ran(ring_now(), job->run.run, std::string(Coordinator::kWithdrawnReply), {});
+    return lane_.ran(ring_now(), job->run.run, {std::string(Coordinator::kWithdrawnReply)});
   }
   const bool is_late = ring_now().mono_us > job->run.begins_by_us;
   if (!is_late && awaits_link(*job)) return park_for_link(std::move(job));
@@ -213,7 +220,7 @@ void RemoteRuns::park_for_link(std::unique_ptr<Job> job) {
 }
 
 bool RemoteRuns::has_to_wait(const Job& job) const {
-  if (is_out_of_time()) return true;
+  if (is_out_of_time() || barring_count_ != 0) return true;
   const Spill* spill = node_.context().disks.spill();
   // What it has waited for may be what fills memory: see Spill::holds_back().
   const bool needs_room = job.needs_memory && job.progress.attempts.disk_asks == 0;
@@ -253,7 +260,6 @@ void RemoteRuns::try_current(bool is_late) {
   if (!WrittenFrames::empty()) lane_.publish(WrittenFrames::take());
   Job& job = *current_;
   Client& session = *session_;
-  if (job.run.keeps_frames) WrittenFrames::keep_apart();
   const uint64_t position = WriteLog::position_of_thread();
   session.attempts = job.progress.attempts;
   Attempt attempt;
@@ -271,9 +277,13 @@ void RemoteRuns::try_current(bool is_late) {
   } else if (facts->switched && !serves_layout(*facts->switched)) {
     session.out.append(kMovedError);
   } else {
-    // Later requests could overtake it, and nobody knows which keys its scripts will use.
-    attempt.keeps_loop = facts->scripts_reach_keys;
-    lane_.running(job.run.run);
+    // Later requests could overtake it, and nobody knows which keys its scripts will use. A leader
+    // that stood still would be deposed, so there they wait instead.
+    attempt.keeps_loop = facts->scripts_reach_keys && job.run.tenures == nullptr;
+    job.bars_all = facts->scripts_reach_keys;
+    made.receipt.begin(job.run.tenures, job.run.ticket);
+    const WrittenFrames::InTenures scope(
+        &node_.logs().messages(), job.run.tenures ? &made.receipt : nullptr, job.run.keeps_frames);
     run_requests(session, *facts, job, &attempt);
   }
   made.replies = session.out.view();
@@ -281,7 +291,7 @@ void RemoteRuns::try_current(bool is_late) {
   session.shrink_buffers();
   made.frames = WrittenFrames::take();
   if (facts && facts->switched && facts->switched != node_.own_keys().switched() &&
-      made.frames.empty()) {
+      made.frames.empty() && !made.receipt.has_written()) {
     made.replies = kMovedError;
   }
   made.is_logged = position != WriteLog::position_of_thread();
@@ -320,10 +330,14 @@ bool RemoteRuns::conclude(Job& job, Attempt attempt, std::unique_ptr<Client>& se
     made.is_logged |= earlier.is_logged;
     if (earlier.before != 0) made.before = earlier.before;
   }
+  if (made.receipt.tenures() == nullptr) made.receipt.begin(job.run.tenures);
+  if (earlier.receipt.tenures() != nullptr) made.receipt.add(earlier.receipt);
+  made.uses_any_key |= earlier.uses_any_key;
   if (attempt.ran == Ran::kDone) {
     if (job.order) made.replies = conclude_order(*job.order, made.replies);
-    lane_.ran(ring_now(), job.run.run, std::move(made.replies), std::move(made.frames),
-              made.is_logged ? log_->end() : 0);
+    lane_.ran(ring_now(), job.run.run,
+              {std::move(made.replies), std::move(made.frames), made.is_logged ? log_->end() : 0,
+               std::move(made.receipt), made.uses_any_key});
     return true;
   }
   if (attempt.ran == Ran::kBlocked) {
@@ -332,10 +346,7 @@ bool RemoteRuns::conclude(Job& job, Attempt attempt, std::unique_ptr<Client>& se
     begin_wait(job.run.run, std::move(session));
     return true;
   }
-  if (made.frames.empty()) {
-    made.before = 0;
-    lane_.paused(job.run.run);
-  }
+  if (made.frames.empty()) made.before = 0;
   job.progress = std::move(made);
   job.run.command.erase(0, attempt.ran_bytes);
   note_needs(job);
@@ -346,6 +357,7 @@ bool RemoteRuns::conclude(Job& job, Attempt attempt, std::unique_ptr<Client>& se
 void RemoteRuns::take_over() {
   spent_us_ += monotonic_us() - began_us_;
   ++away_count_;
+  barring_count_ += current_->bars_all ? 1 : 0;
   current_->away = {std::move(session_), store_.hold_watermark(), nullptr};
   note_needs(*current_);
   park(std::move(current_));
@@ -355,6 +367,7 @@ void RemoteRuns::take_over() {
 void RemoteRuns::take_back(Job& job, Attempt attempt) {
   Away away = *std::exchange(job.away, std::nullopt);
   --away_count_;
+  barring_count_ -= job.bars_all ? 1 : 0;
   const uint64_t run = job.run.run;
   for (SlotIndex slot : job.slots) {
     if (--parked_slots_.at(slot) == 0) parked_slots_.erase(slot);
@@ -387,10 +400,10 @@ void RemoteRuns::prepare(Client& session, const SessionFacts& facts, const Outbo
   session.awaits_disk = false;
   session.is_forwarded = true;
   session.is_reported_elsewhere = facts.is_reported;
-  session.takes_only_local = run.write && run.is_quorum;
+  session.takes_only_local = run.tenures != nullptr;
   // The rack may have been divided since the request began.
   const RangeSet& held = lane_.topology().node(node_.self()).held;
-  const bool holds_all = held.size() == 1 && held.front() == kAllTokens;
+  const bool holds_all = held.size() == 1 && held.front() == kAllTokens && run.runs_all_keys;
   session.script_reach =
       facts.scripts_reach_keys && holds_all ? ScriptReach::kKeys : ScriptReach::kNone;
   session.permissions = facts.user.empty() ? nullptr : node_.context().acl.of_scripts(facts.user);
@@ -444,6 +457,9 @@ void RemoteRuns::run_requests(Client& session, const SessionFacts& facts, const 
     if (attempt->is_late || earlier_bytes + replied > kRunReplyBytesMax) {
       session.reply.error(attempt->is_late ? kTooLate : kTooManyReplies);
     } else if (!parser.args().empty()) {
+      if (run.tenures != nullptr && !attempt->progress.uses_any_key) {
+        attempt->progress.uses_any_key = may_use_any_key(executor.commands(), parser.args());
+      }
       run_command(session, parser.args(), now_ms, attempt);
     }
     if (session.reply.take_cut()) [[unlikely]] {

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Runs the commands that a lane wants run here: those that other nodes forward, and those of this
-// thread's own clients that wait for a quorum. Each runs in a session made from the facts that came
+// thread's own clients that cannot run inline. Each runs in a session made from the facts that came
 // with it (session_facts.h), since the client's own session may be on another node.
 //
 // A run is one command, a transaction, or several independent commands.
@@ -91,6 +91,8 @@ class RemoteRuns {
   struct Progress {
     std::string replies;
     std::vector<Frame> frames;
+    Receipt receipt;
+    bool uses_any_key = false;
     bool is_logged = false;  // They have written to the log.
     Stamp before = 0;        // All their writes have later stamps; 0: they have no frames.
     Attempts attempts;       // Of the command that waits.
@@ -121,6 +123,7 @@ class RemoteRuns {
     std::optional<Away> away;
     std::optional<LockOrder> order;
     bool is_admitted = false;  // The lock table has carried out the order.
+    bool bars_all = false;     // While it is away, no other run begins.
     // These are set by note_needs().
     std::vector<SlotIndex> slots;
     bool needs_memory = false;
@@ -181,6 +184,7 @@ class RemoteRuns {
   int64_t spent_us_ = 0;    // Likewise.
   int64_t began_us_ = 0;    // When current_ began to run.
   size_t away_count_ = 0;
+  size_t barring_count_ = 0;  // Of those, the ones with Job::bars_all.
   bool is_behind_ = false;
   std::unique_ptr<Client> session_;
   std::unordered_map<uint64_t, std::unique_ptr<Client>> blocked_;  // Sessions, by run.

@@ -47,7 +47,7 @@ bool RemoteRuns::passes_locks(bool* is_late) {
   };
   if (!job.order) {
     // If it stopped halfway, the transaction's writes would wait for those that it has made.
-    if (*is_late || !job.run.is_quorum || job.run.keys.size() < 2) return true;
+    if (*is_late || job.run.tenures == nullptr || job.run.keys.size() < 2) return true;
     std::vector<Token> tokens;
     for (const RequestKey& key : job.run.keys) tokens.push_back(key.token);
     return !table.holds_up(tokens, job.run.write) || wait();
@@ -62,7 +62,6 @@ bool RemoteRuns::passes_locks(bool* is_late) {
     verdict =
         table.admit(ring_now().mono_us, order, job.run.keys, &job.run.context, &job.run.command);
   }
-  if (order.verb == LockOrder::Verb::kLock) node_.locks().note_use();
   if (!verdict) return wait();
   if (verdict == LockVerdict::kDone && !job.run.context.empty()) {
     // A step that has waited for the disk must still have its locks.
@@ -71,8 +70,7 @@ bool RemoteRuns::passes_locks(bool* is_late) {
     return true;
   }
   job.progress = {};
-  lane_.ran(ring_now(), std::exchange(job.run, {}).run, with_verdict(*verdict, node_.self(), {}),
-            {});
+  lane_.ran(ring_now(), std::exchange(job.run, {}).run, {with_verdict(*verdict, node_.self(), {})});
   return false;
 }
 

@@ -15,7 +15,7 @@ void RemoteRuns::begin_wait(uint64_t run, std::unique_ptr<Client> session) {
   const int64_t deadline_ms = session->waiter->deadline_ms;
   if (deadline_ms != 0) deadlines_.insert({deadline_ms, run});
   blocked_[run] = std::move(session);
-  lane_.blocked(run);
+  lane_.blocked(ring_now(), run);
   if (lane_.coordinator().is_withdrawn(run)) end_wait(run);
 }
 
@@ -35,9 +35,13 @@ void RemoteRuns::served(uint64_t run, const std::shared_ptr<Waiter>& waiter) {
   if (waiter->keys.size() > 1) node_.context().executor.leave_queues(waiter);
   std::string reply(waiter->reply.view());
   reply_bytes_ += reply.size();
+  const bool is_served = !waiter->has_to_ask_again.load();
   forget_blocked(run);
   // The element that it received was removed by another client's write.
-  lane_.ran(ring_now(), run, std::move(reply), {}, log_ == nullptr ? 0 : log_->end());
+  lane_.ran(ring_now(), run,
+            {.reply = std::move(reply),
+             .logged = log_ == nullptr ? 0 : log_->end(),
+             .was_served = is_served});
 }
 
 void RemoteRuns::time_out(int64_t now_ms) {
@@ -55,7 +59,7 @@ void RemoteRuns::end_wait(uint64_t run) {
   Reply reply(&waiter->reply, waiter->protocol);
   reply.null_array();
   forget_blocked(run);
-  lane_.ran(ring_now(), run, std::string(waiter->reply.view()), {});
+  lane_.ran(ring_now(), run, {std::string(waiter->reply.view())});
 }
 
 void RemoteRuns::forget_blocked(uint64_t run) {

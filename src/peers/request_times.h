@@ -48,7 +48,7 @@ class RequestTimes {
  private:
   static constexpr uint64_t kFirstUs = 64;
   [[nodiscard]] static size_t index_of(bool write, Level level) {
-    return 2 * static_cast<size_t>(level) + (write ? 1 : 0);
+    return 2 * static_cast<size_t>(named(level)) + (write ? 1 : 0);
   }
 
   std::array<Histogram, 2 * kLevelCount> histograms_;

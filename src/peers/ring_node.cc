@@ -16,6 +16,7 @@
 #include "ring/change/change_text.h"
 #include "src/peers/catalog_keeper.h"
 #include "src/peers/epoch_log.h"
+#include "src/peers/log_record_disk.h"
 #include "src/peers/steward_store.h"
 #include "src/storage/disk_tier.h"
 #include "src/storage/record_names.h"
@@ -107,8 +108,7 @@ RingNode::RingNode(RingContext context, RingMembership membership, int lanes)
       encryption_(context_.certificates, context_.config, membership_.topology.node(self())),
       conflict_log_(context_.log, context_.config.ring.log_conflicts),
       clock_guard_(membership_.self, context_.log),
-      leases_(membership_.topology, self(), monotonic_us()),
-      write_board_(identity_.lanes),
+      logs_(identity_.lanes, context_.config.storage.mode == StorageMode::kDurable),
       own_replica_(context_.disks.replica() != nullptr
                        ? nullptr
                        : std::make_unique<Replica>(
@@ -128,9 +128,6 @@ RingNode::RingNode(RingContext context, RingMembership membership, int lanes)
   context_.keyspace.lock_all();
   if (own_replica_ == nullptr) replica_.take_over(unix_time_ms());
   replica_.set_ranges(topology.flushed_ranges(self()));
-  std::vector<RackNumber> near = topology.holding_racks();
-  std::erase_if(near, [&](RackNumber rack) { return topology.is_far_rack(rack, self()); });
-  replica_.set_near_racks(near);
   replica_.set_sink(&sink_);
   context_.executor.set_key_locks(&locks_);
   replica_.stream_refusal = [this] {
@@ -173,7 +170,7 @@ RingNode::RingNode(RingContext context, RingMembership membership, int lanes)
   const int64_t window_s = context_.config.ring.hint_window_s.load();
   if (window_s != 0) steward.absence.window_us = window_s * 1000 * kMicrosPerMs;
   steward_ =
-      std::make_unique<Steward>(topology, self(), identity_.incarnation, steward, *store_, leases_);
+      std::make_unique<Steward>(topology, self(), identity_.incarnation, steward, *store_, logs_);
   for (NodeIndex node = 0; node < membership_.addresses.size(); ++node) {
     if (node != self()) steward_->suggest(node, membership_.addresses[node]);
   }
@@ -224,6 +221,14 @@ void RingNode::begin_with(const Storage::Kept& kept) {
   deliver(ViewChanged{steward_->view()});
 }
 
+void RingNode::open_logs(LogDisk& lane_log) {
+  Storage& storage = *context_.disks.storage();
+  log_records_ = std::make_unique<LogRecordDisk>(storage, context_.config.storage, lane_log,
+                                                 identity_.claim.draw);
+  storage.log().put_ahead(logs_);
+  steward_->use_disk(*log_records_, storage.take_log_records());
+}
+
 std::unique_ptr<LaneDriver> RingNode::make_lane(LaneHost& thread, EventLoop& loop) {
   auto number = static_cast<uint16_t>(lanes_.size());
   auto lane = std::make_unique<LaneDriver>(*this, thread, loop, number,
@@ -242,7 +247,7 @@ void RingNode::deliver(const Note& note) {
     for (LaneDriver* lane : lanes_) lane->tell(note);
   } else if (const auto* clean = std::get_if<SlotsClean>(&note)) {
     lane_of(clean->lane).tell(note);
-  } else if (const auto* moved = std::get_if<LaneMoved>(&note)) {
+  } else if (const auto* moved = std::get_if<LogsMoved>(&note)) {
     lane_of(moved->lane).tell(note);
   } else if (const auto* ended = std::get_if<EditEnded>(&note)) {
     desk_.close(*ended);
@@ -264,8 +269,8 @@ void RingNode::note_changes(const SharedView& changed) {
   SharedView before = view();
   const Topology& topology = *now.epoch;
   if (now.epoch != before->epoch) note_epoch(*before->epoch, topology);
-  bool redraws = now.epoch != before->epoch || now.addresses != before->addresses ||
-                 now.has_primaries != before->has_primaries;
+  bool redraws = now.epoch != before->epoch || now.addresses != before->addresses;
+  redraws |= log_leaders(context_.log, *before, now, self());
   for (NodeIndex node = 0; node < before->nodes.size(); ++node) {
     const bool is_new = topology.member(node).succeeded != before->epoch->member(node).succeeded;
     if (topology.is_gone(node) || is_new) continue;
@@ -302,7 +307,7 @@ void RingNode::note_changes(const SharedView& changed) {
     context_.log.write(LogLevel::kWarning,
                        "no other replica answers: this node serves what it has until one does");
   }
-  const bool has_primaries = now.has_primaries && levels().second == Level::kDcPrimary;
+  const bool has_primaries = rule_of(now, /*write=*/true).place == LevelRule::Place::kPrimary;
   if (has_primaries && now.is_primary_of_own != before->is_primary_of_own) {
     context_.log.write(LogLevel::kNotice,
                        now.is_primary_of_own
@@ -372,8 +377,8 @@ void RingNode::submit(MemberEdit edit, std::function<void(std::string refusal)> 
 
 void RingNode::draw_cluster_map(const View& view) {
   if (!context_.config.ring.redis_cluster) return;
-  auto map = std::make_shared<ClusterMap>(ClusterMap::of_ring(
-      *view.epoch, identity_, view, view.has_primaries && levels().second == Level::kDcPrimary));
+  auto map = std::make_shared<ClusterMap>(
+      ClusterMap::of_ring(*view.epoch, identity_, view, rule_of(view, /*write=*/true)));
   const Keyspace::SlotBits hidden = map->hidden();
   const std::shared_ptr<const ClusterMap> former = cluster_map();
   if (former != nullptr) {
@@ -500,6 +505,7 @@ void RingNode::hand_over_writes(bool hurries) {
     std::this_thread::sleep_for(kLook);
     sum = figures();
   }
+  for (int i = 0; i < kLooks && view()->leaders->has_heirs; ++i) std::this_thread::sleep_for(kLook);
   const auto has_all = [&](NodeIndex node) {
     const LaneFigures::Peer& peer = sum.peers[node];
     // A peer acknowledges nothing in dirty slots until it has pulled them from here.
@@ -530,20 +536,35 @@ std::pair<Level, Level> RingNode::levels() const {
   return {levels.read.get(), levels.write.get()};
 }
 
-std::string RingNode::older_nodes() const {
-  const SharedView seen = view();
-  std::string text;
-  for (NodeIndex node = 0; node < seen->nodes.size(); ++node) {
-    if (!seen->nodes[node].lacks_primaries || seen->nodes[node].is_given_up) continue;
-    text += " " + (*seen->addresses)[node].dialed.front().text();
-  }
-  return text;
+LevelRule RingNode::rule_of(const View& view, bool write) const {
+  const Config::Ring& ring = context_.config.ring;
+  const LevelRules rules(*view.epoch, view.epoch->serving_dc(self()), may_leave_dc(ring));
+  const SharedLevel& level = write ? ring.levels.write : ring.levels.read;
+  return rules.of(level.is_chosen()
+                      ? level.get()
+                      : rules.by_default(view.leaders->has_older_nodes, level.former()));
 }
 
-std::optional<std::string> RingNode::why_not_level(Level level) const {
-  const std::string older = level == Level::kDcPrimary ? older_nodes() : "";
-  if (older.empty()) return std::nullopt;
-  return "DC_PRIMARY needs a newer version on all nodes; upgrade" + older;
+bool RingNode::needs_leaders(const View& view) const {
+  return rule_of(view, /*write=*/false).has_leader() || rule_of(view, /*write=*/true).has_leader();
+}
+
+std::vector<GroupReport> RingNode::groups(const View& view) const {
+  return report_groups(view, view.epoch->serving_dc(self()), needs_leaders(view));
+}
+
+// Not all groups: if one has lost its majority, the other nodes still serve most keys.
+bool RingNode::has_leaders(const View& view) const {
+  if (!needs_leaders(view)) return true;
+  if (!view.leaders->has_been_sound) return false;
+  const Leaders& leaders = *view.leaders;
+  const bool is_spare = view.epoch->node(self()).ranges.empty();
+  for (size_t i = 0; i < leaders.by_group.size(); ++i) {
+    const Group& group = leaders.groups->all()[i];
+    const bool counts = is_spare ? group.dc == view.epoch->serving_dc(self()) : group.has(self());
+    if (counts && !leaders.by_group[i].is_in_service) return false;
+  }
+  return true;
 }
 
 void RingNode::look_at_levels() {
@@ -554,29 +575,32 @@ void RingNode::look_at_levels() {
                         {"write", std::string(level_name(now.second))}});
     draw_cluster_map(*view());
   }
-  const bool is_wanted = now.first == Level::kDcPrimary || now.second == Level::kDcPrimary;
-  const std::string older = is_wanted && !view()->has_primaries ? older_nodes() : "";
-  if (std::exchange(logged_older_nodes_, older) == older) return;
-  if (!older.empty()) {
-    context_.log.write(LogLevel::kWarning,
-                       "dc_primary is not in force: requests run at dc_one until all nodes of "
-                       "this data center are upgraded",
-                       {{"older", older.substr(1)}});
-  } else if (is_wanted) {
-    context_.log.write(LogLevel::kNotice, "dc_primary is in force");
-  }
 }
 
 bool RingNode::is_ready() const {
   const SharedView seen = view();
   return seen->nodes[self()].may_read() && has_its_ranges(*seen->epoch, self()) &&
-         loading_.is_ready(monotonic_us());
+         has_leaders(*seen) && loading_.is_ready(monotonic_us());
+}
+
+bool RingNode::awaits_only_absent_nodes() const {
+  const SharedView seen = view();
+  const Topology& topology = *seen->epoch;
+  const auto is_absent = [&](NodeIndex node) {
+    return topology.same_dc(node, self()) && seen->nodes[node].state == NodeState::kDown;
+  };
+  return seen->nodes[self()].may_read() && has_its_ranges(topology, self()) &&
+         loading_.is_ready(monotonic_us()) &&
+         std::ranges::any_of(topology.node(self()).sharers, is_absent);
 }
 
 std::string RingNode::standing() const {
   const SharedView seen = view();
   std::string state(node_state_name(seen->nodes[self()].state));
-  if (has_its_ranges(*seen->epoch, self())) return state;
+  if (has_its_ranges(*seen->epoch, self())) {
+    const bool lacks_leader = seen->nodes[self()].may_read() && !has_leaders(*seen);
+    return lacks_leader ? state + ", has no leader: too few racks answer" : state;
+  }
   return state + (seen->epoch->member(self()).role == Role::kLeft ? ", has left the ring"
                                                                   : ", has no ranges yet");
 }
@@ -664,19 +688,11 @@ LaneFigures RingNode::figures() const {
     sum.counts.failed_over += each.counts.failed_over;
     sum.counts.queued += each.counts.queued;
     sum.counts.compared += each.counts.compared;
-    sum.counts.bases_pulled += each.counts.bases_pulled;
-    sum.counts.confirmed += each.counts.confirmed;
-    sum.counts.writes_compared += each.counts.writes_compared;
-    sum.counts.stood_in += each.counts.stood_in;
     sum.counts.states_merged += each.counts.states_merged;
     sum.counts.parts_merged += each.counts.parts_merged;
     sum.counts.awaited += each.counts.awaited;
     sum.counts.left_lacking += each.counts.left_lacking;
     sum.counts.declined += each.counts.declined;
-    sum.counts.deferred += each.counts.deferred;
-    sum.counts.racks_behind += each.counts.racks_behind;
-    sum.counts.restamped += each.counts.restamped;
-    sum.counts.overtaken += each.counts.overtaken;
     sum.counts.refused += each.counts.refused;
     sum.counts.unknown += each.counts.unknown;
     sum.gateways.frames += each.gateways.frames;
@@ -767,6 +783,7 @@ std::vector<NodeStatus> RingNode::statuses(const View& view) const {
     statuses.push_back(std::move(status));
   }
   add_member_remarks(*view.epoch, self(), addresses_in(view), statuses);
+  add_group_remarks(groups(view), unix_time_ms(), statuses);
   return statuses;
 }
 

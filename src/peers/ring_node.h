@@ -33,6 +33,7 @@
 #include "src/peers/conflict_log.h"
 #include "src/peers/feature_support.h"
 #include "src/peers/figure_exchange.h"
+#include "src/peers/group_reports.h"
 #include "src/peers/held_watches.h"
 #include "src/peers/lane_driver.h"
 #include "src/peers/link_encryption.h"
@@ -72,8 +73,7 @@ class RingNode final : public RingListener, public RingState {
   [[nodiscard]] LaneOptions lane_options(HintDisk& disk, LogDisk* log) const;
   [[nodiscard]] const LinkEncryption& encryption() const { return encryption_; }
   [[nodiscard]] Replica& replica() override { return replica_; }
-  [[nodiscard]] Leases& leases() { return leases_; }
-  [[nodiscard]] WriteBoard& write_board() { return write_board_; }
+  [[nodiscard]] SharedLogs& logs() { return logs_; }
   [[nodiscard]] const FeatureSupport& stream_support() const { return stream_support_; }
   [[nodiscard]] const FeatureSupport& database_support() const { return database_support_; }
   [[nodiscard]] NodeLocks& locks() { return locks_; }
@@ -103,6 +103,8 @@ class RingNode final : public RingListener, public RingState {
   void wish(NodeState state);
   // Any thread. The node has served for so long that the others count on it: the next may leave.
   [[nodiscard]] bool is_ready() const;
+  // Any thread. It would be ready if other nodes of its data center were up.
+  [[nodiscard]] bool awaits_only_absent_nodes() const;
   // Any thread. Its state, and what else keeps it from being ready.
   [[nodiscard]] std::string standing() const;
   // Any thread. It is not ready, because it still reads its disk or copies from other nodes.
@@ -141,14 +143,17 @@ class RingNode final : public RingListener, public RingState {
   [[nodiscard]] std::shared_ptr<const ClusterMap> cluster_map() const override;
   // For RING STATUS: by node of the view.
   [[nodiscard]] std::vector<NodeStatus> statuses(const View& view) const;
-  // Why the level cannot be chosen now: some nodes do not know it.
-  [[nodiscard]] std::optional<std::string> why_not_level(Level level) const;
+  [[nodiscard]] std::vector<GroupReport> groups(const View& view) const;
+  // What the level of the ring's reads, or writes, means here.
+  [[nodiscard]] LevelRule rule_of(const View& view, bool write) const;
   // Any thread; up to a tenth of a second old.
   [[nodiscard]] std::vector<RingTask> tasks() const;
   // What the steward knows, as text; up to a tenth of a second old.
   [[nodiscard]] std::string describe_steward() const;
   [[nodiscard]] AntiEntropyCounts repairs() const;
 
+  // Lane 0's thread, before its first turn, if the node is durable.
+  void open_logs(LogDisk& lane_log);
   // Lane 0's thread, regularly: copies out the state that other threads may see.
   void publish_steward();
 
@@ -160,8 +165,9 @@ class RingNode final : public RingListener, public RingState {
   void note_superseded(const Superseded& note);
   void draw_cluster_map(const View& view);
   void look_at_levels();
-  // The addresses of the nodes that do not know DC_PRIMARY, each after a blank.
-  [[nodiscard]] std::string older_nodes() const;
+  [[nodiscard]] bool needs_leaders(const View& view) const;
+  // The node has the leaders that its levels need.
+  [[nodiscard]] bool has_leaders(const View& view) const;
   // One that may be copying from this node, or kNoNode.
   [[nodiscard]] NodeIndex replica_being_filled() const;
   // Of reads, and of writes.
@@ -174,8 +180,8 @@ class RingNode final : public RingListener, public RingState {
   LinkEncryption encryption_;
   ConflictLog conflict_log_;
   ClockGuard clock_guard_;
-  Leases leases_;
-  WriteBoard write_board_;
+  SharedLogs logs_;
+  std::unique_ptr<RecordDisk> log_records_;     // Null unless the node is durable.
   const std::unique_ptr<Replica> own_replica_;  // Null if a durable single node had one already.
   Replica& replica_;
   Origin origin_;
@@ -186,7 +192,6 @@ class RingNode final : public RingListener, public RingState {
   FeatureSupport database_support_{kFurtherDatabasesFeature, self()};
   NodeLocks locks_{*this, context_.log, identity_.claim.draw};
   std::pair<Level, Level> logged_levels_;
-  std::string logged_older_nodes_;
   std::unique_ptr<StewardStore> store_;
   std::unique_ptr<Steward> steward_;
   std::vector<LaneDriver*> lanes_;

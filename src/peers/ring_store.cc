@@ -39,13 +39,6 @@ constexpr size_t kLargeFrameBytes = size_t{64} << 10;
 constexpr int64_t kPatienceUs = 20'000;
 constexpr int64_t kImpatientUs = 80'000;
 
-// If a fact's stamp is also an identity or a condition, another stamp would change its meaning.
-bool may_be_restamped(FactKind kind) {
-  return kind != FactKind::kTotal && kind != FactKind::kObserved && kind != FactKind::kPatch &&
-         kind != FactKind::kRegisters && kind != FactKind::kFlush && kind != FactKind::kType &&
-         kind != FactKind::kOtherType && kind != FactKind::kItem && kind != FactKind::kStreamPart;
-}
-
 // New data and flushes have stamps of the rack that writes them. Other facts may have the stamps of
 // what they remove, observe or delay.
 bool may_have_written(RackNumber writer, const Fact& fact) {
@@ -65,18 +58,6 @@ bool may_have_written(RackNumber writer, const Fact& fact) {
     default:
       return true;
   }
-}
-
-// Whether the key's deadline, or one that the delta sets, has come by then. It would not hide what
-// is written later.
-bool is_due_by(const KeyRecord& record, const Delta& delta, int64_t at_ms) {
-  const auto is_due = [at_ms](int64_t deadline_ms) {
-    return deadline_ms >= 0 && deadline_ms <= at_ms;
-  };
-  for (const Fact& fact : delta.facts) {
-    if (fact.kind == FactKind::kDeadline && is_due(fact.number)) return true;
-  }
-  return !record.lapsed && is_due(record.deadline_ms);
 }
 
 }  // namespace
@@ -197,7 +178,6 @@ Store::Applied RingStore::merge_all(std::string_view frames, RackNumber writer, 
       applied.taken = size_of_all - frames.size() - frame.size();
       return applied;
     }
-    applied.dominated = std::max(applied.dominated, outcome.dominated);
     if (origin != FrameOrigin::kWrite) continue;
     for (const Delta& delta : deltas_) keys_.push_back(delta.key);
   }
@@ -300,11 +280,6 @@ Stamp RingStore::latest(const RequestKey& key) {
   return replica_.latest_of(slot, key.db, key.name);
 }
 
-bool RingStore::was_written_lately(const RequestKey& key) {
-  constexpr int64_t kLatelyMs = 1000;
-  return stamp_ms(latest(key)) + kLatelyMs > replica_.clock().now_ms(unix_ms_());
-}
-
 bool RingStore::is_cold(const RequestKey& key) {
   Keyspace& keyspace = replica_.keyspace();
   std::lock_guard lock(keyspace.slot(slot_of(key.token)).lock);
@@ -335,84 +310,6 @@ Store::Applied RingStore::apply_rest(const RequestKey& key, NodeIndex from, Hist
   return applied;
 }
 
-bool RingStore::is_of_another_dc(Stamp stamp) const {
-  return topology_->is_far_rack(stamp_rack(stamp), self_);
-}
-
-// A merge tells of the later writes that beat a fact, but not of those that have built on it: what
-// was added after a clear, a deadline of a value, whatever follows in a counter.
-bool RingStore::may_undo_later(const KeyState& state, const Delta& delta, Stamp first,
-                               Stamp last) const {
-  const KeyRecord& record = state.record();
-  if (record.latest <= last) return false;
-  // Nothing is left of the writes before that one.
-  if (record.clear == record.latest) return !is_of_another_dc(record.latest);
-  const auto clears = [&](const Fact& fact) {
-    return fact.kind == FactKind::kClear && fact.stamp >= first;
-  };
-  return std::ranges::any_of(delta.facts, clears) || state.floor() > last ||
-         record.counters != nullptr || record.field_deadlines != nullptr ||
-         record.shelved_deadlines != nullptr;
-}
-
-std::optional<Frame> RingStore::restamp(const Frame& frame, Stamp stamp) {
-  std::vector<Delta> deltas;
-  if (!read_frame(frame.bytes, &deltas).empty()) return std::nullopt;
-  // Older stamps say how far the write reaches back: an eviction spares writes that it had not
-  // seen, and the expiry of a key spares what came after it.
-  auto is_of_write = [&](const Fact& fact) { return fact.stamp >= frame.stamp; };
-  std::vector<Stamp> old_stamps;
-  for (const Delta& delta : deltas) {
-    for (const Fact& fact : delta.facts) {
-      if (!may_be_restamped(fact.kind)) return std::nullopt;
-      if (is_of_write(fact)) old_stamps.push_back(fact.stamp);
-    }
-  }
-  if (old_stamps.empty()) return Frame{frame.stamp, frame.tokens, frame.bytes, frame.owner_set};
-  if (!is_of_another_dc(stamp)) return std::nullopt;
-  std::sort(old_stamps.begin(), old_stamps.end());
-  old_stamps.erase(std::unique(old_stamps.begin(), old_stamps.end()), old_stamps.end());
-  int64_t now_ms = unix_ms_();
-  // A stamp in the far future is not followed, even if another node has accepted it.
-  if (!replica_.clock().observe(stamp, now_ms)) return std::nullopt;
-  std::vector<Stamp> new_stamps;
-  for (size_t i = 0; i < old_stamps.size(); ++i) {
-    new_stamps.push_back(replica_.clock().draw(now_ms));
-  }
-  // Only now: what another thread writes after these checks is later than the new stamps.
-  const MergeOutcome here = merge(replica_, deltas, FrameOrigin::kKnown, now_ms);
-  if (!here.refused.empty() || here.lacks_values || here.is_followed) return std::nullopt;
-  if (here.dominated != 0 && !is_of_another_dc(here.dominated)) return std::nullopt;
-  const auto changes_meaning = [&](const Delta& delta) {
-    const SlotIndex slot = replica_.keyspace().hash(delta.key).slot();
-    const std::lock_guard lock(replica_.keyspace().slot(slot).lock);
-    const KeyState state(replica_, slot, delta.db, delta.key);
-    const Stamp last = old_stamps.back();
-    // What has replaced the write may have replaced a later one of this data center, too.
-    const bool is_replaced = here.dominated != 0 || state.record().clear > last;
-    return (is_replaced && replica_.latest_near(slot) > last) ||
-           may_undo_later(state, delta, frame.stamp, last) ||
-           is_due_by(state.record(), delta, stamp_ms(new_stamps.back()));
-  };
-  if (std::ranges::any_of(deltas, changes_meaning)) return std::nullopt;
-  FrameWriter writer;
-  for (Delta& delta : deltas) {
-    for (Fact& fact : delta.facts) {
-      if (is_of_write(fact)) {
-        auto at = std::lower_bound(old_stamps.begin(), old_stamps.end(), fact.stamp);
-        fact.stamp = new_stamps[static_cast<size_t>(at - old_stamps.begin())];
-      }
-      fact.prev = 0;
-      writer.add(delta.db, delta.key, fact);
-    }
-  }
-  if (writer.empty()) return std::nullopt;
-  Frame anew{new_stamps.front(), frame.tokens, std::string(writer.finish())};
-  const RackNumber own = topology_->node(self_).rack_number;
-  if (merge_all(anew.bytes, own, unix_ms_()).refusal != Refusal::kNone) return std::nullopt;
-  return anew;
-}
-
 Stamp RingStore::keep_known(Stamp known, Stamp horizon) {
   FrameLog* log = replica_.log();
   return log == nullptr ? known : log->keep_known(known, horizon);
@@ -430,18 +327,13 @@ void RingStore::follow(const SharedTopology& topology) {
 void RingStore::adapt(bool gains) {
   if (gains) replica_.take_over(unix_ms_());
   const RangeSet ranges = topology_->flushed_ranges(self_);
-  std::vector<RackNumber> near = topology_->holding_racks();
-  std::erase_if(near, [this](RackNumber rack) {
-    return topology_->is_far_rack(rack, self_) || replica_.is_near(make_stamp(0, 0, rack));
-  });
-  if (ranges == replica_.ranges() && near.empty()) return;
+  if (ranges == replica_.ranges()) return;
   replica_.keyspace().lock_all();
   // A start spreads the flushes over all tokens (Replica::restore_flushes()).
   if (!without(ranges, replica_.ranges()).empty() && !is_planted(PlantedFault::kFlushesUnclipped)) {
     (void)replica_.clip_flushes();
   }
   replica_.set_ranges(ranges);
-  replica_.set_near_racks(near);
   replica_.keyspace().unlock_all();
   foreign_.look_again();
 }
@@ -467,6 +359,7 @@ bool RingStore::merge_later() {
 
 // Drops only some slots at a time, so that other work can continue.
 bool RingStore::drop_until(Stamp limit, const SlotSet& spared) {
+  dropped_until_ = std::max(dropped_until_, limit);
   if (dropping_until_ != limit) {
     next_dropped_ = 0;
     slot_drop_.reset();

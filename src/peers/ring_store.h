@@ -65,6 +65,10 @@ class RingStore : public Store {
   [[nodiscard]] Applied apply_state(std::string_view frames) override {
     return has_room(frames) ? merge_all(frames, kNoWriter, unix_ms_()) : kLater;
   }
+  [[nodiscard]] Committed apply_committed(std::string_view frames, Stamp stamp,
+                                          size_t bytes_max) override;
+  [[nodiscard]] std::vector<Frame> split(std::string_view frames, Stamp stamp) override;
+  [[nodiscard]] bool undo(std::string_view frames) override;
   [[nodiscard]] Version version(const RequestKey& key, bool tombstones) override;
   [[nodiscard]] bool export_key(const RequestKey& key, std::string* frames) override;
   [[nodiscard]] Exported export_rest(const RequestKey& key, Stamp since, HistoryPlace* place,
@@ -77,8 +81,6 @@ class RingStore : public Store {
                              Version version) override;
   [[nodiscard]] bool may_await(const RequestKey& key) override;
   [[nodiscard]] Stamp latest(const RequestKey& key) override;
-  [[nodiscard]] bool was_written_lately(const RequestKey& key) override;
-  [[nodiscard]] uint32_t merges(SlotIndex slot) override { return replica_.slot(slot).merges; }
   [[nodiscard]] bool is_cold(const RequestKey& key) override;
   [[nodiscard]] HistoryPlace had_from(NodeIndex node, const RequestKey& key) override;
   [[nodiscard]] bool is_damaged(SlotIndex slot) override;
@@ -96,13 +98,13 @@ class RingStore : public Store {
   [[nodiscard]] size_t tombstone_keys(SlotIndex slot) override;
   uint64_t list(SlotIndex slot, TokenRange range, ListPage page,
                 std::vector<KeyDigest>* keys) override;
+  [[nodiscard]] bool must_await(SlotIndex slot) override { return awaits_slot_ = is_taken(slot); }
   bool prepare_list(SlotIndex slot, bool begins) override;
   void list_same(SlotIndex slot, TokenRange range, bool is_first_page,
                  std::span<const ListedKey> others, std::vector<KeyDigest>* keys) override;
   [[nodiscard]] size_t export_hashes(SlotIndex slot, TokenRange range,
                                      std::span<const uint64_t> hashes, size_t bytes_max,
                                      std::string* part, std::string* frames) override;
-  [[nodiscard]] std::optional<Frame> restamp(const Frame& frame, Stamp stamp) override;
   [[nodiscard]] Stamp watermark() override;
   [[nodiscard]] bool observe(Stamp stamp) override;
   Stamp keep_known(Stamp known, Stamp horizon) override;
@@ -111,6 +113,7 @@ class RingStore : public Store {
   bool drop_until(Stamp limit, const SlotSet& spared) override;
   void follow(const SharedTopology& topology) override;
   void adapt(bool gains) override;
+  void limit_expiry(int64_t unix_ms) override { replica_.keyspace().limit_expiry(unix_ms); }
   [[nodiscard]] bool drop_foreign() override { return foreign_.erase_some(unix_ms_()); }
   [[nodiscard]] bool is_crowded() const override;
   [[nodiscard]] bool may_have_streams() const override {
@@ -169,12 +172,10 @@ class RingStore : public Store {
   [[nodiscard]] Version dead_version(SlotIndex slot, int db, std::string_view name);
   [[nodiscard]] Version listed_version(SlotIndex slot, std::span<const NamedKey> keys);
   [[nodiscard]] std::vector<KeyDigest> flushes_of(TokenRange range) const;
-  [[nodiscard]] bool is_of_another_dc(Stamp stamp) const;
-  // Whether new stamps for a write, which has those from `first` to `last`, might undo later ones.
-  [[nodiscard]] bool may_undo_later(const KeyState& state, const Delta& delta, Stamp first,
-                                    Stamp last) const;
   [[nodiscard]] bool merge_later();
   void ask_for_slots(uint32_t first, Stamp limit);
+  // False: the frame has to wait.
+  [[nodiscard]] bool merge_committed(std::string_view frame, Stamp stamp, Committed* done);
   [[nodiscard]] Refusal read_next(std::string_view frame, RackNumber writer);
   [[nodiscard]] Applied merge_all(std::string_view frames, RackNumber writer, int64_t unix_ms);
   [[nodiscard]] bool needs_taken_slot(std::string_view frames);
@@ -200,6 +201,7 @@ class RingStore : public Store {
   Stamp clock_seen_ = 0;  // By the last watermark().
   Stamp watermark_limit_ = 0;
   Stamp dropping_until_ = 0;  // 0: no drop is in progress.
+  Stamp dropped_until_ = 0;   // The largest limit so far.
   uint32_t next_dropped_ = 0;
   std::optional<SlotDrop> slot_drop_;  // Of that slot, while it waits for values.
   KeyIndexes indexes_{replica_};

@@ -176,6 +176,7 @@ std::vector<KeyDigest> RingStore::flushes_of(TokenRange range) const {
 }
 
 size_t RingStore::tombstone_keys(SlotIndex slot) {
+  if (is_taken(slot)) return 0;
   std::lock_guard lock(replica_.keyspace().slot(slot).lock);
   return replica_.slot(slot).awaiting.size();
 }
@@ -183,7 +184,7 @@ size_t RingStore::tombstone_keys(SlotIndex slot) {
 SlotDigest RingStore::digest(SlotIndex slot, TokenRange range, bool live_only) {
   if (!indexes_.empty()) indexes_.drop_unused(unix_ms_());
   // It is compared again later, like any slot that differs because it is being written.
-  if (live_only && is_taken(slot)) return {.live = unique_version()};
+  if (is_taken(slot)) return {.live = unique_version()};
   const std::lock_guard lock(replica_.keyspace().slot(slot).lock);
   const ReplicaSlot& state = replica_.slot(slot);
   const bool is_whole = range.covers(tokens_of(slot));

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "src/peers/written_frames.h"
 
+#include "ring/consensus/entry_writer.h"
 #include "ring/replication/joined_frames.h"
 
 namespace dyno {
@@ -9,7 +10,9 @@ namespace {
 struct Written {
   JoinedFrames frames;
   JoinedFrames evictions;
-  bool are_apart = false;
+  JoinedFrames logged;
+  EntryWriter entries;
+  bool keeps_logged = false;
   bool is_evicting = false;
 };
 
@@ -29,31 +32,39 @@ void WrittenFrames::follow(const Topology& topology) {
 
 void WrittenFrames::emit(Token token, Stamp stamp, std::string_view frame) {
   Written& mine = written();
-  const uint16_t owner_set =
-      mine.are_apart ? 0 : owner_sets_[slot_of(token)].load(std::memory_order_relaxed);
-  (mine.is_evicting ? mine.evictions : mine.frames).add(owner_set, token, stamp, frame);
+  const bool is_logged = !mine.is_evicting && mine.entries.add(token, stamp, frame);
+  if (is_logged && !mine.keeps_logged) return;
+  JoinedFrames& frames = mine.is_evicting ? mine.evictions : is_logged ? mine.logged : mine.frames;
+  frames.add(owner_sets_[slot_of(token)].load(std::memory_order_relaxed), token, stamp, frame);
 }
 
 void WrittenFrames::emit_everywhere(Stamp stamp, std::string_view frame) {
+  written().entries.add_flush(stamp, frame);
   written().frames.add_everywhere(stamp, frame);
+}
+
+void WrittenFrames::commit(const std::function<void()>& store) {
+  written().entries.commit(store);
+}
+
+void WrittenFrames::InTenures::use(Receipt* receipt, bool keeps_frames) {
+  Written& mine = written();
+  mine.entries.use(receipt);
+  mine.keeps_logged = keeps_frames;
 }
 
 std::vector<Frame> WrittenFrames::take() {
   Written& mine = written();
-  mine.are_apart = false;
-  if (mine.evictions.empty()) return mine.frames.take();
+  if (mine.evictions.empty() && mine.logged.empty()) return mine.frames.take();
   std::vector<Frame> frames = mine.evictions.take();
   for (Frame& frame : frames) frame.is_eviction = true;
   for (Frame& frame : mine.frames.take()) frames.push_back(std::move(frame));
+  for (Frame& frame : mine.logged.take()) frames.emplace_back(std::move(frame)).is_in_log = true;
   return frames;
 }
 
 bool WrittenFrames::empty() {
   return written().frames.empty() && written().evictions.empty();
-}
-
-void WrittenFrames::keep_apart() {
-  written().are_apart = true;
 }
 
 void WrittenFrames::set_evicting(bool is_evicting) {

@@ -1,14 +1,17 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // The writes of this node's commands, on their way from the engine to the ring. Each thread keeps
-// its own; the thread that drives a lane hands them over before the lane sends anything.
+// its own; the thread that drives a lane hands them over before the lane sends anything. Those
+// of a leader's commands go into its logs instead.
 #pragma once
 
 #include <atomic>
 #include <string_view>
 #include <vector>
 
+#include "engine/base/system_clock.h"
 #include "engine/replica/replica.h"
+#include "ring/consensus/held_publications.h"
 #include "ring/core/frame.h"
 #include "ring/core/topology.h"
 
@@ -16,6 +19,27 @@ namespace dyno {
 
 class WrittenFrames final : public FrameSink {
  public:
+  // While it lasts, this thread's commands run in the tenures of the receipt, unless that is null.
+  // What they publish waits in `messages`. `keeps_frames`: take() has their frames all the same.
+  class InTenures {
+   public:
+    InTenures(HeldPublications* messages, Receipt* receipt, bool keeps_frames = false)
+        : is_on_(receipt != nullptr), messages_(messages, receipt, monotonic_us) {
+      if (is_on_) use(receipt, keeps_frames);
+    }
+    ~InTenures() {
+      if (is_on_) use(nullptr, false);
+    }
+    InTenures(const InTenures&) = delete;
+    InTenures& operator=(const InTenures&) = delete;
+
+   private:
+    static void use(Receipt* receipt, bool keeps_frames);
+
+    const bool is_on_;
+    HeldPublications::Scope messages_;
+  };
+
   explicit WrittenFrames(const Topology& topology) { follow(topology); }
 
   // Others may be writing: from epoch 1 on, streams check that joined keys have the same holders.
@@ -23,13 +47,12 @@ class WrittenFrames final : public FrameSink {
 
   void emit(Token token, Stamp stamp, std::string_view frame) override;
   void emit_everywhere(Stamp stamp, std::string_view frame) override;
+  void commit(const std::function<void()>& store) override;
 
-  // The calling thread's frames, joined (ring/replication/joined_frames.h) unless keep_apart() was
-  // called. Evictions come first, in frames of their own.
+  // The calling thread's frames, joined (ring/replication/joined_frames.h). Evictions come first,
+  // in frames of their own.
   [[nodiscard]] static std::vector<Frame> take();
   [[nodiscard]] static bool empty();
-  // Until this thread's next take(), each command's writes stay a frame of their own.
-  static void keep_apart();
   // Whether what this thread writes from now on are evictions.
   static void set_evicting(bool is_evicting);
 

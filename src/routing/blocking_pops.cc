@@ -168,7 +168,7 @@ bool BlockingPops::may_wait_here(const Client& client) const {
   tokens.reserve(waiter.keys.size());
   for (const auto& key : waiter.keys) tokens.push_back(planner_.token_of(key));
   const auto [write, level] = planner_.route_of(client, spec, tokens);
-  return planner_.runs_here(tokens, write, level);
+  return planner_.runs_here(tokens, write, level) && !planner_.rule(level).has_leader();
 }
 
 std::vector<std::string> BlockingPops::rest_of(const Waiter& waiter) {
@@ -181,19 +181,6 @@ std::vector<std::string> BlockingPops::rest_of(const Waiter& waiter) {
   return words;
 }
 
-bool BlockingPops::waits_apart(const Blocking& blocking) const {
-  const Coordinator& coordinator = lane_.coordinator();
-  const RoutedRequest& request = blocking.request;
-  if (spans_owners(blocking)) return true;
-  if (!coordinator.is_quorum(request.level)) return false;
-  // The push that serves it would write a token that it has neither reserved nor shown to the other
-  // lanes (ring/coordinator/write_board.h).
-  if (is_move(*blocking.spec)) return request.keys.front().token != request.keys.back().token;
-  const NodeIndex first = coordinator.origin(request.keys.front().token);
-  return std::ranges::any_of(
-      request.keys, [&](const RequestKey& key) { return coordinator.origin(key.token) != first; });
-}
-
 void BlockingPops::begin_slice(const Client& client, const Blocked& blocked) {
   if (blocked->streams) {
     const Route route = planner_.route_of(client, *blocked->spec, blocked->tokens());
@@ -203,14 +190,14 @@ void BlockingPops::begin_slice(const Client& client, const Blocked& blocked) {
   }
   const bool is_write = (blocked->spec->flags & kWrite) != 0;
   if (is_write) blocked->request.level = planner_.level_of(client, true);
-  if (is_write && waits_apart(*blocked)) {
+  if (is_write && spans_owners(*blocked)) {
     return try_sources(blocked, 0, blocked->sources().size());
   }
   wait_at_owner(blocked);
 }
 
-void BlockingPops::wait_again(const Blocked& blocked) {
-  if (waits_on(*blocked)) begin_slice(*replies_.find_client(blocked->client), blocked);
+void BlockingPops::wait_again(const Blocked& blocked, bool has_looked) {
+  if (waits_on(*blocked, has_looked)) begin_slice(*replies_.find_client(blocked->client), blocked);
 }
 
 bool BlockingPops::sits_out(const Blocked& blocked, std::string_view reply) {
@@ -274,7 +261,7 @@ void BlockingPops::begin_taking(const Blocked& blocked, std::vector<RoutedReques
       blocked->move(Blocking::Phase::kAsking, Blocking::Phase::kDeciding);
       taking_.erase(blocked->client);
       if (race->first_reply == Coordinator::kWithdrawnReply || race->first_reply == kMovedError) {
-        return wait_again(blocked);
+        return wait_again(blocked, /*has_looked=*/false);
       }
       if (!sits_out(blocked, *race->first_reply)) race->then(std::move(*race->first_reply));
     };
@@ -362,7 +349,7 @@ void BlockingPops::read_streams(const Blocked& blocked) {
   if (!lacking.empty()) return learn_ends(blocked, lacking);
   const RoutedRequest& request = blocked->request;
   const Plan plan = planner_.plan_of(blocked->tokens(), request.write, false, request.level);
-  const bool is_apart = plan.kind == Plan::Kind::kRefuse || waits_apart(*blocked);
+  const bool is_apart = plan.kind == Plan::Kind::kRefuse || spans_owners(*blocked);
   is_apart || !blocked->streams->blocks() ? try_streams(blocked) : wait_at_owner(blocked);
 }
 
@@ -439,7 +426,7 @@ void BlockingPops::wait_for_entry(const Blocked& blocked) {
   });
 }
 
-bool BlockingPops::waits_on(Blocking& blocking) {
+bool BlockingPops::waits_on(Blocking& blocking, bool has_looked) {
   Client* client = replies_.find_client(blocking.client);
   if (client != nullptr && (client->has_sent_all || is_closed_)) {
     // As in Redis, it ends without a reply, and the rest of its pipeline does not run.
@@ -451,7 +438,8 @@ bool BlockingPops::waits_on(Blocking& blocking) {
     answer(blocking, "-" + std::string(kUnblocked) + "\r\n");
     return false;
   }
-  if (client == nullptr || client->unblocking || monotonic_us() >= blocking.end_us) {
+  const bool is_over = has_looked && monotonic_us() >= blocking.end_us;
+  if (client == nullptr || client->unblocking || is_over) {
     answer(blocking, blocking.request.facts.protocol == 3 ? "_\r\n" : "*-1\r\n");
     return false;
   }

@@ -5,15 +5,12 @@
 // withdrawn. A slice that finds too few nodes has taken nothing, and is repeated for ring.timeout:
 // a short stall must not fail all idle workers, but those of a node that is cut off must learn it.
 //
-// As a rule a command waits where it would run, and takes there what arrives. At a quorum level
-// only a key's origin may do that: clients that waited at two replicas would both get the same
-// element, and one that waited in an origin's place would keep it from writing. So a command whose
-// keys have several origins tries each source in turn without waiting. In between it waits at a
-// replica of all sources with RING AWAIT, which takes nothing. A command may still wait at another
-// node than the origin, just after a failure: there it takes nothing that the origin has sent, but
-// ends its slice (Waiter::takes_only_local).
+// As a rule a command waits where it would run, and takes there what arrives. At a leader it takes
+// nothing that another node has sent, since that pop would be in no log, but ends its slice
+// (Waiter::takes_only_local).
 //
-// A command whose keys have several owners does the same at any level. A move then takes its
+// A command whose keys have several owners tries each source in turn without waiting. In between it
+// waits at a replica of all sources with RING AWAIT, which takes nothing. A move then takes its
 // element under locks (cross_owner.h).
 //
 // Reads of streams differ in their requests: see stream_read.h.
@@ -39,11 +36,9 @@ class CrossOwner;
 // Network thread only.
 class BlockingPops {
  public:
-  BlockingPops(ClientHome& home, const Lane& lane, const Config& config,
-               const RoutePlanner& planner, ClientReplies& replies, InFlightRequests& in_flight,
-               CrossOwner* cross = nullptr)
+  BlockingPops(ClientHome& home, const Config& config, const RoutePlanner& planner,
+               ClientReplies& replies, InFlightRequests& in_flight, CrossOwner* cross = nullptr)
       : home_(home),
-        lane_(lane),
         config_(config),
         planner_(planner),
         replies_(replies),
@@ -74,11 +69,9 @@ class BlockingPops {
   using Blocked = std::shared_ptr<Blocking>;
 
   void withdraw(std::span<const uint64_t> requests);
-  // Whether it must not take an element as part of the write that brings it.
-  [[nodiscard]] bool waits_apart(const Blocking& blocking) const;
   // Begins a slice, at the level that the client has now.
   void begin_slice(const Client& client, const Blocked& blocked);
-  void wait_again(const Blocked& blocked);
+  void wait_again(const Blocked& blocked, bool has_looked = true);
   // False if the client is to get the reply. Otherwise the command goes on after a pause.
   [[nodiscard]] bool sits_out(const Blocked& blocked, std::string_view reply);
   void wait_at_owner(const Blocked& blocked);
@@ -104,12 +97,12 @@ class BlockingPops {
   void wait_for_entry(const Blocked& blocked);
 
   // False: the client has left, may no longer use the keys, or has waited long enough, and has been
-  // answered.
-  [[nodiscard]] bool waits_on(Blocking& blocking);
+  // answered. Unless its last request `has_looked` at the keys, no time is long enough: a null
+  // would claim that there was nothing to take.
+  [[nodiscard]] bool waits_on(Blocking& blocking, bool has_looked = true);
   void answer(Blocking& blocking, std::string reply);
 
   ClientHome& home_;
-  const Lane& lane_;
   const Config& config_;
   const RoutePlanner& planner_;
   ClientReplies& replies_;

@@ -24,6 +24,12 @@ ReplyPlace ClientReplies::add_barrier(Client& client) {
   return place;
 }
 
+ReplyPlace ClientReplies::add_held(Client& client) {
+  ReplyPlace place = home_.make_place();
+  client.pending.add_held(place);
+  return place;
+}
+
 void ClientReplies::settle(uint64_t client, const ReplyPlace& place, std::string bytes,
                            bool is_counted) {
   DYNO_CHECK(!place->done);

@@ -38,6 +38,21 @@ inline void hold_pipeline(Client& client, size_t until = 0) {
   return Take::kParked;
 }
 
+// Lets a command run here at once, by a local plan at that level. Without tokens it may use any
+// key.
+[[nodiscard]] inline Take run_here(const RoutePlanner& planner, Client& client, Level level,
+                                   std::span<const Token> tokens, bool only_reads) {
+  LedCommand& led = client.led;
+  led.is_on = planner.rule(level).has_leader();
+  if (!led.is_on) return Take::kHere;
+  led.only_reads = only_reads;
+  led.level = level;
+  led.tokens.assign(tokens.begin(), tokens.end());
+  led.receipt.begin(planner.tenures());
+  led.messages = &planner.logs().messages();
+  return Take::kHere;
+}
+
 class ClientReplies {
  public:
   ClientReplies(ClientHome& home, const RoutePlanner& planner) : home_(home), planner_(planner) {}
@@ -46,6 +61,8 @@ class ClientReplies {
   [[nodiscard]] ReplyPlace add_place(Client& client, bool write, std::span<const Token> tokens);
   // A place for no request, to keep the client waiting. It leaves CLIENT REPLY SKIP to the next.
   [[nodiscard]] ReplyPlace add_barrier(Client& client);
+  // For replies of commands that have run here: see held_replies.h.
+  [[nodiscard]] ReplyPlace add_held(Client& client);
   // Once for each place. `is_counted`: an error has already been counted where it occurred.
   void settle(uint64_t client, const ReplyPlace& place, std::string bytes, bool is_counted = false);
   // Answers with an error, given without '-' and line end.

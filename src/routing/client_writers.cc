@@ -59,7 +59,7 @@ bool ClientWriters::is_everywhere(const ClientWriter& writer) const {
   const SharedView view = ring_.view();
   if (!writes_survive(*view, writer)) return false;
   const Topology& topology = lane_.topology();
-  const auto& racks = topology.dcs()[topology.rack(lane_.coordinator().near_rack()).dc_index].racks;
+  const auto& racks = topology.dcs()[topology.rack(lane_.replicas().near_rack()).dc_index].racks;
   return std::ranges::all_of(racks, [&](RackNumber rack) {
     return is_rack_complete(*view, topology.rack(rack), writer.until);
   });

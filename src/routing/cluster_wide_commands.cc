@@ -12,7 +12,6 @@
 #include "engine/types/scan_cursor.h"
 #include "protocol/contains.h"
 #include "protocol/words.h"
-#include "ring/coordinator/quorum.h"
 #include "ring/membership/failure_detector.h"
 #include "src/peers/request_text.h"
 #include "src/routing/keyspace_info.h"
@@ -53,23 +52,30 @@ Take ClusterWideCommands::take_wide(Client& client, Special special, Args args) 
     if (!planner_.may_ask(ring_.self(), /*write=*/true)) {
       return replies_.refuse(client, "CLUSTERDOWN this node serves no slots at present");
     }
-    return catches_up ? catch_up(client, ring_.self(), last) : Take::kHere;
+    return catches_up ? catch_up(client, ring_.self(), last) : read_here(client);
   }
   const NodeSpan rack = rack_to_ask(special);
   const bool is_flush = special == Special::kFlush;
-  if (rack.empty() && (!is_flush || flushers().empty())) return replies_.refuse(client, kNeedsAll);
+  const bool goes_to_leaders = is_flush && planner_.rule_of(client, true).has_leader();
+  if (rack.empty() && !goes_to_leaders && (!is_flush || flushers().empty()))
+    return replies_.refuse(client, kNeedsAll);
   if (catches_up) {
     if (const Take taken = catch_up(client, rack.front(), last); taken != Take::kHere) return taken;
   }
   if (is_all_here(rack) && cursor <= kNodeCursorMask &&
       (!is_flush || planner_.level_of(client, true) == Level::kDcOne)) {
-    return Take::kHere;
+    return is_flush ? Take::kHere : read_here(client);
   }
   Wide wide{client.id, replies_.add_place(client, false, {}), special, {args.begin(), args.end()}};
   is_flush ? flush(client, std::move(wide)) : ask_rack(client, rack, std::move(wide));
   // The rest of the client's pipeline might run here at once, ahead of this node's part.
   hold_pipeline(client);
   return Take::kTaken;
+}
+
+Take ClusterWideCommands::read_here(Client& client) const {
+  return dyno::run_here(planner_, client, planner_.level_of(client, false), {},
+                        /*only_reads=*/true);
 }
 
 // During a change, the keyspace may learn of the switch before this lane does.
@@ -230,6 +236,8 @@ NodeIndex ClusterWideCommands::scanning_node(const Client& client, Args args) co
   const auto node = static_cast<NodeIndex>(*named);
   const Token token = planner_.token_of(args[1]);
   if (planner_.route_of_read(client, {&token, 1}).write) return kNoNode;
+  // Only its leader may be read, which is where the command goes anyway.
+  if (planner_.rule_of(client, false).has_leader()) return kNoNode;
   return topology.owns(node, token) && planner_.may_ask(node, /*write=*/false) ? node : kNoNode;
 }
 
@@ -256,35 +264,24 @@ Take ClusterWideCommands::take_element_scan(Client& client, Args args) {
   return Take::kTaken;
 }
 
-std::string ClusterWideCommands::why_no_quorum(Level level) const {
-  const Topology& topology = planner_.topology();
-  const Quorum none_yet(topology, level, planner_.near_dc());
-  // The fewest owners are left where the range of a node that is away begins.
-  for (NodeIndex node = 0; node < topology.nodes().size(); ++node) {
-    if (planner_.may_ask(node, /*write=*/false)) continue;
-    for (const TokenRange& range : topology.node(node).ranges) {
-      Quorum quorum = none_yet;
-      for (const Topology::Rack& rack : topology.racks()) {
-        if (planner_.may_ask(topology.owner(rack.number, range.first), false))
-          quorum.done(rack.number);
-      }
-      if (!quorum.reached()) return quorum.refusal_of_read(level);
-    }
-  }
-  return "";
-}
-
 Take ClusterWideCommands::catch_up(Client& client, NodeIndex node, std::optional<CatchUp> last) {
   const RackNumber rack = planner_.topology().node(node).rack_number;
   const Level level = planner_.level_of(client, /*write=*/false);
-  if (const std::string why = why_no_quorum(level); !why.empty())
-    return replies_.refuse(client, why);
+  if (std::string refusal = planner_.refusal_for_all(level); !refusal.empty()) {
+    replies_.settle(client.id, replies_.add_place(client, false, {}), std::move(refusal));
+    return Take::kTaken;
+  }
   if (last && !last->is_done) return replies_.refuse(client, kBehind);
   // The rack that it has waited for may have lost a node meanwhile.
   if (last && last->rack == rack) return Take::kHere;
   const ReplyPlace place = replies_.add_barrier(client);
+  // Only its next leader knows what a group has committed.
+  if (planner_.rule(level).has_leader() && planner_.leaders().empty()) {
+    await_leaders(client.id, place, monotonic_us() + config_.ring.timeout_ms * kMicrosPerMs);
+    return park(client);
+  }
   std::vector<NodeIndex> writers = planner_.near_nodes();
-  if (level == Level::kDcEachSafeQuorum) {
+  if (planner_.rule(level).awaits_other_dcs) {
     writers.resize(planner_.topology().nodes().size());
     std::iota(writers.begin(), writers.end(), NodeIndex{0});
   }
@@ -295,6 +292,16 @@ Take ClusterWideCommands::catch_up(Client& client, NodeIndex node, std::optional
                         replies_.settle(id, place, {});
                       });
   return park(client);
+}
+
+void ClusterWideCommands::await_leaders(uint64_t client, const ReplyPlace& place, int64_t end_us) {
+  waits_.alarms().set(monotonic_us() + kMovePauseUs, [=, this] {
+    if (Client* found = replies_.find_client(client); found && planner_.leaders().empty()) {
+      if (monotonic_us() < end_us) return await_leaders(client, place, end_us);
+      found->catch_up = {0, false};
+    }
+    replies_.settle(client, place, {});
+  });
 }
 
 std::vector<NodeIndex> ClusterWideCommands::flushers() const {
@@ -318,6 +325,14 @@ std::vector<NodeIndex> ClusterWideCommands::flushers() const {
 }
 
 void ClusterWideCommands::flush(const Client& client, Wide wide) {
+  if (planner_.rule_of(client, true).has_leader()) {
+    const std::vector<NodeIndex> leaders = planner_.leaders();
+    if (!leaders.empty()) return flush_in_order(client, wide, leaders);
+    const bool has_quorums = planner_.refusal_for_all(Level::kDcQuorum).empty();
+    if (has_quorums && repeats(wide, {}, {std::string(kMovedError)})) return;
+    return replies_.settle(client.id, wide.place,
+                           refusal_without_quorum(Level::kDcQuorum, true, 0, 0));
+  }
   const NodeSpan rack = rack_to_ask(Special::kFlush);
   if (!rack.empty() && planner_.level_of(client, true) == Level::kDcOne &&
       planner_.topology().phase() == ChangePhase::kStable) {

@@ -9,12 +9,13 @@
 // A read at a quorum level still asks one rack, but first waits until that has *caught up*: it has
 // applied all that the nodes of the data center had written when the command came. A scan does so
 // when it begins, since it promises nothing about keys that are written later. It fails if some
-// keys have no quorum. A read at DC_PRIMARY catches up too, unless this node runs all requests.
+// keys have no quorum. A read at DC_PRIMARY catches up too. Neither does if this node runs all
+// requests.
 //
 // A flush above DC_ONE waits until the racks that are up have all earlier writes of the data
 // center, and its reply until they have the flush. So it comes after every acknowledged write and
-// before every later one, whatever the clocks say. It runs in this rack only: a copy for another
-// could be held up, and run after later writes.
+// before every later one, whatever the clocks say. It runs at the leaders, or else in this
+// rack only: a copy for another could be held up, and run after later writes.
 //
 // If a node of this rack is away, its replicas in another rack flush in its place, and the flush
 // waits like that at any level. The node gets the flush as it gets any write.
@@ -73,6 +74,7 @@ class ClusterWideCommands {
   // This rack, or for a read another one of the data center, whose nodes all serve; empty: none.
   [[nodiscard]] NodeSpan rack_to_ask(Special special, NodeSpan away = {}) const;
   // The command may run here, as on a node without a ring.
+  [[nodiscard]] Take read_here(Client& client) const;
   [[nodiscard]] bool is_all_here(NodeSpan rack) const;
   void ask_rack(const Client& client, NodeSpan rack, Wide wide);
   // `refusal` is the reply if there is none.
@@ -86,11 +88,11 @@ class ClusterWideCommands {
   // The node that goes on with a cursor of the ring; kNoNode: none can.
   [[nodiscard]] NodeIndex node_of_cursor(NodeSpan rack, uint64_t cursor) const;
 
-  // Why a read of all keys at this level must fail, since some have no quorum; empty if all have.
-  [[nodiscard]] std::string why_no_quorum(Level level) const;
   // kHere: the rack of `node` has caught up for the client's request. Otherwise the request is
   // refused, or taken again later.
   [[nodiscard]] Take catch_up(Client& client, NodeIndex node, std::optional<CatchUp> last);
+  // Settles the barrier when all groups have leaders, or else at `end_us`.
+  void await_leaders(uint64_t client, const ReplyPlace& place, int64_t end_us);
   void flush(const Client& client, Wide wide);
   // The nodes of this rack that run writes, and replicas of the others; empty if there are too few.
   [[nodiscard]] std::vector<NodeIndex> flushers() const;

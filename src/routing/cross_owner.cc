@@ -74,25 +74,12 @@ CrossOwner::~CrossOwner() = default;
 
 // --- What needs locks ---------------------------------------------------------------------------
 
-bool CrossOwner::locks_origins() const {
-  return planner_.has_divided_rack() || locks_.was_used_lately();
-}
-
-Route CrossOwner::route_of(const Client& client, Route usual, std::span<const Token> tokens) const {
-  const bool stays = usual.write || !planner_.is_quorum(usual.level) || !has_several(tokens) ||
-                     tokens.size() > Coordinator::kCompareKeysMax ||
-                     !planner_.may_read_as_write(client) || !locks_origins();
-  return stays ? usual : Route{true, stronger(usual.level, planner_.level_of(client, true))};
-}
-
 bool CrossOwner::spans_owners(std::span<const Token> tokens, Route route) const {
   if (!has_several(tokens)) return false;
   const auto runner = [&](Token token) { return host_.runner_of(token, route.level); };
-  if (std::ranges::adjacent_find(tokens, std::not_equal_to(), runner) != tokens.end()) {
-    if (route.write && planner_.is_quorum(route.level) && locks_origins()) return true;
-  } else if (route.level != Level::kDcOne && runner(tokens.front()) != kNoNode) {
-    return false;
-  }
+  const bool has_one =
+      std::ranges::adjacent_find(tokens, std::not_equal_to(), runner) == tokens.end();
+  if (has_one && route.level != Level::kDcOne && runner(tokens.front()) != kNoNode) return false;
   return planner_.plan_of(tokens, route.write, false, route.level).kind == Plan::Kind::kRefuse;
 }
 
@@ -116,8 +103,7 @@ bool CrossOwner::may_leave_owner(const Client& client, const CommandSpec& spec, 
   if (special == Special::kSort) return spec.locks_all(args);
   // Clients of Redis Cluster ask each node for the keys that it shows.
   if (config_.ring.redis_cluster) return false;
-  return is_of_whole_database(special) &&
-         (special != Special::kFlush || !planner_.needs_quorum(client, true));
+  return is_of_whole_database(special);
 }
 
 bool CrossOwner::needs_steps(const QueuedCommand& command) const {
@@ -145,7 +131,6 @@ CrossOwner::Job& CrossOwner::add_job(const Client& client, RoutedRequest request
   job.then = std::move(then);
   job.permissions = client.permissions;
   job.transaction = std::make_shared<Transaction>(host_, job.request.level, client.id);
-  locks_.note_use();
   return job;
 }
 

@@ -6,10 +6,6 @@
 //   prepared   each owner gets its share with the request for the locks (prepared_commands.h). That
 //              takes two round trips, or one if nothing is written.
 //   by steps   a worker thread runs them here, one call after another (step_program.h).
-//
-// At a quorum level, a key is locked at its origin, so keys with several origins count as having
-// several owners. Where each rack is one node, that holds only while scripts with undeclared keys
-// make use of locks: otherwise one node stands in for the other origins.
 #pragma once
 
 #include <cstdint>
@@ -40,10 +36,7 @@ class CrossOwner {
   [[nodiscard]] bool is_enabled() const {
     return !config_.ring.refuses_cross_slot && !config_.ring.redirect && locks_.is_everywhere();
   }
-  // The next three REQUIRE is_enabled().
-  // A quorum read of several keys goes where their locks are.
-  [[nodiscard]] Route route_of(const Client& client, Route usual,
-                               std::span<const Token> tokens) const;
+  // The next two REQUIRE is_enabled().
   // Whether a request on these keys needs locks.
   [[nodiscard]] bool spans_owners(std::span<const Token> tokens, Route route) const;
   // Whether the command may use keys that it does not name, and could not do so at one owner.
@@ -65,7 +58,6 @@ class CrossOwner {
  private:
   struct Job;
 
-  [[nodiscard]] bool locks_origins() const;
   [[nodiscard]] bool is_tagged(const CommandSpec& spec, Args args) const;
   [[nodiscard]] bool needs_steps(const QueuedCommand& command) const;
   [[nodiscard]] bool needs_turn(const QueuedCommand& command) const;

@@ -68,8 +68,8 @@ uint64_t InFlightRequests::begin(Receiver&& receiver, RoutedRequest&& request) {
   unanswered.level = request.level;
   unanswered.write = request.write;
   unanswered.kind = request.kind;
-  // Other racks would send the state of a key as often as it is named.
-  if (request.keys.size() > 1 && lane_.coordinator().is_quorum(request.level)) {
+  // Other data centers would send the state of a key as often as it is named.
+  if (request.keys.size() > 1 && lane_.replicas().rule(request.level).awaits_other_dcs) {
     name_once(&request.keys);
   }
   Request sent;

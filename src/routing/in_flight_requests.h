@@ -79,6 +79,7 @@ class InFlightRequests {
     return pending_bytes() > config_.ring.pending_bytes_max.load();
   }
   [[nodiscard]] const RequestTimes& times() const { return times_; }
+  [[nodiscard]] RequestTimes& times() { return times_; }
 
  private:
   struct Step {

@@ -36,6 +36,12 @@ class LaneTransactions final : public TransactionHost {
   [[nodiscard]] NodeIndex runner_of(Token token, Level level) const override {
     return lane_.coordinator().runner_of(token, level);
   }
+  [[nodiscard]] bool has_one_runner(Level level) const override {
+    return lane_.replicas().rule(level).has_one_runner();
+  }
+  [[nodiscard]] bool has_leader(Level level) const override {
+    return lane_.replicas().rule(level).has_leader();
+  }
   [[nodiscard]] const Topology& topology() const override { return lane_.topology(); }
   void send(Sent sent, std::function<void(std::string)> then) override {
     in_flight_.send(std::move(sent.request), sent.writer, std::move(then));

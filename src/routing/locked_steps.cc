@@ -143,10 +143,8 @@ std::string LockedSteps::run_keyless(const CommandSpec& spec, const StepWords& w
 
 LockedSteps::Nodes LockedSteps::find_nodes() const {
   const Topology& topology = context_.planner.topology();
-  const bool is_quorum = context_.planner.is_quorum(level_);
   std::set<NodeIndex> runners;
   for (const NodeIndex node : context_.planner.near_nodes()) {
-    if (is_quorum && context_.planner.may_ask(node, /*write=*/true)) runners.insert(node);
     for (const TokenRange& range : topology.node(node).ranges) {
       runners.insert(context_.host.runner_of(range.first, level_));
     }

@@ -6,6 +6,7 @@ dyno_routing_sources = files(
   'composed_commands.cc',
   'copied_keys.cc',
   'cross_owner.cc',
+  'held_replies.cc',
   'in_flight_requests.cc',
   'keyspace_info.cc',
   'lane_transactions.cc',

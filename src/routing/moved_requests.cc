@@ -141,7 +141,7 @@ void MovedRequests::begin_on_several(const Job& job, const Command& command,
   RoutedRequest request = job.blank();
   command.add_to(&request);
   const bool is_unlocked = request.level == Level::kDcOne || !uses_locks() ||
-                           (!request.write && planner_.is_quorum(request.level));
+                           (!request.write && planner_.rule(request.level).awaits_other_dcs);
   if (is_unlocked && ScatterGather::may_scatter(*command.spec)) {
     const Plan plan = planner_.plan_of(command.tokens, request.write, true, request.level);
     if (plan.kind == Plan::Kind::kScatter) return scatter(job, command, plan, std::move(then));

@@ -27,17 +27,21 @@ constexpr size_t kSafeKeysMax = Coordinator::kCompareKeysMax / kFollowedMembersM
 void RequestBatcher::find_companions(const Client& client, Member* member) const {
   const CommandSpec& spec = *member->spec;
   if (may_block(spec, member->args)) return;
-  const bool is_safe_read = !member->write && is_safe(member->level);
-  const bool is_chained =
-      client.pending.is_chained() && (is_safe_read ? member->tokens.size() <= kSafeKeysMax
-                                                   : !planner_.needs_quorum(client, true) &&
-                                                         !planner_.needs_quorum(client, false));
+  const bool is_safe_read = !member->write && planner_.rule(member->level).awaits_other_dcs;
+  const auto may_mix = [&] {
+    if (planner_.level_of(client, true) == planner_.level_of(client, false)) {
+      return !planner_.rule_of(client, true).awaits_other_dcs;
+    }
+    return !planner_.needs_quorum(client, true) && !planner_.needs_quorum(client, false);
+  };
+  const bool is_chained = client.pending.is_chained() &&
+                          (is_safe_read ? member->tokens.size() <= kSafeKeysMax : may_mix());
   const bool is_plain = member->tokens.size() == 1 && (spec.flags & kRunsScript) == 0 &&
                         member->bytes.starts_with('*') && member->bytes.size() <= kMemberBytesMax &&
                         !may_change_db(spec);
   if (!is_chained && (!is_plain || is_safe_read)) return;
   const auto companions_of = [&](Token token) {
-    return lane_.companions(token, member->write, member->level);
+    return lane_.replicas().companions(token, member->level);
   };
   const uint32_t companions = companions_of(member->tokens.front());
   for (Token token : member->tokens.subspan(1)) {

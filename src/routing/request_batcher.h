@@ -1,16 +1,17 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Groups requests that go to the same nodes. Requests of a turn's clients on single keys with the
-// same owners everywhere become one request on several keys. It is forwarded, compared and
-// acknowledged once; these steps cost several times as much as the commands themselves. Clients
+// same owners everywhere become one request on several keys. It is forwarded and
+// answered once; these steps cost several times as much as the commands themselves. Clients
 // notice the grouping only when the request fails: all of them get the error.
 //
 // The commands of a group run in their order. So a write may follow its client's earlier write of
-// the same key or hash tag in one group, instead of waiting for its quorum.
+// the same key or hash tag in one group, instead of waiting for its reply.
 //
-// Where no quorum is involved, a chain of one client's requests (pending_replies.h) has groups of
-// its own. These take reads and writes alike, and also scripts, several keys and larger requests.
-// Reads at a safe level go only in the groups of chains: one key that changes holds up all others.
+// A chain of one client's requests (pending_replies.h) has groups of its own, if its reads and
+// writes have the same level, or need no quorum. These take reads and writes alike, and also
+// scripts, several keys and larger requests. Reads that ask other data centers go only in the
+// groups of chains.
 #pragma once
 
 #include <cstdint>

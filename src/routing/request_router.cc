@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "src/routing/request_router.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "engine/execution/permissions.h"
@@ -21,6 +22,12 @@ bool has_get_option(Args args) {
     if (is_word(args[i], "STORE") || is_word(args[i], "BY")) ++i;
   }
   return false;
+}
+
+// Inline, large writes could fill the log until each of them is committed too late.
+bool has_to_queue(const Tenures& tenures, std::string_view request) {
+  return request.size() >= WriteWindowLimits().large_bytes &&
+         std::ranges::any_of(tenures.all, &Tenure::has_backlog);
 }
 
 }  // namespace
@@ -60,8 +67,10 @@ Take RequestRouter::take_sort(Client& client, const KeyedCommand& command) {
 
 Take RequestRouter::take_keyless_script(Client& client, const KeyedCommand& command) {
   if (may_leave_owner(client, command)) return take_with_any_locks(client, command);
-  if (client.script_reach != ScriptReach::kNone) return Take::kHere;
   const bool write = (command.spec.flags & kWrite) != 0;
+  if (client.script_reach != ScriptReach::kNone) {
+    return run_here(planner_, client, planner_.level_of(client, write), {}, !write);
+  }
   const std::optional<RequestKey> key = planner_.key_for_scripts(client, write);
   if (!key) return Take::kHere;
   hold_pipeline(client);
@@ -71,13 +80,14 @@ Take RequestRouter::take_keyless_script(Client& client, const KeyedCommand& comm
 }
 
 Take RequestRouter::take_on_any_key(Client& client, const KeyedCommand& command) {
-  if (!client.pending.empty()) return park(client);
-  const Take taken = take_on_named_keys(client, command);
+  if (client.pending.has_requests()) return park(client);
+  const Take taken = take_on_named_keys(client, command, /*may_use_any=*/true);
   if (taken == Take::kTaken) hold_pipeline(client);
   return taken;
 }
 
-Take RequestRouter::take_on_named_keys(Client& client, const KeyedCommand& command) {
+Take RequestRouter::take_on_named_keys(Client& client, const KeyedCommand& command,
+                                       bool may_use_any) {
   const CommandSpec& spec = command.spec;
   const Args args = command.args;
   const std::vector<int>& indexes = command.indexes;
@@ -91,25 +101,27 @@ Take RequestRouter::take_on_named_keys(Client& client, const KeyedCommand& comma
   // A command that will fail as a whole runs here, too, since its parts might succeed.
   if (lacks_last_value(spec, args)) return Take::kHere;
   planner_.note_streams(client, spec, tokens);
-  Route route = planner_.route_of(client, spec, tokens);
-  bool needs_locks = tokens.size() > 1 && uses_locks() && !stays_unlocked(command, route);
-  if (needs_locks) {
-    route = cross_->route_of(client, route, tokens);
-    // A read that cannot go where writes run gains nothing by locks.
-    needs_locks =
-        cross_->spans_owners(tokens, route) &&
-        (route.write || !planner_.is_quorum(route.level) ||
-         !(ScatterGather::may_scatter(spec) || ScatterGather::may_gather(spec, args, indexes)));
-  }
+  const Route route = planner_.route_of(client, spec, tokens);
+  const LevelRule& rule = planner_.rule(route.level);
+  // A read that cannot go where writes run gains nothing by locks.
+  const bool needs_locks =
+      tokens.size() > 1 && uses_locks() && !stays_unlocked(command, route) &&
+      cross_->spans_owners(tokens, route) &&
+      (route.write || !rule.awaits_other_dcs ||
+       !(ScatterGather::may_scatter(spec) || ScatterGather::may_gather(spec, args, indexes)));
   const auto [write, level] = route;
   Plan plan = needs_locks
                   ? Plan{}
                   : planner_.plan_of(tokens, write, ScatterGather::may_scatter(spec), level);
+  if (plan.kind == Plan::Kind::kLocal && rule.has_leader() &&
+      (may_block(spec, args) || (write && has_to_queue(*planner_.tenures(), command.bytes)))) {
+    plan.kind = Plan::Kind::kBegin;
+  }
   if (client.pending.size() >= kPendingMax) return park(client, kPendingMax / 2);
   RequestBatcher::Member member{0, 0, write, level, &spec, args, indexes, tokens, command.bytes};
   if (plan.kind == Plan::Kind::kBegin) batcher_.find_companions(client, &member);
   PendingReplies::Meeting meeting = batcher_.meeting_of(client, member);
-  if (meeting == PendingReplies::Meeting::kElsewhere && !write && needs_one_replica(level)) {
+  if (meeting == PendingReplies::Meeting::kElsewhere && !write && !rule.awaits_other_dcs) {
     // As a write, a read can go in the group of the write before it.
     member.write = true;
     meeting = batcher_.meeting_of(client, member);
@@ -127,7 +139,8 @@ Take RequestRouter::take_on_named_keys(Client& client, const KeyedCommand& comma
       client.pending.has_any(tokens)) {
     batcher_.begin_groups();
   } else if (is_local) {
-    return Take::kHere;
+    return run_here(planner_, client, level, may_use_any ? std::span<const Token>() : tokens,
+                    is_read_only(spec));
   }
   if (needs_locks) {
     return (spec.flags & kRunsScript) != 0 ? take_with_any_locks(client, command)
@@ -195,7 +208,8 @@ Take RequestRouter::take_with_any_locks(Client& client, const KeyedCommand& comm
     tokens.push_back(planner_.token_of(command.args[static_cast<size_t>(at)]));
   }
   Route route = planner_.route_of(client, command.spec, tokens);
-  if (planner_.is_quorum(route.level) && planner_.may_read_as_write(client) && !route.write) {
+  if (planner_.rule(route.level).is_quorum() && planner_.may_read_as_write(client) &&
+      !route.write) {
     route.level = stronger(route.level, planner_.level_of(client, true));
   }
   hold_pipeline(client);

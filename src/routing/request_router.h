@@ -5,7 +5,7 @@
 // or gathered (scatter_gather.h).
 //
 // A pipeline continues meanwhile, except where order could show. A request for a key of a pending
-// one waits, unless both go in one group, or only read at a level that is not safe. Blocking
+// one waits, unless both go in one group, or only read in this data center. Blocking
 // commands wait until nothing is pending. So do commands that may use keys which they do not name:
 // scripts, and SORT with patterns.
 #pragma once
@@ -54,7 +54,8 @@ class RequestRouter {
  private:
   // For a command that may use keys which it does not name: nothing else is pending meanwhile.
   [[nodiscard]] Take take_on_any_key(Client& client, const KeyedCommand& command);
-  [[nodiscard]] Take take_on_named_keys(Client& client, const KeyedCommand& command);
+  [[nodiscard]] Take take_on_named_keys(Client& client, const KeyedCommand& command,
+                                        bool may_use_any = false);
   // No one node can run the command, for the reason that `refusal` gives.
   [[nodiscard]] Take take_without_owner(Client& client, const KeyedCommand& command,
                                         std::span<const Token> tokens, Route route,

@@ -22,13 +22,14 @@ RingGate::RingGate(const RingState& ring, Replica& replica, Executor& executor,
       writers_(ring, lane, replica.clock()),
       replies_(home, planner_),
       in_flight_(lane, config, replies_, writers_),
+      held_(lane, config, replies_, in_flight_),
       cross_(locks == nullptr
                  ? nullptr
                  : std::make_unique<CrossOwner>(ring, lane, home, executor, config, *locks,
                                                 specials_, planner_, in_flight_)),
       moved_(home, executor.commands(), planner_, in_flight_, cross_.get()),
       batcher_(lane, planner_, replies_, in_flight_),
-      pops_(home, lane, config, planner_, replies_, in_flight_, cross_.get()),
+      pops_(home, config, planner_, replies_, in_flight_, cross_.get()),
       scatter_gather_(home, executor, config, planner_, replies_, in_flight_),
       router_(planner_, replies_, in_flight_, batcher_, pops_, scatter_gather_, cross_.get()),
       transactions_(ring, executor, replica, specials_, planner_, replies_, in_flight_,
@@ -41,6 +42,7 @@ RingGate::RingGate(const RingState& ring, Replica& replica, Executor& executor,
 RingGate::~RingGate() = default;
 
 Take RingGate::take(Client& client, Args args, std::string_view bytes, const KeyHash* hash) {
+  client.led.is_on = false;
   if (is_closed_) [[unlikely]]
     return park(client);
   const CommandSpec* spec = executor_.commands().find(args);
@@ -92,7 +94,9 @@ Take RingGate::take(Client& client, Args args, std::string_view bytes, const Key
   }
   const KeyedCommand command{*spec, args, indexes_, bytes, hash};
   if (special == Special::kNone && !indexes_.empty()) return router_.take(client, command);
-  if (!client.pending.empty()) return park(client);
+  const bool may_follow_held = special == Special::kExec || spec->name == "MULTI";
+  if (may_follow_held ? client.pending.has_requests() : !client.pending.empty())
+    return park(client);
   if (special != Special::kNone) return take_special(client, special, command);
   return runs_script ? router_.take_keyless_script(client, command) : Take::kHere;
 }
@@ -164,7 +168,7 @@ void RingGate::look_at_waits() {
 }
 
 int64_t RingGate::next_look_us() const {
-  return std::min({pops_.alarms().next_us(), waits_.alarms().next_us(),
+  return std::min({pops_.alarms().next_us(), waits_.alarms().next_us(), held_.next_deadline_us(),
                    cross_ ? cross_->timers().next_look_us() : kNever});
 }
 
@@ -173,7 +177,7 @@ uint64_t RingGate::lock_epoch() const {
 }
 
 bool RingGate::is_closed() const {
-  return is_closed_ && (!cross_ || cross_->is_idle());
+  return is_closed_ && held_.empty() && (!cross_ || cross_->is_idle());
 }
 
 void RingGate::close() {
@@ -185,7 +189,7 @@ bool RingGate::serves_reads() const {
 }
 
 bool RingGate::follows_primary(const Client& client, std::string_view key) const {
-  return planner_.level_of(client, /*write=*/false) == Level::kDcPrimary &&
+  return planner_.rule_of(client, /*write=*/false).has_one_runner() &&
          planner_.topology().owns(ring_.self(), planner_.token_of(key)) && serves_reads();
 }
 

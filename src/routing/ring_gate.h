@@ -12,7 +12,8 @@
 //   ReplicaWaits         WAIT and WAITAOF
 //   ClusterWideCommands  commands over all keys or all nodes, and cursors
 //
-// They ask the RoutePlanner where a request runs, begin it through InFlightRequests, and put its
+// HeldReplies has those of the commands that run here at a leader. The other parts
+// ask the RoutePlanner where a request runs, begin it through InFlightRequests, and put its
 // reply in its place through ClientReplies. MovedRequests takes those whose keys move apart.
 //
 // Commands without keys and transactions wait until nothing of their client is pending. A pipeline
@@ -30,6 +31,7 @@
 
 #include "src/peers/lane_host.h"
 #include "src/routing/cluster_wide_commands.h"
+#include "src/routing/held_replies.h"
 #include "src/routing/moved_requests.h"
 #include "src/routing/request_router.h"
 #include "src/routing/transaction_router.h"
@@ -51,6 +53,9 @@ class RingGate final : public LaneGate {
   // `bytes` is the request as it was sent; `hash` is the hash of args[1], or null.
   [[nodiscard]] Take take(Client& client, Args args, std::string_view bytes, const KeyHash* hash);
 
+  // See HeldReplies::hold().
+  [[nodiscard]] bool hold_reply(Client& client) { return held_.hold(client); }
+
   // Whether the blocking command that a client waits in would still run here.
   [[nodiscard]] bool may_wait_here(const Client& client) const {
     return pops_.may_wait_here(client);
@@ -66,7 +71,7 @@ class RingGate final : public LaneGate {
   }
   [[nodiscard]] bool serves_reads() const;
   [[nodiscard]] bool owns_all() const { return planner_.topology().owns_all(ring_.self()); }
-  // Whether the client reads the key at its primary, and every change that follows comes here too.
+  // Whether the client reads the key at its runner, and every change that follows comes here too.
   [[nodiscard]] bool follows_primary(const Client& client, std::string_view key) const;
 
   // See Session::awaits_lock.
@@ -77,7 +82,10 @@ class RingGate final : public LaneGate {
   void answer(Outbox::Answer& answer, int64_t now_us) override {
     in_flight_.answer(answer, now_us);
   }
-  void flush_answered() override { replies_.flush(); }
+  void flush_answered() override {
+    held_.release();
+    replies_.flush();
+  }
   void look_at_waits() override;
   [[nodiscard]] int64_t next_look_us() const override;
   void close() override;
@@ -100,6 +108,7 @@ class RingGate final : public LaneGate {
   const ClientWriters writers_;
   ClientReplies replies_;
   InFlightRequests in_flight_;
+  HeldReplies held_;
   std::unique_ptr<CrossOwner> cross_;  // May be null.
   MovedRequests moved_;
   RequestBatcher batcher_;

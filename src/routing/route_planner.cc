@@ -25,6 +25,7 @@ RoutePlanner::RoutePlanner(const RingState& ring, const Lane& lane, const Keyspa
                            const SharedLevels& levels)
     : ring_(ring),
       lane_(lane),
+      replicas_(lane.replicas()),
       keyspace_(keyspace),
       levels_(levels),
       topology_(lane.topology()),
@@ -35,7 +36,7 @@ RoutePlanner::RoutePlanner(const RingState& ring, const Lane& lane, const Keyspa
 // asks nobody.
 bool RoutePlanner::may_read_as_write(const Client& client) const {
   return !needs_quorum(client, false) ||
-         (needs_quorum(client, true) && level_of(client, false) != Level::kDcEachSafeQuorum);
+         (needs_quorum(client, true) && !rule_of(client, false).awaits_other_dcs);
 }
 
 // A stream is read where it is written: another rack may have an entry before the one it follows.
@@ -43,9 +44,7 @@ Route RoutePlanner::route_of_stream(const Client& client, const CommandSpec& spe
                                     std::span<const Token> tokens) const {
   const Level write = level_of(client, true);
   if ((spec.flags & kWrite) != 0) return {true, level_for_streams(client, write)};
-  if (is_quorum(write) && may_read_as_write(client)) {
-    return {true, stronger(level_of(client, false), write)};
-  }
+  if (rule(write).is_quorum()) return {false, stronger(level_of(client, false), write)};
   const Route read = route_of_read(client, tokens);
   return {read.write, level_for_streams(client, read.level)};
 }
@@ -53,7 +52,7 @@ Route RoutePlanner::route_of_stream(const Client& client, const CommandSpec& spe
 Level RoutePlanner::level_for_streams(const Client& client, Level usual) const {
   const bool watches = !client.watched.empty() || !client.remote_watches.empty();
   if (usual != Level::kDcOne || watches || needs_quorum(client, true)) return usual;
-  return lane_.coordinator().in_force(Level::kDcPrimary);
+  return replicas_.in_force(Level::kDcPrimary);
 }
 
 // A read must not be older than the watched version, so it runs where the transaction will. Those
@@ -98,12 +97,32 @@ bool RoutePlanner::has_near_owner(std::span<const Token> tokens) const {
 }
 
 bool RoutePlanner::is_too_much_to_compare(const Plan& plan, size_t keys, Level level) const {
-  return lane_.coordinator().is_quorum(level) &&
-         largest_part(plan, keys) > Coordinator::kCompareKeysMax;
+  return rule(level).awaits_other_dcs && largest_part(plan, keys) > Coordinator::kCompareKeysMax;
 }
 
-bool RoutePlanner::is_sole_primary() const {
-  return lane_.coordinator().sole_primary() == self_ && lane_.coordinator().is_primary_of_own();
+bool RoutePlanner::is_sole_runner(bool write, Level level) const {
+  constexpr Token kAny = 0;
+  return replicas_.sole_runner(level) == self_ && !replicas_.view().awaits_handoff &&
+         (rule(level).has_leader() || replicas_.view().is_primary_of_own) &&
+         runs_here({&kAny, 1}, write, level);
+}
+
+std::vector<NodeIndex> RoutePlanner::leaders() const {
+  std::vector<NodeIndex> nodes;
+  for (const Group& group : replicas_.view().leaders->groups->all()) {
+    if (group.dc != replicas_.dc()) continue;
+    const NodeIndex node =
+        replicas_.runner_of({&group.ranges.front().first, 1}, Level::kDcQuorum).node;
+    if (node == kNoNode) return {};
+    if (!contains(nodes, node)) nodes.push_back(node);
+  }
+  return nodes;
+}
+
+bool RoutePlanner::has_one_place(const Client& client) const {
+  const LevelRule& read = rule_of(client, false);
+  const LevelRule& write = rule_of(client, true);
+  return read.place == write.place && !read.awaits_other_dcs && !write.awaits_other_dcs;
 }
 
 SessionFacts RoutePlanner::facts_of(const Client& client) const {
@@ -120,19 +139,23 @@ ScriptReach RoutePlanner::script_reach(const Client& client, bool write) const {
   // If the rack has one node, whatever may run here on one key may do so on all.
   constexpr Token kAny = 0;
   const Level level = level_of(client, write);
-  const bool is_free =
-      has_all_keys() && !needs_quorum(client, true) && !needs_quorum(client, false) &&
-      (level == Level::kDcPrimary ? is_sole_primary() : runs_here({&kAny, 1}, write, level));
+  const bool is_free = has_all_keys() && may_reach_keys(client) &&
+                       (rule(level).has_one_runner() ? is_sole_runner(write, level)
+                                                     : runs_here({&kAny, 1}, write, level));
   return is_free ? ScriptReach::kKeys : ScriptReach::kNone;
 }
 
+bool RoutePlanner::may_reach_keys(const Client& client) const {
+  return has_one_place(client) || (!needs_quorum(client, true) && !needs_quorum(client, false));
+}
+
 bool RoutePlanner::scripts_reach_keys(const Client& client) const {
-  if (needs_quorum(client, true) || needs_quorum(client, false)) return false;
+  if (!may_reach_keys(client)) return false;
   if (!has_divided_rack()) return true;
-  const NodeIndex primary = lane_.coordinator().sole_primary();
-  return level_of(client, true) == Level::kDcPrimary &&
-         level_of(client, false) == Level::kDcPrimary && primary != kNoNode &&
-         !divided().racks.contains(topology_.node(primary).rack_number);
+  const Level level = level_of(client, true);
+  if (!has_one_place(client) || !rule(level).has_one_runner()) return false;
+  const NodeIndex runner = replicas_.sole_runner(level);
+  return runner != kNoNode && !divided().racks.contains(topology_.node(runner).rack_number);
 }
 
 std::optional<RequestKey> RoutePlanner::key_for_scripts(const Client& client, bool write) const {
@@ -153,9 +176,7 @@ void RoutePlanner::address(NodeIndex node, const Client& client, RoutedRequest* 
   const std::string probe = ring_.probe_of(node);
   request->keys.push_back({static_cast<DatabaseIndex>(client.db), probe, token_of(probe)});
   request->facts.only_node = node;
-  // A flush cannot get a new stamp, which a write at the safe levels may need.
-  if (request->write && !needs_one_replica(level_of(client, true)))
-    request->level = Level::kDcQuorum;
+  if (request->write && needs_quorum(client, true)) request->level = level_of(client, true);
 }
 
 RoutedRequest RoutePlanner::request_for(NodeIndex node, const Client& client, Args args,

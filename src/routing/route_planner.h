@@ -33,7 +33,7 @@ class RoutePlanner {
  public:
   // The error for a read that is_too_much_to_compare().
   static constexpr std::string_view kTooManyKeys =
-      "ERR a read at a quorum level takes at most 65536 keys of one owner";
+      "ERR a read at DC_EACH_SAFE_QUORUM takes at most 65536 keys of one owner";
 
   RoutePlanner(const RingState& ring, const Lane& lane, const Keyspace& keyspace,
                const SharedLevels& levels);
@@ -41,18 +41,24 @@ class RoutePlanner {
   // Levels.
   [[nodiscard]] Level level_of(const Client& client, bool write) const {
     const std::optional<Level>& own = write ? client.write_level : client.read_level;
-    return lane_.coordinator().in_force(own.value_or((write ? levels_.write : levels_.read).get()));
+    const SharedLevel& shared = write ? levels_.write : levels_.read;
+    if (!own && !shared.is_chosen()) return replicas_.default_level(shared.former());
+    return replicas_.in_force(own.value_or(shared.get()));
   }
-  // Whether requests at this level involve other racks.
-  [[nodiscard]] bool is_quorum(Level level) const { return lane_.coordinator().is_quorum(level); }
-  // Whether the client's reads, or its writes, wait for other racks.
+  [[nodiscard]] const LevelRule& rule(Level level) const { return replicas_.rule(level); }
+  // Of the client's reads, or of its writes.
+  [[nodiscard]] const LevelRule& rule_of(const Client& client, bool write) const {
+    return rule(level_of(client, write));
+  }
   [[nodiscard]] bool needs_quorum(const Client& client, bool write) const {
-    return is_quorum(level_of(client, write));
+    return rule_of(client, write).is_quorum();
   }
-  // Whether the request must not run beside another one of its client on the same key. Two
-  // comparisons may end in any order, and safe reads must not go back in time.
+  [[nodiscard]] SharedLogs& logs() const { return lane_.logs(); }
+  [[nodiscard]] const SharedTenures& tenures() const { return replicas_.tenures(); }
+  // Whether the request must not run beside another one of its client on the same key. Two reads
+  // that ask other data centers may end in any order.
   [[nodiscard]] bool is_exclusive(const Client& client, bool write) const {
-    return write || is_safe(level_of(client, false));
+    return write || rule_of(client, false).awaits_other_dcs;
   }
   // Whether the client's reads keep their level if they go where its writes run.
   [[nodiscard]] bool may_read_as_write(const Client& client) const;
@@ -100,17 +106,23 @@ class RoutePlanner {
   [[nodiscard]] bool is_too_much_to_compare(const Plan& plan, size_t keys, Level level) const;
   // Whether such a request usually goes through the lane, instead of running at once.
   [[nodiscard]] bool is_for_lane(const Client& client, bool write, Token token) const {
-    if (level_of(client, write) == Level::kDcPrimary)
-      return !runs_here({&token, 1}, write, Level::kDcPrimary);
-    return needs_quorum(client, write) || !topology_.owns(self_, token);
+    const Level level = level_of(client, write);
+    if (rule(level).has_one_runner()) return !runs_here({&token, 1}, write, level);
+    return rule(level).awaits_streams(write) || !topology_.owns(self_, token);
   }
-  // Whether this node runs the requests of all keys at DC_PRIMARY.
-  [[nodiscard]] bool is_sole_primary() const;
+  // Whether this node runs such requests of all keys at once. REQUIRES: the level has one runner.
+  [[nodiscard]] bool is_sole_runner(bool write, Level level) const;
   // Whether what this rack has may be older than what the client's reads must show.
   [[nodiscard]] bool may_be_behind(const Client& client) const {
-    return needs_quorum(client, false) ||
-           (level_of(client, false) == Level::kDcPrimary && !is_sole_primary());
+    const Level level = level_of(client, false);
+    return rule(level).has_one_runner() ? !is_sole_runner(false, level) : rule(level).is_quorum();
   }
+  // Why the client cannot read all keys, in RESP; empty: it can.
+  [[nodiscard]] std::string refusal_for_all(Level level) const {
+    return replicas_.refusal_for_all(level);
+  }
+  // The leaders of all groups of the data center; none if a group lacks one.
+  [[nodiscard]] std::vector<NodeIndex> leaders() const;
   [[nodiscard]] SessionFacts facts_of(const Client& client) const;
 
   // Scripts reach keys that they do not name only on a node that has all.
@@ -158,18 +170,23 @@ class RoutePlanner {
   };
 
   [[nodiscard]] const Topology::Rack& near_rack() const {
-    return topology_.rack(lane_.coordinator().near_rack());
+    return topology_.rack(replicas_.near_rack());
   }
   [[nodiscard]] const Divided& divided() const;
   [[nodiscard]] Route route_of_stream(const Client& client, const CommandSpec& spec,
                                       std::span<const Token> tokens) const;
   [[nodiscard]] Route route_after_watch(const Client& client, std::span<const Token> tokens) const;
   [[nodiscard]] bool is_watched_without_reads(const Client& client, Token token) const;
+  // Whether the client's reads run where its writes do, and wait for no other data center.
+  [[nodiscard]] bool has_one_place(const Client& client) const;
+  // Whether its levels allow scripts to use keys that they do not name.
+  [[nodiscard]] bool may_reach_keys(const Client& client) const;
   // Whether some node of this rack owns all keys.
   [[nodiscard]] bool has_near_owner(std::span<const Token> tokens) const;
 
   const RingState& ring_;
   const Lane& lane_;
+  const ReplicaSelector& replicas_;
   const Keyspace& keyspace_;
   const SharedLevels& levels_;
   const Topology& topology_;

@@ -182,7 +182,7 @@ Take ScatterGather::gather(Client& client, const CommandSpec& spec, Args args,
   const Route route = planner_.route_of_read(client, tokens);
   const Level level = work->store ? stronger(route.level, work->store->level) : route.level;
   // Without a quorum, only the nodes that ran the client's writes are sure to have them.
-  const bool follows_writes = work->store && !planner_.is_quorum(level);
+  const bool follows_writes = work->store && !planner_.rule(level).is_quorum();
   const bool as_write = route.write || follows_writes;
   Plan plan = planner_.plan_in_any_rack(tokens, as_write, true, level);
   if (planner_.is_too_much_to_compare(plan, tokens.size(), level))

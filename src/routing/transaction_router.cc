@@ -177,9 +177,9 @@ std::string TransactionRouter::exec_keys(Client& client, RoutedRequest* request,
     request->facts.watched.push_back({key_db, {watched.low, watched.high}, key.second});
   }
   const auto fits = [&] { return request->keys.size() <= Coordinator::kCompareKeysMax; };
-  if (request->write || !planner_.needs_quorum(client, false) || fits()) return "";
+  if (request->write || !planner_.rule_of(client, false).awaits_other_dcs || fits()) return "";
   name_once(&request->keys);
-  return fits() ? "" : "a read at a quorum level takes at most 65536 keys";
+  return fits() ? "" : "a read at DC_EACH_SAFE_QUORUM takes at most 65536 keys";
 }
 
 // Why no other node can run the transaction; empty if one can.
@@ -206,8 +206,8 @@ InFlightRequests::Then TransactionRouter::selecting(uint64_t client, ReplyPlace 
   };
 }
 
-// A quorum read runs in another session, which gets the versions as RING WATCH gives them. False:
-// one of the keys has changed already.
+// A read that is begun runs in another session, which gets the versions as RING WATCH gives them.
+// False: one of the keys has changed already.
 bool TransactionRouter::pass_watches(const Client& client, RoutedRequest* request) const {
   Keyspace& keyspace = replica_.keyspace();
   for (const auto& [db, name] : client.watched) {
@@ -286,9 +286,7 @@ Take TransactionRouter::take_exec(Client& client) {
   std::vector<Token> tokens;
   for (const RequestKey& key : request.keys) tokens.push_back(key.token);
   if (uses_locks()) {
-    const Route route = cross_->route_of(client, {request.write, request.level}, tokens);
-    request.write = route.write;
-    request.level = route.level;
+    const Route route{request.write, request.level};
     const auto leaves = [&](const QueuedCommand& each) { return may_leave_owner(client, each); };
     const auto stays = [&](const QueuedCommand& each) { return is_wide(each) && !leaves(each); };
     if ((cross_->spans_owners(tokens, route) && std::ranges::none_of(client.queue, stays)) ||
@@ -299,7 +297,7 @@ Take TransactionRouter::take_exec(Client& client) {
   const bool has_script = std::ranges::any_of(client.queue, runs_script);
   if (has_script) client.script_reach = planner_.script_reach(client, request.write);
   // Clients of Redis Cluster ask each node for the keys that it shows.
-  const bool needs_any_key = has_all_keys ? request.level == Level::kDcPrimary &&
+  const bool needs_any_key = has_all_keys ? planner_.rule(request.level).has_one_runner() &&
                                                 !planner_.has_divided_rack() &&
                                                 !replica_.keyspace().is_redis_cluster()
                                           : has_script;
@@ -308,9 +306,8 @@ Take TransactionRouter::take_exec(Client& client) {
       request.keys.push_back(std::move(*key));
   }
   if (request.keys.empty()) {
-    // A flush is a write without keys.
-    if (!has_all_keys || !request.write || !planner_.needs_quorum(client, true)) return Take::kHere;
-    planner_.address(ring_.self(), client, &request);
+    if (!has_all_keys && !has_script) return Take::kHere;
+    return run_here(planner_, client, request.level, {}, request.only_reads);
   }
   if (tokens.empty()) tokens.push_back(request.keys.front().token);
   if (!has_script && !has_all_keys && client.used_streams.has_all(tokens) &&
@@ -319,7 +316,10 @@ Take TransactionRouter::take_exec(Client& client) {
   }
   Plan plan = planner_.plan_of(tokens, request.write, false, request.level);
   bool is_here = plan.kind == Plan::Kind::kLocal;
-  if (is_here && client.remote_watches.empty()) return Take::kHere;
+  if (is_here && client.remote_watches.empty()) {
+    if (has_script || has_all_keys) tokens.clear();
+    return run_here(planner_, client, request.level, tokens, request.only_reads);
+  }
   if (plan.kind == Plan::Kind::kRefuse) {
     leave_multi(client);
     replies_.settle(client.id, replies_.add_place(client, request.write, tokens),

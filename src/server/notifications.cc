@@ -5,6 +5,7 @@
 #include <string>
 #include <utility>
 
+#include "ring/consensus/held_publications.h"
 #include "src/clients/client.h"
 
 namespace dyno {
@@ -48,7 +49,10 @@ void Notifications::publish(const KeyEvent& event, int db, std::string_view key,
   const auto send = [&](std::string_view kind, std::string_view name, std::string_view message) {
     const std::string channel = std::string(kind).append(place).append(name);
     const auto audience = channels_.publish(ChannelKind::kChannel, channel, message);
-    if (relay_) relay_->send(channel, message);
+    if (relay_) {
+      HeldPublications::send(
+          [this, channel, text = std::string(message)] { relay_->send(channel, text); });
+    }
     // A client that writes faster than others listen waits for them, as with PUBLISH.
     if (audience.late != nullptr && by != nullptr) {
       static_cast<Client*>(by)->awaited_thread = audience.late;

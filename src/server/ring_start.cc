@@ -182,14 +182,15 @@ class RingFinder {
   }
 
   void warn_of_own_levels(const std::vector<RingSetting>& of_ring) const {
-    for (const auto& [name, value] : of_ring) {
-      if (!name.ends_with("_consistency")) continue;
-      const std::string_view known = name;
+    for (const RingSetting& each : of_ring) {
+      if (table_.level(each.name) == nullptr) continue;
+      const std::string value = is_former_default(of_ring, each) ? "dc_quorum" : each.value;
+      const std::string_view known = each.name;
       for (const auto& [same_name, own] : table_.get({&known, 1})) {
         if (own == value) continue;
         log_.write(LogLevel::kWarning,
                    "this node is configured with another level than its contact, and keeps it",
-                   {{"name", name}, {"value", own}, {"contact", value}});
+                   {{"name", each.name}, {"value", own}, {"contact", value}});
       }
     }
   }

@@ -31,9 +31,10 @@ constexpr int kExitNotSaved = 3;
 // For handing over writes and closing the data.
 constexpr std::chrono::minutes kStopPatience{1};
 
-// Empty when /readyz answers 200.
+// Empty when /readyz answers 200. Whoever starts the nodes of a ring one after the other must get
+// to the next, without which there is no leader.
 std::string obstacle_of(const RingNode* ring) {
-  if (ring == nullptr || ring->is_ready()) return "";
+  if (ring == nullptr || ring->is_ready() || ring->awaits_only_absent_nodes()) return "";
   return "waiting for the ring, in state " + ring->standing();
 }
 
@@ -366,11 +367,6 @@ void Server::on_rejected(const CommandSpec& spec) {
 }
 
 std::optional<std::string> Server::set_config(std::span<const ConfigTable::Pair> pairs) {
-  for (const auto& [name, value] : pairs) {
-    const std::optional<Level> level = parse_level(value);
-    if (!ring_ || !level || !to_lower(name).ends_with("consistency")) continue;
-    if (std::optional<std::string> why = ring_->why_not_level(*level)) return why;
-  }
   return config_table_.set(pairs);
 }
 

@@ -133,6 +133,10 @@ class Storage {
     bool has_data_aside = false;
   };
   [[nodiscard]] const Kept& kept() const { return kept_; }
+  // Those of ring/consensus/log_records.h, as the start has found them.
+  [[nodiscard]] Records take_log_records() { return std::exchange(log_records_, {}); }
+  // Differs for a copy of the data, such as a snapshot that was put back.
+  [[nodiscard]] const std::string& copy_mark() const { return copy_mark_; }
   // Soon removes deleted data from the files, which compaction would otherwise do in time.
   void compact_soon() { compact_soon_.store(true); }
   // The same, once the disk has all that was erased so far.
@@ -218,6 +222,8 @@ class Storage {
   std::unique_ptr<Snapshots> snapshots_;
   SlotHeat heat_;
   Kept kept_;
+  Records log_records_;
+  std::string copy_mark_;
   Tombstones evicted_;  // Of forget_evicted().
   std::atomic<bool> compact_soon_{false};
   std::atomic<uint64_t> compacts_at_{UINT64_MAX};  // A position of the log.

@@ -37,6 +37,9 @@ RangeSet founded_ranges(RingDocument document, NodeIndex self) {
 
 // A node without a ring reads them, too: it may return to one, and a rewrite keeps what was read.
 std::string Storage::open_ring_records() {
+  static_assert(kLogRecordPrefix == RecordKey::kPassingPrefix);
+  if (std::string why = store_.get_passing(&log_records_); !why.empty()) return why;
+  copy_mark_ = store_.copy_mark();
   RocksStore::Batch batch;
   std::string founded;
   if (std::string why = store_.get(record_names::kFounder, &founded); !why.empty()) return why;

@@ -409,6 +409,9 @@ bool WriteLog::write_batches(const FrameQueue& queue, const Known& known, bool s
   RocksStore::Batch batch;
   add_horizon(known.horizon, &batch);
   add_dropped(&batch);
+  if (SharedLogs* logs = ahead_.load()) {
+    for (const auto& [name, bytes] : logs->take_records()) batch.put(name, bytes);
+  }
   const size_t count = std::max<size_t>(queue.batch_count(), 1);
   for (size_t i = 0; i < count; ++i) {
     FrameQueue::Batch next = queue.empty() ? FrameQueue::Batch{} : queue.batch(i);
@@ -514,6 +517,7 @@ void WriteLog::add(std::string_view queue, RocksStore::Batch* batch) {
     batch->merge({slot, delta.db, delta.key}, frame);
   };
   for_each_queued(queue, add_delta, [&](const RecordKey& key, const Change& change) {
+    if (key.slot == RecordKey::kOther) return batch->put(key.name, change.bytes);
     unsynced_.add(key.slot, true);
     change.replaces ? batch->put(key, change.bytes) : batch->merge(key, change.bytes);
   });
@@ -587,8 +591,9 @@ void WriteLog::mark_dirty(const FrameQueue::Batch& batch) {
     // All flushes are written again in any case.
     if (!is_flush(delta)) dirty_.add(replica_.keyspace().hash(delta.key).slot(), false);
   };
-  for_each_queued(frames, mark_delta,
-                  [this](const RecordKey& key, const Change&) { dirty_.add(key.slot, true); });
+  for_each_queued(frames, mark_delta, [this](const RecordKey& key, const Change&) {
+    if (key.slot != RecordKey::kOther) dirty_.add(key.slot, true);
+  });
 }
 
 }  // namespace dyno

@@ -33,6 +33,7 @@
 #include "engine/disk/rocks_store.h"
 #include "engine/replica/replica.h"
 #include "protocol/peer_message.h"
+#include "ring/consensus/shared_logs.h"
 #include "ring/core/range_set.h"
 #include "src/config/config.h"
 #include "src/stats/log.h"
@@ -97,6 +98,13 @@ class WriteLog final : public FrameLog {
   void replace_key(SlotIndex slot, int db, std::string_view name, std::string_view frame) override;
   void forget(SlotIndex slot, int db, std::string_view name, Stamp horizon) override;
   void keep_flushes(std::span<const TokenRange> ranges) override;
+  // A record that is not of a key; without bytes it is erased.
+  void put(std::string_view name, std::string_view bytes) {
+    append_change(RecordKey::other(name), bytes, /*replaces=*/true);
+  }
+  // The writing thread asks it for such records after it has taken some frames, and writes them
+  // first. Once; it must outlive the thread.
+  void put_ahead(SharedLogs& logs) { ahead_.store(&logs); }
   // `known` is written with the next frames, or by itself after some seconds without any.
   [[nodiscard]] Stamp keep_known(Stamp known, Stamp horizon) override;
   // It is written with the next frames, or at the next look().
@@ -129,7 +137,8 @@ class WriteLog final : public FrameLog {
   // How long the oldest frame has waited to be written; 0: there is none.
   [[nodiscard]] int64_t waited_us() const;
   [[nodiscard]] bool is_failing() const { return failing_.load(std::memory_order_relaxed); }
-  // The same, but also while the log tries to recover.
+  [[nodiscard]] uint64_t failures() const { return failures_.load(); }
+  // Like is_failing(), but also while the log tries to recover.
   [[nodiscard]] bool has_failed() const { return failing_since_ms_.load() != 0; }
   // Waits until everything appended before, up to `position`, is with the system, but at most
   // `timeout_ms`, or until the disk begins to fail. Meanwhile the thread writes without gathering.
@@ -270,6 +279,7 @@ class WriteLog final : public FrameLog {
   std::atomic<Stamp> dropped_{0};  // These two are of the lineage.
   std::atomic<bool> was_stale_{false};
   std::atomic<uint64_t> kept_{0};
+  std::atomic<SharedLogs*> ahead_{nullptr};
   // Used by the writing thread only.
   FrameQueue writing_;
   Known written_known_;

@@ -98,7 +98,6 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   dyno::read_and_write<dyno::Published>(bytes);
   dyno::read_and_write<dyno::Reads>(bytes);
   dyno::read_and_write<dyno::Addresses>(bytes);
-  dyno::read_and_write<dyno::Unreserve>(bytes);
   dyno::Claim claim;
   (void)dyno::read_extension(bytes, dyno::kClaimTag, &claim);
   dyno::read_and_write<dyno::RefusedFrame>(bytes);
@@ -116,5 +115,13 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   dyno::read_and_write<dyno::Petition>(bytes);
   dyno::read_and_write<dyno::Join>(bytes);
   dyno::read_and_write<dyno::JoinAnswer>(bytes);
+  dyno::read_and_write<dyno::Append>(bytes);
+  dyno::read_and_write<dyno::Appended>(bytes);
+  dyno::read_and_write<dyno::Ballot>(bytes);
+  dyno::read_and_write<dyno::Vote>(bytes);
+  dyno::read_and_write<dyno::TakeOver>(bytes);
+  dyno::read_and_write<dyno::LogQuestion>(bytes);
+  dyno::read_and_write<dyno::LogStatus>(bytes);
+  dyno::read_and_write<dyno::Leads>(bytes);
   return 0;
 }

@@ -266,6 +266,23 @@ class Ring:
             text = client.must("RING", "OWNERS", key).decode()
         return [node for node in self.nodes if ":%d" % self.peer_port(first, node) in text]
 
+    def await_leader(self, leader, key):
+        """Until all nodes of its data center take it for the key's leader."""
+
+        def knows(node):
+            return b":%d leader" % self.peer_port(node, leader) in self.call(node, *words)
+
+        words = "RING", "OWNERS", key
+        near = [node for node in self.nodes if node.dc == leader.dc and node.process.poll() is None]
+        self.await_true("%s leads" % leader.rack, lambda: all(map(knows, near)))
+
+    def is_ready(self, node):
+        try:
+            urllib.request.urlopen("http://127.0.0.1:%d/readyz" % node.admin).close()
+        except OSError:
+            return False
+        return True
+
     def figure(self, node, name):
         """A number of the node's INFO."""
         with self.client(node) as client:

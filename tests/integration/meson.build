@@ -19,6 +19,7 @@ process_tests = [
   ['bench_compare', with_bench],
   ['ring_namespaces', with_bench],
   ['tls', with_bench],
+  ['ring_linearizable', ['--judge', judge_history.full_path()]],
   ['ring_verify', with_bench],
   ['moves', with_bench],
   ['differential', ['--ring', 'dc_one', '--commands', '10000'], 'differential_dc_one'],
@@ -74,7 +75,6 @@ foreach name : [
   'release_data',
   'replace',
   'ring_access',
-  'ring_basis',
   'ring_cache',
   'ring_clock',
   'ring_counters',
@@ -84,6 +84,9 @@ foreach name : [
   'ring_identity',
   'ring_join',
   'ring_key_groups',
+  'ring_lacking',
+  'ring_leaders',
+  'ring_level_table',
   'ring_levels',
   'ring_locks',
   'ring_order',
@@ -125,7 +128,7 @@ undisturbed = ['placement', 'stalls']
 waiting = [
   'bench_compare',
   'bench_failures', 'cross_owner', 'environment', 'long_absence', 'replace', 'ring_clock', 'ring_counters',
-  'ring_namespaces', 'ring_rot', 'ring_salvage', 'ring_wait', 'ring_wide', 'salvage', 'scrub',
+  'ring_linearizable', 'ring_namespaces', 'ring_rot', 'ring_salvage', 'ring_wait', 'ring_wide', 'salvage', 'scrub',
   'tls', 'wrong_list',
 ]
 priority = 100
@@ -135,7 +138,7 @@ foreach row : process_tests
     row.get(2, row[0]),
     runner,
     args: [row[0], '--server', dyno_server.full_path()] + row[1],
-    depends: [dyno_server, dyno_bench],
+    depends: [dyno_server, dyno_bench, judge_history],
     # Otherwise meson has libc fill all memory that Python allocates or frees.
     env: ['MALLOC_PERTURB_=0'],
     suite: row[0] in undisturbed ? ['process'] : ['process', lane],

@@ -48,8 +48,8 @@ ORDER = """
     engine/base engine/memory engine/keyspace engine/execution engine/types engine/paging
     engine/script engine/replica/delta engine/replica/record engine/replica engine/disk
     engine/commands engine/maintenance
-    ring/core ring/replication ring/membership ring/repair ring/change ring/transactions
-    ring/coordinator ring
+    ring/core ring/replication ring/membership ring/repair ring/consensus ring/change
+    ring/transactions ring/coordinator ring
     src/os src/config src/stats src/clients src/acl src/storage src/peers src/routing src/network
     src/transfer src/server src/commands src/admin src
     bench/load bench/report bench

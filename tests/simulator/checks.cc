@@ -31,12 +31,11 @@ bool World::is_alive(const WrittenFrame& frame) const {
 // True when the process that ran the write is still alive or was drained, or a quorum acknowledged
 // it, and no excess of faults has broken that promise since.
 bool World::must_survive(const WrittenFrame& frame) const {
-  if (frame.replaced) return false;
   if (is_alive(frame)) return true;
   const Op& op = ledger_.ops.at(frame.op);
   if (drained_.contains({frame.origin, frame.incarnation})) return op.began_us > void_before_us_;
   const bool is_promised = op.began_us > void_before_us_ || op.ended_us < restored_before_us_;
-  return op.done && !needs_one_replica(op.level) && is_promised && op.had_replicas;
+  return op.done && op.is_quorum() && is_promised && op.had_replicas;
 }
 
 // True when the node holds a write of the key that began after the read did, or that began after
@@ -120,15 +119,15 @@ void World::check_answer(const Op& op, const std::string& reply) {
   if (!op.write) {
     check_seen(op);
     check_shown(op, reply);
-    if (is_safe(op.level) && op.unseen.size() == 1) make_due(op);
     return;
   }
   if (op.blocks()) check_shown(op, reply);
   bool is_healthy = op.healthy != 0 && op.healthy == health();
-  if (is_healthy || op.saw_amiss || is_orderly()) check_seen(op);
-  if (scene_ == Scene::kCrossedWrites || is_orderly() ||
-      (is_healthy && scene_ != Scene::kContention))
-    check_once(op, reply);
+  check_seen(op);
+  if (is_linearizable(op) || is_orderly() ||
+      (is_healthy && op.is_quorum() && is_led(op.keys.front()))) {
+    if (scene_ != Scene::kContention) check_once(op, reply);
+  }
   check_lock(op, reply);
   check_held(op);
   make_due(op);
@@ -172,7 +171,12 @@ void World::check_once(const Op& op, const std::string& reply) {
   // A group that another node has created again begins with what that node had not seen.
   if (delivers && ledger_.group_creations(op.keys.front()) > 1) return;
   tally("answer that must be unique: " + op.verb);
-  const uint64_t period = scene_ == Scene::kCrossedWrites ? 0 : op.healthy;
+  // Too many faults may have lost the write that gave the first answer.
+  if (is_linearizable(op) && op.began_us <= void_before_us_) return;
+  // See came_back_late().
+  if (late_from_ != 0 && op.family == Family::kQueue) return;
+  const int64_t period =
+      is_linearizable(op) ? -void_before_us_ - 2 : static_cast<int64_t>(op.healthy);
   std::string name = std::to_string(period) + " " + std::to_string(op.dc) + " " + op.keys.front();
   if (op.family != Family::kLock) name += " " + reply;
   if (seen_once_.insert(name).second) return;
@@ -183,8 +187,8 @@ void World::check_once(const Op& op, const std::string& reply) {
 
 // A lock has one winner in each data center, whatever happens to nodes and links.
 void World::check_lock(const Op& op, const std::string& reply) {
-  const bool counts = op.family == Family::kLock && !needs_one_replica(op.level) &&
-                      !is_null_reply(reply) && op.had_replicas;
+  const bool counts =
+      op.family == Family::kLock && op.is_quorum() && !is_null_reply(reply) && op.had_replicas;
   if (!counts) return;
   probe<"lock given">();
   const std::string name = "lock " + std::to_string(op.dc) + " " + op.keys.front();
@@ -240,30 +244,14 @@ size_t World::known_dcs() const {
   return count;
 }
 
-void World::gather_basis(NodeIndex node, Op* op) {
-  constexpr size_t kLatest = 16;
-  op->basis.clear();
-  // Looking at a key brings it into memory, and no write would have to wait for the disk.
-  if (conditions_.cold_percent != 0 && op->id % 2 == 0) return;
-  for (const std::string& key : op->keys) {
-    const auto history = ledger_.keys.find(key);
-    if (!is_judged(key) || history == ledger_.keys.end()) continue;
-    const HeldKey held = processes_[node].engine->held(key);
-    const std::span<const Write> writes = history->second.writes;
-    for (const Write& write : writes.last(std::min(writes.size(), kLatest))) {
-      const Op& writer = ledger_.ops.at(ledger_.frames[write.frame].op);
-      if (needs_one_replica(writer.level) || writer.dc != op->dc) continue;
-      // A rack that lacks both an increment and its removal may have the same version.
-      if (write.kind == FactKind::kTotal && held.has_removed(write)) continue;
-      if (writer.began_us > void_before_us_ && held.has(write)) op->basis[key].push_back(write);
-    }
-  }
-}
-
-// A quorum must hold the writes that it acknowledged, and in its data center also their basis.
+// Other data centers must hold the writes that have waited for them, and so must the other of two
+// racks.
 void World::check_held(const Op& op) {
   auto written = ledger_.by_op.find(op.id);
-  if (needs_one_replica(op.level) || written == ledger_.by_op.end()) return;
+  const bool is_pair = op.level == Level::kDcPair && op.healthy != 0 && op.healthy == health();
+  if ((op.level != Level::kDcEachSafeQuorum && !is_pair) || written == ledger_.by_op.end()) return;
+  // A merge may have served the pop. A data center that is being added is not waited for.
+  if (is_pair ? op.blocks() : topology_.phase() != ChangePhase::kStable) return;
   const bool is_disturbed = op.began_us <= last_disturbed_us_;
   if ((is_disturbed && scene_ != Scene::kLostAcks) || op.began_us <= void_before_us_) return;
   for (const std::string& key : op.keys) {
@@ -271,11 +259,11 @@ void World::check_held(const Op& op) {
     std::vector<const Write*> writes;
     for (const Write& write : ledger_.keys.at(key).writes) {
       const WrittenFrame& frame = ledger_.frames[write.frame];
-      if (frame.op == op.id && !frame.replaced) writes.push_back(&write);
+      if (frame.op == op.id) writes.push_back(&write);
     }
     for (uint16_t dc = 0; dc < known_dcs(); ++dc) {
       const Topology::DataCenter& center = topology_.dcs()[dc];
-      if (dc != op.dc && op.level != Level::kDcEachSafeQuorum) continue;
+      if ((dc == op.dc) != is_pair) continue;
       auto holds = [&](RackNumber rack) {
         const Process& process = processes_[owner(rack, key)];
         if (!process.up) return false;
@@ -285,8 +273,6 @@ void World::check_held(const Op& op) {
         const auto is_known = [&](const Write& write) {
           return ledger_.is_known(key, held, write, horizon_);
         };
-        const auto basis = dc == op.dc ? op.basis.find(key) : op.basis.end();
-        if (basis != op.basis.end() && !std::ranges::all_of(basis->second, is_known)) return false;
         return std::ranges::all_of(writes, [&](const Write* write) { return is_known(*write); });
       };
       std::vector<RackNumber> holding;
@@ -305,39 +291,25 @@ void World::check_held(const Op& op) {
       if (holders < center.quorum()) {
         fail("request " + std::to_string(op.id) + " at " + std::string(level_name(op.level)) +
                  " was acknowledged, and " + std::to_string(holders) + " racks of " + center.name +
-                 " hold it and its basis",
+                 " hold it",
              key);
       }
     }
   }
 }
 
-// Later quorum requests must know what this request wrote or showed.
+// Later quorum requests must know what this request wrote.
 void World::make_due(const Op& op) {
   if (!is_binding(op) || !op.had_replicas) return;
   auto tell = [&](const std::string& key, const Write& write) {
-    for (uint16_t dc = 0; dc < topology_.dcs().size(); ++dc) {
-      bool counts = dc == op.dc || (op.write && op.level == Level::kDcEachSafeQuorum);
-      if (counts) ledger_.make_due(key, dc, {write, op.id, op.began_us});
-    }
+    ledger_.make_due(key, op.dc, {write, op.id, op.began_us});
   };
   auto frames = ledger_.by_op.find(op.id);
   if (op.write && frames != ledger_.by_op.end()) {
     for (size_t index : frames->second) {
       const WrittenFrame& frame = ledger_.frames[index];
-      if (frame.replaced) continue;
       for (const auto& [key, write] : writes_of(frame.bytes)) tell(key, write);
     }
-  }
-  // Only writes wait for the disks.
-  if (scene_ == Scene::kBlackout && !op.write) return;
-  for (const auto& [key, held] : op.shown) {
-    for (const auto& [place, cell] : held.cells) tell(key, cell);
-    for (const auto& [where, total] : held.totals) {
-      tell(key,
-           {.kind = FactKind::kTotal, .place = where.first, .stamp = total.stamp, .total = total});
-    }
-    if (held.clear != 0) tell(key, {.kind = FactKind::kClear, .stamp = held.clear});
   }
 }
 
@@ -366,7 +338,7 @@ void World::check_claim(NodeIndex node, Stamp published) {
     const Token token = token_of(key, NodeEngine::kHashSeed);
     if (!is_judged(key) || !process.topology->votes(node, token) || !is_member(node)) continue;
     // It takes up to a heartbeat to withdraw the claim.
-    if (process.engine->is_lost(key)) continue;
+    if (process.engine->is_lost(key) || !process.steward->consensus().is_settled()) continue;
     HeldKey held = process.engine->held(key);
     for (const Write& write : history.writes) {
       const WrittenFrame& frame = ledger_.frames[write.frame];

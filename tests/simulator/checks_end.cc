@@ -78,6 +78,10 @@ bool World::is_settled(std::string* why) const {
       *why = who + " still pulls";
       return false;
     }
+    if (!process.steward->consensus().is_sound() || !process.held.empty()) {
+      *why = who + " waits for a log";
+      return false;
+    }
     if (!process.parked.empty()) {
       *why = who + " has requests that await values";
       return false;
@@ -124,6 +128,7 @@ void World::check_end() {
   }
   check_values();
   check_flushed();
+  if (scene_ == Scene::kLeaders) check_linearizable();
   auto pulled = [this] {
     uint64_t keys = 0;
     for (const Process& process : processes_) {

@@ -46,6 +46,19 @@ void set_locks(Conditions& c, Random&) {
   c.keys = 1;
 }
 
+void set_leaders(Conditions& c, Random& random) {
+  c.racks = {random.percent(80) ? 3 : 5};
+  c.hurry = 10;
+  c.burst_us = 0;
+  c.op_every_us = random.between(2, 8) * kMs;
+  c.keys = static_cast<int>(random.between(1, 10));
+  c.has_disks = c.syncs_known = random.percent(50);
+  c.awaits_syncs = c.has_disks && random.percent(70);
+  c.sync_every_us = random.between(0, 30) * kMs;
+  c.has_streams = random.percent(30);
+  c.pops_wait = random.percent(30);
+}
+
 void set_uneven(Conditions& c, Random& random) {
   c.hurry = 10;
   c.op_every_us = 10 * kMs;
@@ -105,7 +118,11 @@ void set_old(Conditions& c, Random& random) {
   c.sync_every_us = 100 * kMs;
 }
 
+// Only reads of all data centers ask other nodes for keys.
 void set_late(Conditions& c, Random& random) {
+  c.racks = {1, 1, 1};
+  c.wan_delay_us = kMs;
+  c.wan_rate = 0;
   c.lanes = 3;
   c.burst_us = 3 * kSecond;
   c.hurry = random.percent(80) ? 10 : 1;
@@ -300,6 +317,7 @@ constexpr SceneSetting kSettings[] = {
     {Scene::kChanges, "changes", set_changes, 12, 0xc4a2},
     {Scene::kCalmChanges, "calm-changes", set_calm_changes, 3, 0xca13},
     {Scene::kLaggards, "laggards", set_laggards, 3, 0x1a66},
+    {Scene::kLeaders, "leaders", set_leaders, 20, 0x1ead},
 };
 
 }  // namespace

@@ -110,6 +110,7 @@ enum class Scene : uint8_t {
   kChanges,
   kCalmChanges,
   kLaggards,
+  kLeaders,
 };
 
 struct SceneSetting {

@@ -3,6 +3,7 @@
 
 #include <algorithm>
 #include <array>
+#include <map>
 #include <string>
 #include <utility>
 
@@ -42,9 +43,15 @@ void Disk::keep_flushes(std::span<const TokenRange> ranges) {
 
 void Disk::hand_over(Stamp clock) {
   constexpr int64_t kOftenMs = 50;
-  const bool has_news = !appended_.empty() || (!is_empty() && lineage_.gaps != lineage().gaps);
+  if (logs_ != nullptr) {
+    const Records ahead = logs_->take_records();
+    puts_.insert(puts_.begin(), ahead.begin(), ahead.end());
+  }
+  const bool has_news =
+      !appended_.empty() || !puts_.empty() || (!is_empty() && lineage_.gaps != lineage().gaps);
   if (!has_news && stamp_ms(known_) - stamp_ms(known()) < kOftenMs) return;
-  records_.push_back({std::exchange(appended_, {}), clock, known_, horizon_, lineage_});
+  records_.push_back(
+      {std::exchange(appended_, {}), clock, known_, horizon_, lineage_, std::exchange(puts_, {})});
   handed_ = records_.size();
 }
 
@@ -61,6 +68,8 @@ bool Disk::has(LogPosition position) {
 void Disk::cut(size_t count) {
   is_failing_ = false;
   appended_.clear();
+  puts_.clear();
+  logs_ = nullptr;
   records_.resize(count);
   handed_ = synced_ = count;
   known_ = known();
@@ -72,6 +81,16 @@ void Disk::lose_keys(std::span<const std::string> keys) {
   lineage_ = lineage();
   hand_over(clock());
   has_holes_ = true;
+  ++copy_;
+}
+
+Records Disk::log_records() const {
+  std::map<std::string, std::string> latest;
+  for (const Record& record : records_) {
+    for (const auto& [name, bytes] : record.puts) latest[name] = bytes;
+  }
+  std::erase_if(latest, [](const auto& each) { return each.second.empty(); });
+  return {latest.begin(), latest.end()};
 }
 
 Stamp Disk::keep_known(Stamp known, Stamp horizon) {

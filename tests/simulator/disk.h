@@ -21,11 +21,12 @@
 
 #include "engine/replica/replica.h"
 #include "protocol/peer_message.h"
+#include "ring/consensus/shared_logs.h"
 #include "ring/core/log_disk.h"
 
 namespace dyno::simulator {
 
-class Disk final : public FrameLog, public LogDisk {
+class Disk final : public FrameLog, public LogDisk, public RecordDisk {
  public:
   // `syncs_known`: keep_known() counts only what survives a loss of power.
   void use(bool syncs_known) { syncs_known_ = syncs_known; }
@@ -37,6 +38,20 @@ class Disk final : public FrameLog, public LogDisk {
   Stamp keep_known(Stamp known, Stamp horizon) override;
   void keep_lineage(const Lineage& lineage) override { lineage_ = lineage; }
 
+  // As WriteLog::put_ahead(). `survival`: see RecordDisk; without it, a sync is waited for.
+  void serve_logs(SharedLogs* logs, std::string survival) {
+    logs_ = logs;
+    survival_ = std::move(survival);
+  }
+  void put(std::string_view name, std::string_view bytes) override {
+    puts_.emplace_back(name, bytes);
+  }
+  uint64_t recoveries() override { return 0; }
+  std::string survival() override { return survival_.empty() ? std::to_string(copy_) : survival_; }
+  [[nodiscard]] Records log_records() const;
+  // It is not what the last process has left.
+  void note_copied(uint64_t number) { copy_ = number; }
+
   // What the log's thread does when it wakes up. `clock` is the largest stamp that the node has
   // issued.
   void hand_over(Stamp clock);
@@ -46,7 +61,10 @@ class Disk final : public FrameLog, public LogDisk {
   void set_failing(bool is_failing) { is_failing_ = is_failing; }
 
   // Positions count records.
-  LogPosition end() override { return records_.size() + (appended_.empty() ? 0 : 1); }
+  LogPosition end() override {
+    if (!survival_.empty()) return 0;
+    return records_.size() + (appended_.empty() && puts_.empty() ? 0 : 1);
+  }
   bool has(LogPosition position) override;
   bool is_failing() override { return is_failing_; }
 
@@ -78,6 +96,7 @@ class Disk final : public FrameLog, public LogDisk {
     Stamp known = 0;
     Stamp horizon = 0;
     Lineage lineage;
+    Records puts;
   };
   // What was known as of the first `count` records.
   [[nodiscard]] Stamp known_at(size_t count) const {
@@ -86,6 +105,10 @@ class Disk final : public FrameLog, public LogDisk {
   void cut(size_t count);
 
   std::vector<Change> appended_;
+  Records puts_;
+  SharedLogs* logs_ = nullptr;
+  std::string survival_;
+  uint64_t copy_ = 0;
   std::vector<Record> records_;
   size_t handed_ = 0;
   size_t synced_ = 0;

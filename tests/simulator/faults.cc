@@ -28,7 +28,8 @@ bool World::is_whole() const {
 
 // Quorums keep their promises if the node loses its memory now.
 bool World::may_lose(NodeIndex node) const {
-  return is_whole() && topology_.dcs()[topology_.node(node).dc_index].racks.size() > 1;
+  return is_whole() && are_logs_sound() &&
+         topology_.dcs()[topology_.node(node).dc_index].racks.size() > 1;
 }
 
 void World::upset() {
@@ -312,6 +313,7 @@ void World::end_drained(NodeIndex node) {
   Process& process = processes_[node];
   if (calm_ || process.steward->own_state() != NodeState::kLeaving || !blocked_.empty()) return;
   if (transfers_ && transfers_->is_busy(node)) return;
+  if (process.steward->view()->leaders->has_heirs || !are_logs_sound()) return;
   for (NodeIndex peer : process.topology->node(node).sharers) {
     if (process.lanes.back()->topology().epoch() != topology_.epoch()) return;
     const bool is_well = processes_[peer].up && !processes_[peer].paused &&
@@ -382,6 +384,8 @@ void World::note_given_up(const View& view) {
     const View::NodeView& seen = view.nodes[node];
     if (!seen.is_awaited) may_be_stale_.insert(node);
     if (seen.is_awaited || (seen.incarnation == 0 && !seen.is_given_up)) continue;
+    // Members that have forgotten go on without it.
+    if (!are_logs_sound(node)) void_before_us_ = now_us_;
     // A process may give up one that it has never heard from.
     const uint32_t current = processes_[node].incarnation;
     const uint32_t incarnation = seen.incarnation != 0 ? seen.incarnation : current;

@@ -52,8 +52,6 @@ void World::move_waiters(NodeIndex node, uint16_t lane) {
 void World::check_served(const Op& op, const std::string& reply) {
   if (op.done || reply == Coordinator::kWithdrawnReply) return;
   if (processes_[op.node].steward->own_state() == NodeState::kLoading) return;
-  // At a safe level, a write fails if it meets a later one.
-  if (op.write && is_safe(op.level)) return;
   fail("request " + std::to_string(op.id) + " has failed in a handover: " + reply, op.keys.front());
 }
 

@@ -71,7 +71,8 @@ void live_through_all(size_t nodes) {
   const IdleCost idle = measure(ring, "idle");
   const size_t strangers = nodes - 1 - kSharers;
   CHECK(idle.connections == 2 * (strangers + kSharers * kLanes));
-  // A heartbeat and its answer each way; between sharers also leases, and marks with their acks.
+  // A heartbeat and its answer each way; between sharers also those of logs, and marks with their
+  // acks.
   CHECK(idle.messages_per_second <= 4 * strangers + kSharers * 10 * (6 + 4 * kLanes));
   check_requests(ring, "=first", "OK", Level::kDcQuorum);
 
@@ -119,6 +120,26 @@ TEST_CASE("30 nodes form a ring, take a node and heal") {
 
 TEST_CASE("300 nodes form a ring, take a node and heal" * doctest::skip()) {
   live_through_all(300);
+}
+
+TEST_CASE("writes at the leaders go on while a node joins, and none is lost") {
+  LightRing ring(3, kLanes, {});
+  form(ring);
+  const NodeIndex joined = ring.join("r1", 1);
+  int round = 0;
+  for (; !ring.is_whole() || ring.topology().node(joined).ranges.empty(); ++round) {
+    REQUIRE(round < 1000);
+    for (int i = 0; i < 4; ++i) {
+      const std::string key = "k" + std::to_string(4 * round + i);
+      CHECK(ring.ask(i % 3, i % kLanes, key + "=" + key, Level::kDcQuorum) == "0 OK");
+    }
+  }
+  ring.pass(500);
+  ring.crash(1);
+  for (int i = 0; i < 4 * round; ++i) {
+    const std::string key = "k" + std::to_string(i);
+    CHECK(ring.ask(joined, 0, key + "?", Level::kDcQuorum) == "0 " + key);
+  }
 }
 
 TEST_CASE("a small ring keeps all links") {

@@ -60,8 +60,8 @@ struct WrittenFrame {
   NodeIndex origin = kNoNode;
   uint32_t incarnation = 0;
   std::string bytes;
-  int64_t amount = 0;     // What its command added to a counter.
-  bool replaced = false;  // A copy with a new stamp took its place.
+  int64_t amount = 0;  // What its command added to a counter.
+  int run = 0;         // Which time its request has run.
 };
 
 // A write that a node must know before it runs a later quorum request.
@@ -110,6 +110,9 @@ enum class Family : uint8_t {
 inline constexpr const char* kGroupCreation = "creation";
 
 struct Op {
+  [[nodiscard]] bool is_quorum() const {
+    return level != Level::kDcOne && level != Level::kDcPrimary && level != Level::kDcPair;
+  }
   [[nodiscard]] bool blocks() const { return verb == "BRPOP"; }
 
   uint64_t id = 0;
@@ -130,19 +133,18 @@ struct Op {
   int64_t ended_us = -1;  // When it was answered or its node died; -1: not yet.
   bool done = false;      // Answered with the outcome kDone.
   bool refused = false;   // Answered that nothing was or will be applied.
-  bool has_run = false;
-  bool had_replicas = false;  // In its data center, when it ran.
-  bool has_taken = false;     // It has waited, and another request's write has served it.
-  bool is_left = false;       // By its client.
-  bool saw_amiss = false;     // The node that ran this quorum write saw that something was amiss.
-  uint64_t healthy = 0;       // The healthy period in which it began; 0: the ring was not healthy.
+  // In the scene `leaders`: its answer, and when it ran or was served, with which reply.
+  std::string reply;
+  std::vector<std::pair<int64_t, std::string>> moments;
+  int runs = 0;
+  bool may_run_again = false;  // Its last run was in a log, and may have been undone.
+  bool had_replicas = false;   // In its data center, when it ran.
+  bool has_taken = false;      // It has waited, and another request's write has served it.
+  bool is_left = false;        // By its client.
+  uint64_t healthy = 0;        // The healthy period in which it began; 0: the ring was not healthy.
   // By the data center in which it may run, and by key.
   std::map<uint16_t, std::vector<std::pair<std::string, Due>>> must_see;
   std::map<NodeIndex, std::string> unseen;  // By node: which due write it lacked in its last run.
-  // By key: what the node held when it ran a safe read, or a quorum write that changed nothing.
-  std::map<std::string, HeldKey> shown;
-  // By key, for a quorum write: the latest quorum writes of its data center that it has found.
-  std::map<std::string, std::vector<Write>> basis;
 };
 
 struct Ledger {

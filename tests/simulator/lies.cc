@@ -47,7 +47,7 @@ void write_lie(PeerMessage message, Random& random, std::string* out) {
       break;
     case 1:
       message.kind =
-          static_cast<MessageKind>(random.between(1, static_cast<int>(MessageKind::kReads)));
+          static_cast<MessageKind>(random.between(1, static_cast<int>(MessageKind::kLeads)));
       break;
     case 2:
       body.resize(static_cast<size_t>(random.between(0, std::ssize(body))));
@@ -72,7 +72,9 @@ std::string World::with_lies(std::string_view messages) {
   for (PeerMessage message; !messages.empty();) {
     DYNO_CHECK(decoder.next(&messages, &message) == PeerDecoder::Result::kMessage);
     // Most messages are heartbeats and batches; the other kinds must not go short.
-    const bool is_rare = message.kind > MessageKind::kAck && message.kind != MessageKind::kLease;
+    const bool is_rare = message.kind > MessageKind::kAck && message.kind != MessageKind::kAppend &&
+                         message.kind != MessageKind::kAppended &&
+                         message.kind != MessageKind::kLeads;
     if (network_random_.below(1000) < per_thousand * (is_rare ? 4 : 1)) {
       tally("lie: " + std::string(kind_name(message.kind)));
       write_lie(message, network_random_, &told);
@@ -90,7 +92,7 @@ bool World::is_made_up(const Outbox::Run& run) const {
   std::from_chars(run.context.data(), run.context.data() + run.context.size(), id);
   const auto op = ledger_.ops.find(id);
   return op == ledger_.ops.end() || run.context != std::to_string(id) ||
-         op->second.command != run.command || (op->second.blocks() && op->second.has_run);
+         op->second.command != run.command || (op->second.blocks() && op->second.runs > 0);
 }
 
 }  // namespace dyno::simulator

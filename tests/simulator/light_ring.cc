@@ -50,8 +50,7 @@ void LightRing::start(NodeIndex node, std::optional<MeshOptions> mesh) {
   ++own.incarnation;
   own.store = std::make_unique<RegisterStore>(topology().node(node).rack_number);
   (void)own.store->observe(first_stamp_of(now_.unix_ms));
-  own.leases = std::make_unique<Leases>(topology(), node, now_.mono_us);
-  own.board = std::make_unique<WriteBoard>(lanes_);
+  own.logs = std::make_unique<SharedLogs>(lanes_, /*is_durable=*/false);
   StewardOptions steward;
   steward.lanes = lanes_;
   steward.claim = {1, topology().node(node).address, topology().node(node).address};
@@ -59,8 +58,8 @@ void LightRing::start(NodeIndex node, std::optional<MeshOptions> mesh) {
   steward.make_topology = [this](SharedDocument document) {
     return topology_of(std::move(document));
   };
-  own.steward = std::make_unique<Steward>(topology(), node, own.incarnation, steward, *own.store,
-                                          *own.leases);
+  own.steward =
+      std::make_unique<Steward>(topology(), node, own.incarnation, steward, *own.store, *own.logs);
   own.view = own.steward->view();
   LaneOptions options;
   options.mesh = steward.mesh;
@@ -68,8 +67,8 @@ void LightRing::start(NodeIndex node, std::optional<MeshOptions> mesh) {
   own.threads.resize(lanes_);
   for (uint16_t lane = 0; lane < lanes_; ++lane) {
     own.threads[lane].lane =
-        std::make_unique<Lane>(topology(), identity, lane, options, *own.store, *own.leases,
-                               *own.board, lane == 0 ? own.steward.get() : nullptr);
+        std::make_unique<Lane>(topology(), identity, lane, options, *own.store, *own.logs,
+                               lane == 0 ? own.steward.get() : nullptr);
   }
 }
 
@@ -185,7 +184,7 @@ void LightRing::tick() {
 void LightRing::act(NodeIndex node, uint16_t lane) {
   Node& own = *nodes_[node];
   Thread& thread = own.threads[lane];
-  Outbox box = std::exchange(thread.lane->drain(), {});
+  Outbox box = std::exchange(thread.lane->drain(now_), {});
   for (const auto& [peer, reason] : box.hangups) close(thread.links.at(peer), true);
   for (auto& [peer, bytes] : box.to_nodes) {
     if (!bytes.empty()) send(thread.links.at(peer), true, std::move(bytes));
@@ -201,9 +200,7 @@ void LightRing::act(NodeIndex node, uint16_t lane) {
     ++own.connections;
   }
   for (const Outbox::Run& run : box.runs) {
-    std::vector<Frame> frames;
-    std::string reply = own.store->run(run.command, &frames);
-    thread.lane->ran(now_, run.run, std::move(reply), std::move(frames));
+    thread.lane->ran(now_, run.run, own.store->run(run));
     thread.has_work = true;
   }
   for (const Outbox::Answer& each : box.answers) {
@@ -226,7 +223,7 @@ void LightRing::route(Node& node, const Note& note) {
     std::ranges::for_each(node.threads, tell);
   } else if (const auto* clean = std::get_if<SlotsClean>(&note)) {
     tell(node.threads[clean->lane]);
-  } else if (const auto* moved = std::get_if<LaneMoved>(&note)) {
+  } else if (const auto* moved = std::get_if<LogsMoved>(&note)) {
     tell(node.threads[moved->lane]);
   } else {
     node.steward->handle_note(note);

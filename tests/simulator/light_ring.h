@@ -71,8 +71,7 @@ class LightRing {
     size_t connections = 0;
     SharedView view;
     std::unique_ptr<RegisterStore> store;
-    std::unique_ptr<Leases> leases;
-    std::unique_ptr<WriteBoard> board;
+    std::unique_ptr<SharedLogs> logs;
     std::unique_ptr<Steward> steward;  // Null while it is down.
     std::vector<Thread> threads;
   };

@@ -10,6 +10,7 @@ simulator_sources = files(
   'flushes.cc',
   'handovers.cc',
   'holes.cc',
+  'leaders.cc',
   'ledger.cc',
   'lies.cc',
   'main.cc',
@@ -35,7 +36,7 @@ simulator = executable(
   cpp_pch: dev_pch,
   include_directories: root,
   implicit_include_directories: false,
-  dependencies: [engine_dep, planted_ring_dep] + allocator_deps,
+  dependencies: [engine_dep, planted_ring_dep, linearizability_dep] + allocator_deps,
   build_by_default: false,
   override_options: long_running,
   link_args: without_lto,
@@ -70,6 +71,8 @@ foreach name, args : {
   'moved_primary': ['--scene', 'handovers', '--seeds', '126'],
   # After a false ack, two nodes asked for a frame and sent the later ones, ever more often.
   'futile_gaps': ['--lies', '--seeds', '180'],
+  # A node on an old disk merged its old log after it had dropped its data.
+  'old_log': ['--seeds', '1254'],
   # A gateway's only neighbour was removed, and its own stream was sent neither way.
   'lone_gateway': ['--seeds', '1309'],
 }

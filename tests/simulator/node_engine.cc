@@ -7,7 +7,6 @@
 #include "protocol/check.h"
 #include "protocol/resp_request.h"
 #include "ring/core/planted_fault.h"
-#include "ring/replication/joined_frames.h"
 
 namespace dyno::simulator {
 namespace {
@@ -57,10 +56,11 @@ class ToldStore final : public RingStore {
     return true;
   }
 
-  std::optional<Frame> restamp(const Frame& frame, Stamp stamp) override {
-    std::optional<Frame> anew = RingStore::restamp(frame, stamp);
-    if (anew) listener_.restamped(frame, *anew);
-    return anew;
+  Committed apply_committed(std::string_view frames, Stamp stamp, size_t bytes_max) override {
+    if (listener_.has_no_time && listener_.has_no_time()) return {.has_to_wait = true};
+    listener_.committed(frames);
+    if (listener_.applied) listener_.applied(frames, false);
+    return RingStore::apply_committed(frames, stamp, bytes_max);
   }
 
  private:
@@ -91,10 +91,10 @@ NodeEngine::NodeEngine(const Topology& topology, NodeIndex self, uint32_t incarn
       store_(node_.replica, topology, self, [this] { return node_.client.now_ms; }),
       expirer_(node_.client.executor()) {
   set_time(unix_ms);
+  node_.replica.set_sink(this);
   node_.replica.clock().advance_to(first_stamp_of(unix_ms));
   if (!is_planted(PlantedFault::kFlushesAllTokens)) {
     node_.replica.set_ranges(topology.flushed_ranges(self));
-    node_.replica.set_near_racks(topology.dcs()[topology.node(self).dc_index].racks);
   }
 }
 
@@ -114,7 +114,8 @@ std::unique_ptr<Store> NodeEngine::make_store(Listener listener) {
       used_);
 }
 
-std::optional<std::string> NodeEngine::run(std::string_view requests) {
+std::optional<std::string> NodeEngine::run(std::string_view requests, Receipt* receipt) {
+  entries_.use(receipt != nullptr && receipt->tenures() != nullptr ? receipt : nullptr);
   RequestParser parser;
   std::string reply;
   while (!requests.empty()) {
@@ -122,11 +123,13 @@ std::optional<std::string> NodeEngine::run(std::string_view requests) {
     reply = node_.run({parser.args().begin(), parser.args().end()});
     if (node_.client.session().awaits_disk) {
       node_.client.executor().end_multi(node_.client.session());
+      entries_.use(nullptr);
       return std::nullopt;
     }
     requests.remove_prefix(parser.size());
     parser.next();
   }
+  entries_.use(nullptr);
   return reply;
 }
 
@@ -150,19 +153,20 @@ std::string NodeEngine::run_in(int db, const std::vector<std::string>& words) {
   return reply;
 }
 
-std::vector<Frame> NodeEngine::take_written(bool apart) {
-  JoinedFrames frames;
-  for (const ReplicaNode::Written& written : node_.written) {
-    if (written.tokens.empty()) {
-      frames.add_everywhere(written.stamp, written.frame);
-      continue;
-    }
-    const Token token = written.tokens.front();
-    const uint16_t owner_set = apart ? 0 : topology_.owner_set(slot_of(token));
-    frames.add(owner_set, token, written.stamp, written.frame);
-  }
-  node_.written.clear();
-  return frames.take();
+void NodeEngine::emit(Token token, Stamp stamp, std::string_view frame) {
+  (entries_.add(token, stamp, frame) ? logged_ : frames_)
+      .add(topology_.owner_set(slot_of(token)), token, stamp, frame);
+}
+
+void NodeEngine::emit_everywhere(Stamp stamp, std::string_view frame) {
+  entries_.add_flush(stamp, frame);
+  frames_.add_everywhere(stamp, frame);
+}
+
+std::vector<Frame> NodeEngine::take_written() {
+  std::vector<Frame> frames = frames_.take();
+  for (Frame& frame : logged_.take()) frames.emplace_back(std::move(frame)).is_in_log = true;
+  return frames;
 }
 
 void NodeEngine::expire(std::span<const SlotIndex> slots) {

@@ -16,7 +16,9 @@
 
 #include "engine/execution/blocking.h"
 #include "engine/maintenance/expirer.h"
+#include "ring/consensus/entry_writer.h"
 #include "ring/core/slot_set.h"
+#include "ring/replication/joined_frames.h"
 #include "src/peers/ring_store.h"
 #include "tests/simulator/disk.h"
 #include "tests/simulator/ledger.h"
@@ -27,13 +29,13 @@ namespace dyno::simulator {
 
 // All engines of a program share their counts of keys, and the end of one resets them. So the world
 // keeps the engines of crashed processes until it ends.
-class NodeEngine {
+class NodeEngine final : private FrameSink {
  public:
   // The hash seed of EngineClient's keyspaces.
   static constexpr uint64_t kHashSeed = 1;
   // Hears what the ring does to the data.
   struct Listener {
-    std::function<void(const Frame& old, const Frame& anew)> restamped;
+    std::function<void(std::string_view frames)> committed;  // They are merged from a log.
     std::function<void(std::string_view frames, bool is_state)> applied;  // May be empty.
     std::function<void(Stamp limit, bool spares)> dropped;
     // Asked about each write; may be empty.
@@ -58,8 +60,9 @@ class NodeEngine {
   [[nodiscard]] std::unique_ptr<Store> make_store(Listener listener);
 
   // Runs encoded requests and returns the reply to the last one, or nothing when none ran because
-  // values are on disk.
-  [[nodiscard]] std::optional<std::string> run(std::string_view requests);
+  // values are on disk. They run in the tenures of the receipt, if it has some.
+  [[nodiscard]] std::optional<std::string> run(std::string_view requests,
+                                               Receipt* receipt = nullptr);
   // For the next request, which may block. wake() is called when another one has served it.
   void prepare_wait(bool takes_only_local, std::function<void()> wake);
   // Null unless the last request has blocked.
@@ -75,8 +78,8 @@ class NodeEngine {
   // Null before spill().
   [[nodiscard]] ColdValues* cold() { return cold_.get(); }
   [[nodiscard]] bool is_lost(const std::string& key) { return store_.is_lost(key); }
-  // The frames written since the last call, joined as in a real process unless `apart`.
-  [[nodiscard]] std::vector<Frame> take_written(bool apart = false);
+  // The frames written since the last call, joined as in a real process, with those in logs.
+  [[nodiscard]] std::vector<Frame> take_written();
   // Removes expired keys.
   void expire(std::span<const SlotIndex> slots);
   void collect(SlotIndex slot, Stamp horizon) {
@@ -110,6 +113,13 @@ class NodeEngine {
   [[nodiscard]] PlantedFaults& faults() { return node_.replica.plant(); }
 
  private:
+  void emit(Token token, Stamp stamp, std::string_view frame) override;
+  void emit_everywhere(Stamp stamp, std::string_view frame) override;
+  void commit(const std::function<void()>& store) override { entries_.commit(store); }
+
+  EntryWriter entries_;
+  JoinedFrames frames_;
+  JoinedFrames logged_;
   const Topology& topology_;
   const NodeIndex self_;
   const SlotSet& used_;

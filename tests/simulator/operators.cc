@@ -352,7 +352,7 @@ void World::check_runner(NodeIndex node, const Op& op) {
     const WrittenFrame& frame = ledger_.frames[write->frame];
     if (topology_.node(frame.origin).rack_number != rack) continue;
     ++seen;
-    if (frame.origin == node || frame.replaced || !is_alive(frame)) continue;
+    if (frame.origin == node || !is_alive(frame)) continue;
     // A process that has lost its memory since is filled only with what has reached other nodes.
     if (ledger_.ops.at(frame.op).began_us <= processes_[node].started_us &&
         processes_[node].life > 1) {

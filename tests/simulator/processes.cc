@@ -63,9 +63,7 @@ void World::make_engine(NodeIndex node) {
     cool(node);
   }
   NodeEngine::Listener listener{.is_crowded = conditions_.is_crowded, .is_lied_to = has_lies};
-  listener.restamped = [this, node](const Frame& old, const Frame& anew) {
-    note_restamped(node, old, anew);
-  };
+  listener.committed = [this](std::string_view frames) { note_committed(frames); };
   listener.dropped = [this, node](Stamp limit, bool spares) {
     spares ? probe<"old data dropped, but for the best copies">() : probe<"old data dropped">();
     note("",
@@ -125,6 +123,7 @@ void World::make_machines(NodeIndex node) {
   steward.anti_entropy.piece_bytes = conditions_.piece_bytes;
   // Each round looks at all slots, which is most of what a seed costs.
   if (conditions_.hurry > 1) steward.anti_entropy.background_us = 3 * kSecond;
+  steward.consensus.kept_bytes_max = conditions_.log_bytes_max;
   steward.changes = {
       .gather_us = 200 * kMs, .joiner_patience_us = 6 * kSecond, .left_patience_us = kSecond};
   if (has_operators()) {
@@ -133,10 +132,14 @@ void World::make_machines(NodeIndex node) {
     };
   }
   const Topology& topology = *process.topology;
-  process.leases = std::make_unique<Leases>(topology, node, now_of(node).mono_us);
-  process.board = std::make_unique<WriteBoard>(steward.lanes);
+  process.logs = std::make_unique<SharedLogs>(steward.lanes, conditions_.has_disks);
   process.steward = std::make_unique<Steward>(topology, node, process.incarnation, steward,
-                                              *process.stores.front(), *process.leases);
+                                              *process.stores.front(), *process.logs);
+  if (conditions_.has_disks) {
+    process.disk.serve_logs(process.logs.get(),
+                            conditions_.awaits_syncs ? "" : "of " + std::to_string(process.life));
+    process.steward->use_disk(process.disk, process.disk.log_records());
+  }
   if (!process.disk.is_empty()) {
     probe<"process came back with its disk">();
     if (process.disk.has_holes()) {
@@ -150,7 +153,6 @@ void World::make_machines(NodeIndex node) {
   options.coordinator.age = age;
   options.coordinator.may_leave_dc = conditions_.fails_over;
   options.coordinator.hash = NodeEngine::kHashSeed;
-  options.coordinator.slow_state_bytes = 64;
   if (transfers_) options.coordinator.locks = transfers_->start(node);
   if (conditions_.queues_writes) {
     options.coordinator.writes = {.large_bytes = 1, .bytes_min = 30, .bytes_max = 120};
@@ -172,8 +174,8 @@ void World::make_machines(NodeIndex node) {
   for (int lane = 0; lane < conditions_.lanes; ++lane) {
     process.lanes.push_back(
         std::make_unique<Lane>(topology, identity, static_cast<uint16_t>(lane), options,
-                               *process.stores[static_cast<size_t>(lane) + 1], *process.leases,
-                               *process.board, lane == 0 ? process.steward.get() : nullptr));
+                               *process.stores[static_cast<size_t>(lane) + 1], *process.logs,
+                               lane == 0 ? process.steward.get() : nullptr));
   }
   process.links.assign(static_cast<size_t>(conditions_.lanes), {});
   process.timer_us.assign(static_cast<size_t>(conditions_.lanes), -1);
@@ -200,6 +202,8 @@ void World::crash(NodeIndex node) {
   process.backlog.clear();
   process.parked.clear();
   process.waits.clear();
+  process.held.clear();
+  process.disk.serve_logs(nullptr, {});
   process.last_served = 0;
   process.lanes.clear();
   process.steward.reset();
@@ -249,6 +253,7 @@ void World::copy_disk() {
   auto node = static_cast<NodeIndex>(disk_random_.below(std::ssize(processes_)));
   processes_[node].copy = processes_[node].disk;
   processes_[node].copy.end_process();
+  processes_[node].copy.note_copied(++copies_ << 16);
   at(disk_random_.between(500, 4000) * kMs, [this] { copy_disk(); });
 }
 
@@ -296,7 +301,9 @@ void World::settle(NodeIndex node, uint16_t lane) {
     process.engine->set_time(now_of(node).unix_ms);
     if (process.last_served != 0) publish_pops(node, lane);
     if (process.lanes[lane]->coordinator().is_yielding()) move_waiters(node, lane);
-    Outbox& drained = process.lanes[lane]->drain();
+    Outbox& drained = process.lanes[lane]->drain(now_of(node));
+    look_at_commits(node);
+    release_replies(node, lane);
     if (drained.empty()) break;
     Outbox box = std::exchange(drained, {});
     for (auto& [peer, reason] : box.hangups) {
@@ -405,21 +412,19 @@ void World::run_command(NodeIndex node, uint16_t lane, const Outbox::Run& run, u
   check_epoch_of_run(node, epoch);
   std::vector<Frame> frames;
   Process& process = processes_[node];
-  if (has_lies && is_made_up(run)) return process.lanes[lane]->ran(now_of(node), run.run, "", {});
+  if (has_lies && is_made_up(run)) return process.lanes[lane]->ran(now_of(node), run.run, {});
   if (transfers_ && transfers_->take_run(node, lane, run)) return;
   const uint64_t id = std::stoull(run.context);
-  const bool blocks = ledger_.ops.at(id).blocks();
-  if (blocks) {
-    prepare_wait(node, id, run.is_quorum);
-    process.lanes[lane]->running(run.run);
-  }
-  auto reply = run_op(node, id, run.command, &frames);
+  if (ledger_.ops.at(id).blocks()) prepare_wait(node, id, run.tenures != nullptr);
+  Receipt receipt;
+  receipt.begin(run.tenures, run.ticket);
+  auto reply = run_op(node, id, run.command, &receipt, &frames);
   if (begin_wait(node, id, {lane, run.run, run.link})) return;
   if (reply) {
     const LogPosition logged = conditions_.awaits_syncs && !frames.empty() ? process.disk.end() : 0;
-    process.lanes[lane]->ran(now_of(node), run.run, std::move(*reply), std::move(frames), logged);
+    process.lanes[lane]->ran(now_of(node), run.run,
+                             {std::move(*reply), std::move(frames), logged, std::move(receipt)});
   } else {
-    if (blocks) process.lanes[lane]->paused(run.run);
     process.parked.push_back([this, node, lane, run, epoch] {
       run_command(node, lane, run, epoch);
       settle(node, lane);
@@ -428,7 +433,7 @@ void World::run_command(NodeIndex node, uint16_t lane, const Outbox::Run& run, u
 }
 
 std::optional<std::string> World::run_op(NodeIndex node, uint64_t id, const std::string& command,
-                                         std::vector<Frame>* frames) {
+                                         Receipt* receipt, std::vector<Frame>* frames) {
   Process& process = processes_[node];
   process.engine->set_time(now_of(node).unix_ms);
   Op& op = ledger_.ops.at(id);
@@ -442,11 +447,9 @@ std::optional<std::string> World::run_op(NodeIndex node, uint64_t id, const std:
   op.had_replicas = process.topology->dcs()[op.dc].racks.size() > 1;
   if (has_operators()) check_runner(node, op);
   if (!op.write || !op.must_see.empty()) op.unseen[node] = unseen(node, op);
-  op.saw_amiss |= op.write && !needs_one_replica(op.level) && !sees_all_well(node);
-  if (op.write && !needs_one_replica(op.level)) gather_basis(node, &op);
   const HeldKey before = op.amount != 0 ? process.engine->held(op.keys.front()) : HeldKey();
-  std::optional<std::string> reply = process.engine->run(command);
-  *frames = process.engine->take_written(is_safe(op.level));
+  std::optional<std::string> reply = process.engine->run(command, receipt);
+  *frames = process.engine->take_written();
   process.last_served = 0;
   if (!reply) {
     DYNO_CHECK(frames->empty());
@@ -456,44 +459,34 @@ std::optional<std::string> World::run_op(NodeIndex node, uint64_t id, const std:
   }
   note(op.keys.front(),
        "node " + std::to_string(node) + " runs request " + std::to_string(id) + ": " + *reply);
-  if (op.write && std::exchange(op.has_run, true)) {
+  if (scene_ == Scene::kLeaders) op.moments.emplace_back(now_us_, *reply);
+  if (op.write && ++op.runs > 1 && !op.may_run_again) {
     fail("request " + std::to_string(id) + " has run twice", op.keys.front());
   }
-  record(node, op, before, *frames);
-  // Only a key's latest change is confirmed, which for a string is all that counts. With a failing
-  // disk, a real node would have answered with an error instead of what it found.
-  const bool is_string = op.family == Family::kText || op.family == Family::kLock;
-  const bool is_confirmed =
-      is_string && frames->empty() && !needs_one_replica(op.level) && !process.disk.is_failing();
-  if (op.write ? is_confirmed : is_safe(op.level)) {
-    for (const std::string& key : op.keys) op.shown[key] = process.engine->held(key);
-  }
+  op.may_run_again = receipt->tenures() != nullptr;
+  record(node, op, before, *frames, receipt->tenures());
   return reply;
 }
 
 void World::record(NodeIndex node, const Op& op, const HeldKey& before,
-                   std::span<const Frame> frames) {
+                   std::span<const Frame> frames, const SharedTenures& tenures) {
   for (const Frame& frame : frames) {
     note_frame(node, "wrote", frame.bytes);
     // The frames of a transaction's slots may be joined.
-    for (std::string_view rest = frame.bytes; !rest.empty();) {
+    std::string_view rest = frame.bytes;
+    for (size_t i = 0; !rest.empty(); ++i) {
       const std::string part(take_frame(&rest));
       if (op.amount != 0) check_continued(node, op.keys.front(), before, part);
-      ledger_.add({op.id, node, processes_[node].incarnation, part, op.amount});
+      WrittenFrame written{op.id, node, processes_[node].incarnation, part, op.amount, op.runs};
+      if (!frame.is_in_log) {
+        ledger_.add(std::move(written));
+        continue;
+      }
+      const SharedTenure& tenure =
+          *std::ranges::find(tenures->all, tenures->of(frame.tokens[i]), &SharedTenure::get);
+      uncommitted_[part] = {std::move(written), tenure, tenure->last()};
     }
   }
-}
-
-void World::note_restamped(NodeIndex node, const Frame& old, const Frame& anew) {
-  for (size_t i = ledger_.frames.size(); i-- > 0;) {
-    WrittenFrame& frame = ledger_.frames[i];
-    if (frame.bytes != old.bytes) continue;
-    frame.replaced = true;
-    note_frame(node, "stamped anew", anew.bytes);
-    uint64_t op = frame.op;
-    return ledger_.add({op, node, processes_[node].incarnation, anew.bytes});
-  }
-  DYNO_CHECK(false);
 }
 
 void World::arm(NodeIndex node, uint16_t lane) {
@@ -541,8 +534,8 @@ void World::route(NodeIndex node, const Note& note) {
   } else if (const auto* ended = std::get_if<EditEnded>(&note)) {
     ended->refusal.empty() ? probe<"edit agreed">() : probe<"edit refused">();
     this->note("", "an edit has ended at node " + std::to_string(node) + ": " + ended->refusal);
-  } else if (const auto* moved = std::get_if<LaneMoved>(&note)) {
-    probe<"write waited for another lane">();
+  } else if (const auto* moved = std::get_if<LogsMoved>(&note)) {
+    probe<"lane waited for a log">();
     tell(moved->lane);
   } else {
     if (const auto* dirty = std::get_if<SlotsDirty>(&note)) {
@@ -592,19 +585,10 @@ void World::collect_probes(const Process& process) {
     probe<"request failed over">(counts.failed_over);
     probe<"write queued">(counts.queued);
     probe<"read compared">(counts.compared);
-    probe<"write compared first">(counts.writes_compared);
-    probe<"write confirmed afterwards">(counts.confirmed);
-    probe<"basis of a write pulled">(counts.bases_pulled);
-    probe<"write for another origin">(counts.stood_in);
     probe<"read merged a state">(counts.states_merged);
-    probe<"read was overtaken">(counts.asked_whole);
     probe<"state told in part">(counts.parts_merged);
-    probe<"comparison deferred">(counts.deferred);
     probe<"state awaited from the streams">(counts.awaited);
     probe<"state asked for again">(counts.asked_again);
-    probe<"read found a rack behind">(counts.racks_behind);
-    probe<"write stamped anew">(counts.restamped);
-    probe<"write overtaken by a rival">(counts.overtaken);
     probe<"request refused">(counts.refused);
     probe<"request of unknown outcome">(counts.unknown);
     probe<"message waited for values">(lane->held_messages());
@@ -614,6 +598,7 @@ void World::collect_probes(const Process& process) {
     probe<"gateway left">(gateways.left);
   }
   if (!process.steward) return;
+  probe<"election won">(process.steward->view()->leaders->elections);
   const AntiEntropyCounts& counts = process.steward->anti_entropy().counts();
   probe<"pull ended">(counts.pulls);
   probe<"pull given up">(counts.aborted);

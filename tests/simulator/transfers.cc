@@ -51,6 +51,12 @@ class Transfers::Host final : public TransactionHost {
   [[nodiscard]] NodeIndex runner_of(Token token, Level level) const override {
     return lane().coordinator().runner_of(token, level);
   }
+  [[nodiscard]] bool has_one_runner(Level level) const override {
+    return lane().replicas().rule(level).has_one_runner();
+  }
+  [[nodiscard]] bool has_leader(Level level) const override {
+    return lane().replicas().rule(level).has_leader();
+  }
   [[nodiscard]] const Topology& topology() const override { return world_.topology_; }
 
   void send(Sent sent, std::function<void(std::string)> then) override {
@@ -368,9 +374,11 @@ void Transfers::run(NodeIndex node, uint16_t lane, const Outbox::Run& wanted) {
     });
   }
   std::string reply;
+  Receipt receipt;
+  receipt.begin(wanted.tenures);
   if (verdict == LockVerdict::kDone && !commands.empty() && !(order && order->prepares)) {
     process.engine->set_time(now.unix_ms);
-    reply = process.engine->run(commands).value();
+    reply = process.engine->run(commands, &receipt).value();
     if (order && commands.find("GET") == std::string::npos) {
       Transfer& transfer = *transfers_[std::stoul(context)];
       transfer.changed += std::ssize(wanted.keys);
@@ -381,8 +389,9 @@ void Transfers::run(NodeIndex node, uint16_t lane, const Outbox::Run& wanted) {
       if (transfer.is_prepared) own.table.committed(now.mono_us, order->id);
     }
   }
-  process.lanes[lane]->ran(now, wanted.run, with_verdict(verdict, node, reply),
-                           process.engine->take_written(wanted.keeps_frames));
+  process.lanes[lane]->ran(
+      now, wanted.run,
+      {with_verdict(verdict, node, reply), process.engine->take_written(), 0, std::move(receipt)});
   arm(node);
 }
 

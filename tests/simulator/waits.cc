@@ -14,6 +14,7 @@ namespace dyno::simulator {
 void World::prepare_wait(NodeIndex node, uint64_t id, bool is_quorum) {
   processes_[node].engine->prepare_wait(is_quorum, [this, node, id] {
     processes_[node].last_served = id;
+    ledger_.ops.at(id).moments.emplace_back(now_us_, "");
     // The waiter may be of another thread.
     on(node, network_random_.below(kMs), [this, node, id] {
       const uint16_t lane = processes_[node].waits.at(id).lane;
@@ -31,7 +32,7 @@ bool World::begin_wait(NodeIndex node, uint64_t id, Wait wait) {
   process.waits[id] = wait;
   const Op& op = ledger_.ops.at(id);
   Lane& lane = *process.lanes[wait.lane];
-  if (wait.run) lane.blocked(*wait.run);
+  if (wait.run) lane.blocked(now_of(node), *wait.run);
   if (wait.run ? lane.coordinator().is_withdrawn(*wait.run) : op.is_left) {
     probe<"pop withdrawn before it ran">();
     end_wait(node, id);
@@ -91,7 +92,9 @@ void World::answer_wait(NodeIndex node, uint64_t id) {
   note(op.keys.front(), "request " + std::to_string(id) + " has waited for " + reply);
   if (!wait.run) return answered(id, Outcome::kDone, reply);
   const LogPosition logged = conditions_.awaits_syncs && op.has_taken ? process.disk.end() : 0;
-  process.lanes[wait.lane]->ran(now_of(node), *wait.run, std::move(reply), {}, logged);
+  process.lanes[wait.lane]->ran(
+      now_of(node), *wait.run,
+      {.reply = std::move(reply), .logged = logged, .was_served = op.has_taken});
 }
 
 // The pops of waiters that a merge has served are writes of this node.

@@ -258,7 +258,7 @@ void World::draw_keys() {
     return;
   }
   if (scene_ == Scene::kCrossedWrites) keys_ = {{Family::kCounter, "c"}, {Family::kQueue, "q"}};
-  if (scene_ == Scene::kHandovers) {
+  if (scene_ == Scene::kHandovers || scene_ == Scene::kLeaders) {
     keys_ = {
         {Family::kCounter, "c"}, {Family::kQueue, "q"}, {Family::kLock, "l"}, {Family::kText, "t"}};
   }
@@ -286,7 +286,7 @@ void World::say(int64_t after_us, NodeIndex node, int lane, const char* verb) {
     op.verb = op.write ? verb : "SISMEMBER";
     op.place = "m0";
     op.command = request({op.verb, kSceneKey, op.place});
-    op.level = op.write ? Level::kDcOne : Level::kDcSafeQuorum;
+    op.level = op.write ? Level::kDcOne : Level::kDcEachSafeQuorum;
     op.node = node;
     op.lane = lane;
     submit(std::move(op));
@@ -310,10 +310,15 @@ Op World::draw_op() {
     op.keys = {name};
   }
   Speaker(conditions_, op_random_, &op, &newest_[name]).speak();
-  op.level = static_cast<Level>(op_random_.percent(30) ? 0 : op_random_.below(4));
-  if (is_about_locks() || scene_ == Scene::kCrossedWrites)
-    op.level = std::max(op.level, Level::kDcQuorum);
-  if (is_orderly() || (conditions_.uses_primaries && op.id % 2 == 0)) {
+  const auto quorum = static_cast<Level>(op_random_.percent(70) ? 1 : op_random_.between(2, 3));
+  const bool may_be_weak = op.write ? !is_led(op.keys.front()) : op_random_.percent(30);
+  op.level = may_be_weak ? Level::kDcOne : quorum;
+  const auto has_two_racks = [](const auto& dc) { return dc.racks.size() == 2; };
+  if (may_be_weak && op.id % 3 == 0 && !has_operators() &&
+      std::ranges::all_of(topology_.dcs(), has_two_racks)) {
+    op.level = Level::kDcPair;
+  }
+  if (is_orderly() || (may_be_weak && conditions_.uses_primaries && op.id % 2 == 0)) {
     op.level = Level::kDcPrimary;
   }
   op.node = static_cast<NodeIndex>(op_random_.below(std::ssize(processes_)));
@@ -392,7 +397,7 @@ void World::gather_dues(Op* op, uint16_t dc) {
 void World::issue(uint64_t id) {
   Op& op = ledger_.ops.at(id);
   op.began_us = now_us_;
-  if (op.write && !needs_one_replica(op.level)) op.healthy = health();
+  if (op.write && (op.is_quorum() || op.level == Level::kDcPair)) op.healthy = health();
   op.dc = topology_.node(op.node).dc_index;
   for (uint16_t dc = 0; dc < topology_.dcs().size(); ++dc) {
     if (dc == op.dc || conditions_.fails_over) gather_dues(&op, dc);
@@ -420,26 +425,35 @@ void World::route(uint64_t id, uint16_t lane_number) {
     request.keys.push_back({0, key, tokens.back()});
   }
   Plan plan = lane.plan(tokens, op.write, false, op.level);
+  const bool has_leader = lane.replicas().rule(op.level).has_leader();
+  const int64_t patience_us = conditions_.patience_us + op_random_.below(1900 * kMs);
   trace(10, op.id);
   NodeIndex node = op.node;
   if (plan.kind == Plan::Kind::kRefuse) {
     answered(op.id, Outcome::kNotApplied, plan.refusal);
-  } else if (plan.kind == Plan::Kind::kLocal) {
+  } else if (plan.kind == Plan::Kind::kLocal && !(has_leader && op.blocks())) {
     std::vector<Frame> frames;
+    Receipt receipt;
+    if (has_leader) receipt.begin(lane.replicas().tenures());
     if (op.blocks()) prepare_wait(node, id, /*is_quorum=*/false);
-    std::optional<std::string> reply = run_op(node, id, op.command, &frames);
+    std::optional<std::string> reply = run_op(node, id, op.command, &receipt, &frames);
     if (!reply) {
       process.parked.push_back([this, id, lane_number] { route(id, lane_number); });
       return;
     }
     lane.publish(std::move(frames));
-    if (!begin_wait(node, id, {lane_number})) answered(op.id, Outcome::kDone, *reply);
+    if (has_leader) {
+      receipt.note_read(tokens, now.mono_us);
+      hold_reply(node, {id, lane_number, std::move(receipt), std::move(*reply)}, patience_us);
+    } else if (!begin_wait(node, id, {lane_number})) {
+      answered(op.id, Outcome::kDone, *reply);
+    }
   } else {
     request.id = op.id;
     request.write = op.write;
     request.repeatable = !op.write;
     request.level = op.level;
-    request.deadline_us = now.mono_us + conditions_.patience_us + op_random_.below(1900 * kMs);
+    request.deadline_us = now.mono_us + patience_us;
     request.deadline_us += std::max(op.timeout_us, op.stays_us);
     request.is_withdrawable = op.blocks();
     request.context = std::to_string(op.id);
@@ -455,6 +469,7 @@ void World::answered(uint64_t id, Outcome outcome, const std::string& bytes) {
   if (op.ended_us >= 0) return fail("request " + std::to_string(id) + " answered twice");
   op.ended_us = now_us_;
   op.done = outcome == Outcome::kDone;
+  if (scene_ == Scene::kLeaders) op.reply = bytes;
   op.refused = outcome == Outcome::kNotApplied;
   note(op.keys.front(), "request " + std::to_string(id) + " is answered: " + bytes);
   trace(11, id * 4 + static_cast<uint64_t>(outcome));
@@ -477,8 +492,6 @@ void World::answered(uint64_t id, Outcome outcome, const std::string& bytes) {
     check_answer(op, bytes);
   }
   op.must_see.clear();
-  op.shown.clear();
-  op.basis.clear();
 }
 
 }  // namespace dyno::simulator

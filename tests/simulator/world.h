@@ -13,6 +13,7 @@
 //   partitions.cc    their shapes and lengths
 //   scenes.cc    faults that must coincide
 //   workload.cc  clients
+//   leaders.cc   their writes and replies, until these are committed
 //   waits.cc     pops that block
 //   flushes.cc   flushes, with keys and checks of their own
 //   fills.cc     one rack fills all others, with checks of its own
@@ -63,6 +64,9 @@ class World {
   static void plant(bool PlantedFaults::*fault) { engine_fault = fault; }
   // Sets the scene of all further worlds; kNone: each draws its own.
   static void stage(Scene scene) { staged = scene; }
+  // Of the keys of all further worlds, so many are written at quorum levels; in some scenes, all.
+  static constexpr uint64_t kUsualLedPercent = 60;
+  static void lead(uint64_t percent) { led_percent = percent; }
   // In all further worlds nodes are lied to, and nothing is checked but that they survive it.
   static void lie() { has_lies = true; }
   // All further worlds have the sparse links of a large ring, and several lanes.
@@ -102,6 +106,19 @@ class World {
     LinkId link = 0;                   // On which it came; 0: it is of this node's clients.
     std::shared_ptr<Waiter> waiter = {};
   };
+  // A write that a leader has made. It counts as made once it is committed.
+  struct Uncommitted {
+    WrittenFrame frame;
+    SharedTenure tenure;
+    uint64_t index = 0;
+  };
+  // The reply of a command that a leader has run inline.
+  struct HeldReply {
+    uint64_t op = 0;
+    uint16_t lane = 0;
+    Receipt receipt;
+    std::string reply;
+  };
   struct Process {
     bool up = false;
     bool paused = false;
@@ -121,8 +138,7 @@ class World {
     ModelHintDisk hints;
     std::unique_ptr<NodeEngine> engine;
     std::vector<std::unique_ptr<Store>> stores;  // The steward's, then those of the lanes.
-    std::unique_ptr<Leases> leases;
-    std::unique_ptr<WriteBoard> board;
+    std::unique_ptr<SharedLogs> logs;
     std::unique_ptr<Steward> steward;
     std::vector<std::unique_ptr<Lane>> lanes;
     std::vector<NodeState> states;                     // Of all nodes, in its latest view.
@@ -131,6 +147,7 @@ class World {
     std::vector<std::function<void()>> backlog;        // Events that wait for the end of a pause.
     std::vector<std::function<void()>> parked;         // Commands that wait for their values.
     std::map<uint64_t, Wait> waits;                    // By request.
+    std::vector<HeldReply> held;
     uint64_t last_served = 0;    // Of them, if nobody has published its pop yet.
     bool has_next_turn = false;  // A turn that resumes links is scheduled.
   };
@@ -201,15 +218,15 @@ class World {
   void run_command(NodeIndex node, uint16_t lane, const Outbox::Run& run, uint32_t epoch);
   // Returns nothing when values are on disk.
   [[nodiscard]] std::optional<std::string> run_op(NodeIndex node, uint64_t id,
-                                                  const std::string& command,
+                                                  const std::string& command, Receipt* receipt,
                                                   std::vector<Frame>* frames);
   // Enters what a request wrote into the ledger. `before`: its key, if it counts.
-  void record(NodeIndex node, const Op& op, const HeldKey& before, std::span<const Frame> frames);
+  void record(NodeIndex node, const Op& op, const HeldKey& before, std::span<const Frame> frames,
+              const SharedTenures& tenures = nullptr);
   // Values go to disk, and come back.
   void cool(NodeIndex node);
   void fetch(NodeIndex node);
   void disk_moved(NodeIndex node);
-  void note_restamped(NodeIndex node, const Frame& old, const Frame& anew);
   void trace(uint64_t a, uint64_t b);
   template <ProbeName kName>
   void probe(uint64_t count = 1) {
@@ -326,6 +343,22 @@ class World {
   void route(uint64_t id, uint16_t lane);
   void answered(uint64_t id, Outcome outcome, const std::string& bytes);
 
+  // Leaders.
+  // Whether the key's writes are at quorum levels. Otherwise none of them is.
+  [[nodiscard]] bool is_led(const std::string& key) const;
+  // Nothing but its own leaders' commands changes it.
+  [[nodiscard]] bool is_linearizable(const Op& op) const {
+    return op.is_quorum() && is_led(op.keys.front()) && topology_.dcs().size() == 1 &&
+           op.had_replicas;
+  }
+  void trouble_leader(NodeIndex member);
+  void note_committed(std::string_view frames);
+  void look_at_commits(NodeIndex node);
+  void hold_reply(NodeIndex node, HeldReply held, int64_t for_us);
+  void check_linearizable();
+  void release_replies(NodeIndex node, uint16_t lane);
+  [[nodiscard]] bool are_logs_sound(NodeIndex except = kNoNode) const;
+
   // Waits.
   void prepare_wait(NodeIndex node, uint64_t id, bool is_quorum);
   // False if the request that has just run does not wait.
@@ -374,7 +407,7 @@ class World {
   void check_served(const Op& op, const std::string& reply);
   // Whether later requests at its level must know what the request writes.
   [[nodiscard]] bool is_binding(const Op& op) const {
-    return !needs_one_replica(op.level) || is_orderly();
+    return is_orderly() || (op.is_quorum() && (!op.write || is_led(op.keys.front())));
   }
 
   // Operators.
@@ -432,7 +465,6 @@ class World {
   void check_lock(const Op& op, const std::string& reply);
   void check_turn(const Op& op, const std::string& reply);
   [[nodiscard]] size_t known_dcs() const;
-  void gather_basis(NodeIndex node, Op* op);
   void check_held(const Op& op);
   void check_continued(NodeIndex node, const std::string& key, const HeldKey& before,
                        std::string_view frame);
@@ -462,6 +494,7 @@ class World {
   static inline Scene staged = Scene::kNone;
   static inline MeshOptions mesh;
   static inline bool has_lies = false;
+  static inline uint64_t led_percent = kUsualLedPercent;
   const uint64_t seed_;
   const bool verbose_;
   Random random_;
@@ -516,6 +549,8 @@ class World {
   std::set<std::string> seen_once_;  // Answers that may occur only once in a healthy period.
   Stamp horizon_ = 0;                // The largest of any node so far.
   Ledger ledger_;
+  std::map<std::string, Uncommitted, std::less<>> uncommitted_;  // By their bytes.
+  uint64_t copies_ = 0;                                          // Of disks.
   std::vector<Flushing> flushes_;
   std::vector<Flushing> flushable_;
   Fill fill_;

@@ -2,7 +2,7 @@
 //
 // What the parts of src/routing stand on, at node 0 of a SmallRing: clients without sockets, and
 // the parts that all others use. Requests travel through real lanes; the test says what their
-// commands reply.
+// commands reply. The ring's levels are DC_ONE.
 #pragma once
 
 #include <doctest/doctest.h>
@@ -144,6 +144,8 @@ struct RoutingRig {
                      : std::vector<NodeSpec>{{"dc", "r0", {0}, "h", 1},
                                              {"dc", "r0", {Token{1} << 31}, "h", 2},
                                              {"dc", "r1", {0}, "h", 3}}) {
+    config.ring.levels.read.set(Level::kDcOne, 1);
+    config.ring.levels.write.set(Level::kDcOne, 1);
     config.ring.timeout_ms = 600'000;
     config.ring.pending_bytes_max = 1 << 20;
     ring.on_run = [this](NodeIndex node, const Outbox::Run& run) { return run_at(node, run); };

@@ -14,10 +14,11 @@
 #include <string>
 #include <vector>
 
-#include "ring/coordinator/leases.h"
+#include "ring/consensus/entry_writer.h"
 #include "ring/lane.h"
 #include "ring/steward.h"
 #include "tests/support/model_log_disk.h"
+#include "tests/support/model_record_disk.h"
 
 namespace dyno {
 
@@ -43,15 +44,45 @@ class RegisterStore : public Store {
     frames->push_back({registers[key].stamp, {token_of(key, 0)}, frame_of(key, registers[key])});
     return "OK";
   }
+  // As the driver of a lane carries out an Outbox::Run.
+  Coordinator::Ran run(const Outbox::Run& wanted) {
+    Coordinator::Ran ran;
+    ran.reply = run(wanted.command, &ran.frames);
+    ran.receipt.begin(wanted.tenures);
+    EntryWriter entries;
+    entries.use(wanted.tenures == nullptr ? nullptr : &ran.receipt);
+    for (Frame& frame : ran.frames) {
+      frame.is_in_log = entries.add(frame.tokens.front(), frame.stamp, frame.bytes);
+    }
+    entries.commit([] {});
+    return ran;
+  }
   Applied apply(std::string_view frames, RackNumber) override {
-    if (frames_left == 0) return {Refusal::kNoTime, 0, {}};
+    if (frames_left == 0) return {Refusal::kNoTime};
     if (frames_left > 0) --frames_left;
     return merge(frames, refused);
   }
   Applied apply_state(std::string_view frames) override { return merge(frames, refused_states); }
   Stamp latest(const RequestKey& key) override { return registers[key.name].stamp; }
-  uint32_t merges(SlotIndex) override { return merges_; }
-  bool was_written_lately(const RequestKey& key) override { return written_lately == key.name; }
+  Committed apply_committed(std::string_view frames, Stamp, size_t) override {
+    const Applied applied = merge(frames, refused_states);
+    const bool waits = applied.refusal == Refusal::kNotYet;
+    return {.taken = waits ? applied.taken : frames.size(), .has_to_wait = waits};
+  }
+  std::vector<Frame> split(std::string_view frames, Stamp stamp) override {
+    std::vector<Frame> each;
+    while (!frames.empty()) {
+      const std::string_view frame = frames.substr(0, frames.find(';') + 1);
+      each.push_back({stamp, {token_of(frame.substr(0, frame.find('=')), 0)}, std::string(frame)});
+      frames.remove_prefix(frame.size());
+    }
+    return each;
+  }
+  bool undo(std::string_view frames) override {
+    for (const Frame& frame : split(frames, 0))
+      registers.erase(frame.bytes.substr(0, frame.bytes.find('=')));
+    return true;
+  }
   Applied merge(std::string_view frames, const std::set<std::string>& never) {
     Applied applied;
     std::string text(frames);
@@ -60,13 +91,13 @@ class RegisterStore : public Store {
       size_t equals = text.find('=', at);
       size_t sign = text.find('@', at);
       size_t end = text.find(';', at);
-      if (end == std::string::npos || sign > end || equals > sign) return {Refusal::kBroken, 0, {}};
+      if (end == std::string::npos || sign > end || equals > sign) return {Refusal::kBroken};
       Register reg{std::stoull(text.substr(sign + 1, end - sign - 1)),
                    text.substr(equals + 1, sign - equals - 1)};
-      if (reg.stamp > latest_accepted) return {Refusal::kTooEarly, 0, {}};
+      if (reg.stamp > latest_accepted) return {Refusal::kTooEarly};
       std::string key = text.substr(at, equals - at);
       if (never.contains(key)) {
-        if (&never == &refused) return {Refusal::kBroken, 0, {}};
+        if (&never == &refused) return {Refusal::kBroken};
         applied.passed_over = true;
         at = end + 1;
         continue;
@@ -88,11 +119,7 @@ class RegisterStore : public Store {
       }
       if (&never == &refused && std::exchange(skipped_, {}) == key) return applied;
       Register& own = registers[key];
-      if (own.stamp > reg.stamp) applied.dominated = own.stamp;
-      if (reg.stamp > own.stamp) {
-        own = reg;
-        ++merges_;
-      }
+      if (reg.stamp > own.stamp) own = reg;
       last_ = std::max(last_, reg.stamp);
       keys_.push_back(frames.substr(at, key.size()));
       at = end + 1;
@@ -156,14 +183,6 @@ class RegisterStore : public Store {
     }
     return hashes.size();
   }
-  std::optional<Frame> restamp(const Frame& frame, Stamp stamp) override {
-    std::string key = frame.bytes.substr(0, frame.bytes.find('='));
-    size_t sign = frame.bytes.find('@');
-    last_ = std::max(last_, stamp);
-    Register anew{next_stamp(), frame.bytes.substr(key.size() + 1, sign - key.size() - 1)};
-    registers[key] = anew;
-    return Frame{anew.stamp, frame.tokens, frame_of(key, anew)};
-  }
   size_t tombstone_keys(SlotIndex) override { return tombstone_count; }
   Stamp watermark() override { return last_; }
   bool observe(Stamp stamp) override {
@@ -178,7 +197,6 @@ class RegisterStore : public Store {
 
   std::map<std::string, Register> registers;
   int frames_left = -1;                  // Frames to merge in this turn; -1: no limit.
-  std::string written_lately;            // The key for which was_written_lately() is true.
   size_t tombstone_count = 0;            // What tombstone_keys() returns for each slot.
   bool crowded = false;                  // By tombstones.
   Stamp latest_accepted = ~Stamp{0};     // Later stamps are refused, as too far in the future.
@@ -194,15 +212,16 @@ class RegisterStore : public Store {
  private:
   const uint8_t rack_;
   Stamp last_ = 0;
-  uint32_t merges_ = 0;
   std::string skipped_;  // A key to pull is reported only once.
   std::vector<std::string_view> keys_;
 };
 
 class SmallRing {
  public:
-  // `specs` gives the three nodes other places.
-  explicit SmallRing(LaneOptions options = {}, std::vector<NodeSpec> specs = {}) {
+  // `specs` gives the three nodes other places. `is_durable`: their logs survive start().
+  explicit SmallRing(LaneOptions options = {}, std::vector<NodeSpec> specs = {},
+                     bool is_durable = false)
+      : is_durable_(is_durable) {
     for (auto i = static_cast<uint16_t>(specs.size()); i < kNodes; ++i) {
       specs.push_back({"dc", "r" + std::to_string(i), {0}, "h", static_cast<uint16_t>(i + 1)});
     }
@@ -215,18 +234,26 @@ class SmallRing {
     for (const auto& steward : stewards) REQUIRE(steward->own_state() == NodeState::kNormal);
   }
 
+  // Nodes 0 and 1 are the racks of one data center, and node 2 is another.
+  static std::vector<NodeSpec> pair_and_far() {
+    return {{"dc", "r0", {0}, "h", 1}, {"dc", "r1", {0}, "h", 2}, {"far", "r0", {0}, "h", 3}};
+  }
+  static std::vector<NodeSpec> three_dcs() {
+    return {{"a", "r", {0}, "h", 1}, {"b", "r", {0}, "h", 2}, {"c", "r", {0}, "h", 3}};
+  }
+
   // Begins a process of the node on what its store has. REQUIRES: its links are cut.
   void start(NodeIndex node, uint32_t incarnation, LaneOptions options = {}) {
     lanes[node].reset();
     stewards[node].reset();
-    leases[node] = std::make_unique<Leases>(topology, node, now.mono_us);
+    shared_logs[node] = std::make_unique<SharedLogs>(1, is_durable_);
     stewards[node] = std::make_unique<Steward>(topology, node, incarnation, StewardOptions{},
-                                               *stores[node], *leases[node]);
-    boards[node] = std::make_unique<WriteBoard>(1);
+                                               *stores[node], *shared_logs[node]);
+    if (is_durable_) stewards[node]->use_disk(disks[node], disks[node].records());
     options.log_disk = &logs[node];
-    lanes[node] = std::make_unique<Lane>(topology, Identity{"ring", 0, node, incarnation, 1},
-                                         uint16_t{0}, options, *stores[node], *leases[node],
-                                         *boards[node], stewards[node].get());
+    lanes[node] =
+        std::make_unique<Lane>(topology, Identity{"ring", 0, node, incarnation, 1}, uint16_t{0},
+                               options, *stores[node], *shared_logs[node], stewards[node].get());
   }
 
   void pass(int64_t ms) {
@@ -273,6 +300,11 @@ class SmallRing {
     }
     settle();
   }
+  // What is held is lost. REQUIRES: those links are cut.
+  void drop_held() {
+    held_links_.clear();
+    held_.clear();
+  }
   // Closes the link that `from` has dialed, and refuses new ones.
   void bar(NodeIndex from, NodeIndex to) {
     lanes[from]->link_closed(now, to);
@@ -286,6 +318,11 @@ class SmallRing {
   void join(NodeIndex a, NodeIndex b) {
     cut_.erase({a, b});
     cut_.erase({b, a});
+  }
+
+  // Whether the node has yet to pull a key of which it could not merge a write of that one.
+  [[nodiscard]] bool lacks_any(NodeIndex node, NodeIndex writer) const {
+    return lanes[node]->coordinator().lacking().oldest(writer) != LackingKeys::kNoWrite;
   }
 
   // Begins a request. Its answer goes to `answers`: the digit of the outcome, and the bytes.
@@ -319,9 +356,9 @@ class SmallRing {
   Topology topology;
   Now now{1'000'000, 1'800'000'000'000};
   std::array<ModelLogDisk, kNodes> logs;
+  std::array<ModelRecordDisk, kNodes> disks;
   std::vector<std::unique_ptr<RegisterStore>> stores;
-  std::array<std::unique_ptr<Leases>, kNodes> leases;
-  std::array<std::unique_ptr<WriteBoard>, kNodes> boards;
+  std::array<std::unique_ptr<SharedLogs>, kNodes> shared_logs;
   std::array<std::unique_ptr<Steward>, kNodes> stewards;
   std::array<std::unique_ptr<Lane>, kNodes> lanes;
   int64_t timeout_ms = 500;
@@ -362,7 +399,9 @@ class SmallRing {
     }
   }
   bool settle(NodeIndex node) {
-    Outbox box = std::exchange(lanes[node]->drain(), {});
+    for (const auto& [name, bytes] : shared_logs[node]->take_records())
+      disks[node].put(name, bytes);
+    Outbox box = std::exchange(lanes[node]->drain(now), {});
     for (const auto& [peer, address] : box.dials) {
       if (cut_.contains({node, peer})) {
         lanes[node]->dial_failed(now, peer);
@@ -374,9 +413,8 @@ class SmallRing {
     for (auto& [peer, bytes] : box.to_nodes) send(node, peer, bytes);
     for (auto& [link, bytes] : box.to_links) send(node, link, bytes);
     for (const Outbox::Run& run : box.runs) {
-      std::vector<Frame> frames;
-      std::string reply = on_run ? on_run(node, run) : stores[node]->run(run.command, &frames);
-      lanes[node]->ran(now, run.run, reply, std::move(frames));
+      lanes[node]->ran(now, run.run,
+                       on_run ? Coordinator::Ran{on_run(node, run)} : stores[node]->run(run));
     }
     for (Outbox::Answer& answer : box.answers) {
       answers.push_back(std::to_string(static_cast<int>(answer.outcome)) + " " + answer.bytes);
@@ -392,25 +430,11 @@ class SmallRing {
     return !box.empty();
   }
 
+  const bool is_durable_;
   std::set<std::pair<NodeIndex, NodeIndex>> held_links_;
   std::map<std::pair<NodeIndex, LinkId>, std::string> held_;
   std::set<std::pair<NodeIndex, NodeIndex>> cut_;
   std::map<std::pair<NodeIndex, LinkId>, std::string> unread_;
 };
-
-// The node that originates the quorum writes of a key, when one is away.
-inline NodeIndex origin_of(SmallRing& ring, const std::string& key, NodeIndex away = kNoNode) {
-  RackSet all;
-  for (RackNumber rack = 1; rack <= 3; ++rack) all.insert(rack);
-  if (away != kNoNode) all.erase(static_cast<RackNumber>(away + 1));
-  return static_cast<NodeIndex>(ring.topology.preferred_rack(0, slot_of(token_of(key, 0)), all) -
-                                1);
-}
-
-inline std::string key_of_another_origin(SmallRing& ring, NodeIndex origin) {
-  std::string key = "b";
-  while (origin_of(ring, key) == origin) key += "b";
-  return key;
-}
 
 }  // namespace dyno

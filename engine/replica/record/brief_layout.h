@@ -44,7 +44,7 @@ inline constexpr uint32_t kEvictionsMax = 3;  // Of each generation; also their 
 enum Form : uint32_t { kNone, kSmall, kObject, kInNotes };
 inline constexpr uint32_t kFormMask = 3;
 // Parts that may have allocations of their own. A string's one counter never has.
-inline constexpr uint32_t kParts =
+inline constexpr uint32_t kPartBits =
     kHasFieldDeadlines | kHasCounters | kFormMask << kStampsShift | kFormMask << kListShift;
 
 inline constexpr size_t kBitsBytes = 3;

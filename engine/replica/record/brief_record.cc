@@ -39,7 +39,7 @@ bool has_own_counter(uint32_t head) {
   return is_string(head) && (head & kHasCounters) != 0;
 }
 bool owns_parts(uint32_t head) {
-  return (head & (is_string(head) ? kParts & ~kHasCounters : kParts)) != 0;
+  return (head & (is_string(head) ? kPartBits & ~kHasCounters : kPartBits)) != 0;
 }
 
 Form stamps_form(const StampMap& stamps) {
@@ -364,7 +364,7 @@ void BriefRecord::read(KeyRecord* record) {
   if (const uint8_t* few = few_deadlines()) {
     record->shelved_deadlines = std::make_unique<ShelvedDeadlines>(FewDeadlines::read(few));
   }
-  if (!is_of_gone(head)) put_head(bytes(), head & ~kParts);
+  if (!is_of_gone(head)) put_head(bytes(), head & ~kPartBits);
 }
 
 bool BriefRecord::copy_counter(KeyRecord* record, SharedCounter* counter) const {

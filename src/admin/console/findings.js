@@ -52,7 +52,10 @@ function node_troubles(ring, node) {
 
 function troubles(ring) {
   const unserved = ring.unserved_share();
+  const stalled = sum(ring.groups.filter(group => group.is_stalled), group => group.tokens) / kTokens;
   return by_urgency([
+    stalled > 0 && { tone: 'bad', text: `${percent(stalled)} of the keys have no leader: their ` +
+      'requests fail until a majority of their replicas can reach each other.' },
     unserved > 0 && { tone: 'bad', text: `No node serves ${percent(unserved)} of the keys.` },
     ...ring.nodes.flatMap(node => node_troubles(ring, node))]);
 }

@@ -50,7 +50,7 @@ function overview_page({ ring, history }) {
   if (!ring.is_ring) return node_page({ ring, history }, ring.node(ring.self));
   return [ring_headline(ring), finding_list(troubles(ring)), ring_tiles(ring), ring_picture(ring),
     chart_section(ring, history, ring.events, usual_charts(ring, which => `, ${which} node`)),
-    node_table(ring), review_section(ring, ring.nodes),
+    node_table(ring), group_table(ring), review_section(ring, ring.nodes),
     section('Latest events', h('a', { href: '#/events' }, 'All events'),
       event_list(ring, ring.events.slice(-5)))];
 }

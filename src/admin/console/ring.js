@@ -35,7 +35,7 @@ function grouped(items, key) {
 
 class Ring {
   constructor(overview) {
-    Object.assign(this, overview);
+    Object.assign(this, { groups: [] }, overview);
     for (const node of this.nodes) {
       node.address ??= location.hostname + (node.figures ? `:${node.figures.port}` : '');
       node.ring_tasks = (node.tasks ?? []).filter(task => kRingTasks.has(task.what));

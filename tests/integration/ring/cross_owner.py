@@ -139,7 +139,9 @@ class Transfers(unittest.TestCase):
                 ring.call(node, "EVAL_RO", SCANNED_SUM, 0)
             with Bank(ring, ring.nodes) as bank:
                 bank.go_on(40)
-            self.assertGreater(total(ring, "ring_lock_waits"), 0)
+            # One leader of all keys takes locks only for scans, which hold up the transfers.
+            waits = "ring_lock_waits" if nodes > 1 else "ring_lock_commands_held_up"
+            self.assertGreater(total(ring, waits), 0)
             self.assertEqual(total(ring, "ring_cross_owner_unknown"), 0)
             until(lambda: total(ring, "ring_lock_holders") == 0, "all locks are released")
             ring.assert_equal(ACCOUNTS)

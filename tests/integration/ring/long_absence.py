@@ -352,6 +352,8 @@ class AbsenceTest(unittest.TestCase):
             self.await_horizon(ring, behind)
             ring.kill(behind)
             ring.await_true("it writes", lambda: client.call("MSET", *KEYS) == b"OK")
+            # Until then they are only in its log, which yields to that of the next leader.
+            ring.await_true("it has merged them", lambda: client.must("EXISTS", KEYS[0]) == 1)
         for node in newest, emptied:
             ring.kill(node)
         shutil.rmtree(ring.path(emptied))
@@ -425,7 +427,8 @@ class AbsenceTest(unittest.TestCase):
                 Ring.start(ring, node)
             ring.await_normal(ring.nodes)
             self.await_horizon(ring, ring.nodes[0])
-            ring.options = durable
+            # The ring without disks has an identity of its own.
+            ring.options = durable + ["--storage-salvage=yes"]
             for node in ring.nodes:
                 ring.kill(node)
                 ring.start(node)

@@ -324,9 +324,10 @@ class Clients(MoveTest):
                 added = ring.join(*RACKS, "spares")
                 ring.await_changed()
                 clients.go_on(50)
+                leaders = {node.port for node in ring.nodes if node.rack == "rack0"}
                 for node in ring.nodes:
                     with ring.client(node) as client:
-                        self.assertCountEqual(set(owners(client)), [n.port for n in ring.nodes[:6]])
+                        until(lambda own=client: set(owners(own)) == leaders, "leaders are shown")
                 self.assertEqual(sum(ring.call(node, "DBSIZE") for node in ring.nodes), 50)
                 self.assertEqual([ring.call(n, "CLUSTER", "MYID") for n in ring.founders], ids)
                 ring.leave(*ring.founders)

@@ -22,6 +22,8 @@ OPTIONS = [
     "--ring-read-consistency=dc_quorum",
     "--ring-write-consistency=dc_quorum",
 ]
+# All racks share the slots, since any replica runs a command.
+AT_DC_ONE = OPTIONS[:1]
 SLOTS = 16384
 
 
@@ -55,7 +57,7 @@ class RedisClusterTest(unittest.TestCase):
         self.assertLess(max(sizes), 1.3 * count / len(nodes))
 
     def test_every_slot_has_a_node(self):
-        with Ring(nodes=2, options=OPTIONS) as ring:
+        with Ring(nodes=2, options=AT_DC_ONE) as ring:
             shown, written = [], [b"{user}:1", b"{user}:2"]
             for node in ring.nodes:
                 with ring.client(node) as client:
@@ -67,6 +69,7 @@ class RedisClusterTest(unittest.TestCase):
             self.assertEqual(set(shown[0]), {node.port for node in ring.nodes})
             for node in ring.nodes:
                 self.assertAlmostEqual(shown[0].count(node.port), SLOTS / 6, delta=2)
+            ring.await_settled()
             self.assert_adds_up(ring, ring.nodes, 1200)
             with ring.client(ring.nodes[0]) as client, ring.client(ring.nodes[1]) as listener:
                 listener.must("SUBSCRIBE", "news")
@@ -82,6 +85,7 @@ class RedisClusterTest(unittest.TestCase):
                     self.assertIn("not allowed in cluster mode", str(client.call(*command.split())))
                 # Ports differ from run to run, so other keys may share the slot.
                 there = [key for key in written if client.must("CLUSTER", "KEYSLOT", key) == slot]
+            ring.await_settled()
             for node in ring.nodes:
                 if node.port != shown[0][slot]:
                     continue
@@ -103,8 +107,27 @@ class RedisClusterTest(unittest.TestCase):
                 ring.await_true("another node has its slots", is_gone)
             self.assert_adds_up(ring, left, 1202)
 
+    def test_slots_are_shown_at_their_leaders(self):
+        def await_shown_at(leaders):
+            def is_so(node):
+                with ring.client(node) as client:
+                    return set(owners(client)) == {leader.port for leader in leaders}
+
+            living = [node for node in ring.nodes if node.process.poll() is None]
+            ring.await_true("all show the leaders", lambda: all(map(is_so, living)))
+            self.assert_adds_up(ring, leaders, 600)
+            for node in set(living) - set(leaders):
+                self.assertEqual(ring.call(node, "DBSIZE"), 0)
+
+        with Ring(nodes=2, options=OPTIONS) as ring:
+            with ring.client(ring.nodes[-1]) as client:
+                client.pipeline([("SET", "k%d" % i, "v") for i in range(600)])
+            await_shown_at(ring.nodes[:2])
+            ring.kill(ring.nodes[0])
+            await_shown_at(ring.nodes[1:3])
+
     def test_libraries(self):
-        with Ring(options=OPTIONS) as ring:
+        with Ring(racks=2, nodes=3, options=OPTIONS) as ring:
             port = str(ring.nodes[1].port)
             programs = []
             try:
@@ -163,7 +186,7 @@ class RedisClusterTest(unittest.TestCase):
             self.assertGreater(int(re.search(rb"done (\d+)", done.stdout).group(1)), 500)
 
     def test_clients_with_an_old_map_are_redirected(self):
-        with Ring(options=OPTIONS + ["--ring-redirect=yes"]) as ring:
+        with Ring(options=AT_DC_ONE + ["--ring-redirect=yes"]) as ring:
             with ring.client(ring.nodes[0]) as client:
                 ports = owners(client)
                 slots = {"k%d" % i: client.must("CLUSTER", "KEYSLOT", "k%d" % i) for i in range(60)}

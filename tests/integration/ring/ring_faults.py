@@ -50,9 +50,10 @@ class FaultTest(unittest.TestCase):
                 self.assertLess(writer.longest_seconds, 20 * ALLOWANCE)
 
     def test_locks_while_a_node_is_paused(self):
-        """A lock has one winner, a counter no number twice, when nodes stand in and come back."""
+        """A lock has one winner, a counter no number twice, when a deposed leader comes back."""
         with Ring(options=["--ring-write-consistency=dc_quorum"]) as ring:
-            a, _, paused = ring.nodes
+            paused, a, _ = ring.nodes
+            ring.await_leader(paused, "lock0")
             keys = ["lock%d" % i for i in range(60)]
             numbers = ["count%d" % i for i in range(60)]
             ring.await_settled()
@@ -79,26 +80,6 @@ class FaultTest(unittest.TestCase):
             for key, replies in counted.items():
                 told = [reply for reply in replies if not isinstance(reply, resp_client.Error)]
                 self.assertEqual(told, sorted(set(told)), key)
-            # INFO may be 0.1 s old.
-            compared = lambda: sum(ring.figure(each, "ring_writes_compared") for each in ring.nodes)
-            ring.await_true("the writes count as compared", lambda: compared() > 40)
-            self.check_nothing_is_compared(ring, keys)
-
-    def check_nothing_is_compared(self, ring, keys):
-        """While all is well, a quorum write costs no question."""
-
-        def told():
-            return [ring.ring_info(node)["ring_writes_compared"] for node in ring.nodes]
-
-        def is_well():
-            before = told()
-            with ring.client(ring.nodes[1]) as client:
-                for key in keys:
-                    client.must("SET", key, "x")
-            time.sleep(0.2)  # INFO may be 0.1 s old.
-            return told() == before
-
-        ring.await_true("no write is compared", is_well)
 
     def test_data_center_is_stopped(self):
         with Ring(racks=3, dcs=2, options=["--server-threads=1"]) as ring:

@@ -156,8 +156,8 @@ class LargeTest(unittest.TestCase):
             self.read_while_fields_come_and_go(ring, "other", when_a_rack_is_away)
 
     def test_a_read_waits_for_the_writes_where_no_version_matches(self):
-        """All racks write, and each hears of the others late."""
-        with Ring(route=lambda _, node: HeldLink(node.peer)) as ring:
+        """All data centers write, and each hears of the others late."""
+        with Ring(racks=1, dcs=3, route=lambda _, node: HeldLink(node.peer)) as ring:
             with ring.client(ring.nodes[0]) as client:
                 fill(client, "large", FIELDS)
                 ring.await_settled()
@@ -167,7 +167,7 @@ class LargeTest(unittest.TestCase):
                 loads = [Load(ring, node, write) for node in ring.nodes]
                 try:
                     ring.await_true("writes", lambda: all(load.count for load in loads))
-                    client.must("CLIENT", "CONSISTENCY", "READ", "DC_QUORUM")
+                    client.must("CLIENT", "CONSISTENCY", "READ", "DC_EACH_SAFE_QUORUM")
                     self.assertEqual(client.must("HLEN", "large"), FIELDS)
                 finally:
                     for load in loads:
@@ -241,7 +241,7 @@ class LargeTest(unittest.TestCase):
 
         def many_keys():
             keys = ["{tag}%d" % i for i in range(65537)]
-            self.assertIn(b"at most 65536 keys", client.call("EXISTS", *keys))
+            self.assertEqual(client.call("EXISTS", *keys), 0)
 
         with Ring(racks=2, nodes=2, options=QUORUM + ["--ring-timeout=20s"]) as ring:
             with ring.client(ring.nodes[0]) as client:
@@ -284,12 +284,9 @@ class LargeTest(unittest.TestCase):
                 client.send_raw(encode(("GET", "value")) * count)
                 return {client.read_reply()[:31] for _ in range(count)}
 
-    def test_replies_that_take_many_turns_count_together(self):
-        beginnings = self.beginnings_of_many_replies(QUORUM, racks=2)
-        self.assertEqual(beginnings, {bytes(31), b"TRYAGAIN too many large replies"})
-
     def test_replies_that_another_node_waits_for_are_made_one_after_the_other(self):
         self.assertEqual(self.beginnings_of_many_replies([], racks=1, nodes=2), {bytes(31)})
+        self.assertEqual(self.beginnings_of_many_replies(QUORUM, racks=2), {bytes(31)})
 
     def test_requests_wait_for_a_link_that_takes_no_replies_and_hold_up_no_other(self):
         self.assertEqual(self.sizes_behind_stuck_link(1 << 20, count=300), {1 << 20})

@@ -33,13 +33,13 @@ class DefaultsTest(unittest.TestCase):
 
 
 class FarRacksTest(unittest.TestCase):
-    def test_a_write_without_a_lease_takes_few_round_trips(self):
+    def test_a_quorum_write_takes_few_round_trips(self):
         round_trip = 0.4
         options = ["--ring-write-consistency=dc_quorum", "--ring-timeout=20s"]
         with Ring(options=options, route=lambda _, node: HeldLink(node.peer)) as ring:
             for link in ring.links.values():
                 link.delay_seconds = round_trip / 2
-            time.sleep(2)  # Until leases have lapsed, and all count as up again.
+            time.sleep(2)  # Until all count as up again.
             taken = []
             with ring.client(ring.nodes[0]) as client:
                 for i in range(4):
@@ -88,16 +88,6 @@ class LaggingRackTest(unittest.TestCase):
         for key in self.near[:9]:
             client.must("SADD", key, "x")
             self.assertEqual(client.must("SUNIONSTORE", self.far, key), 1)
-
-    def test_a_key_is_repaired_once_however_often_a_request_names_it(self):
-        writer = self.connect(2, "WRITE", "dc_one")
-        reader = self.connect(0, "READ", "dc_quorum")
-        key = "{%s}often" % self.near[0]
-        before = self.ring.figure(self.ring.nodes[0], "ring_read_repairs")
-        for value in (b"%d" % i for i in range(5)):
-            writer.pipeline([("SET", key, value), ("WAIT", 1, 0)])
-            self.assertEqual(reader.must("MGET", *[key] * 200), [value] * 200)
-        self.assertLess(self.ring.figure(self.ring.nodes[0], "ring_read_repairs") - before, 100)
 
     def test_reads_keep_their_quorum_after_watch(self):
         writer = self.connect(2, "WRITE", "dc_quorum")
@@ -188,8 +178,9 @@ class WatchTest(unittest.TestCase):
 
     def test_a_sort_does_not_read_patterns_at_a_node_that_has_half_the_keys(self):
         options = ["--ring-write-consistency=dc_quorum"]
-        with Ring(racks=2, nodes=lambda _, rack: rack + 1, options=options) as ring:
-            with ring.client(ring.nodes[0]) as client:
+        with Ring(racks=2, nodes=lambda _, rack: 2 - rack, options=options) as ring:
+            ring.await_leader(ring.nodes[0], ring.keys_of(ring.nodes[0], 1)[0])
+            with ring.client(ring.nodes[-1]) as client:
                 self.assertEqual(client.must("SORT_RO", "list", "GET", "v*"), [])
                 client.must("CONFIG", "SET", "ring.refuse_cross_slot", "yes")
                 client.must("WATCH", "other")
@@ -203,7 +194,6 @@ class WatchTest(unittest.TestCase):
         with Ring(dcs=2, racks=2, options=options, route=towards_second) as ring:
             for link in ring.links.values():
                 link.delay_seconds = 0.03
-            time.sleep(1)  # Without a lease, even a write would ask the others first.
             with ring.client(ring.nodes[0]) as writer, ring.client(ring.nodes[2]) as reader:
                 reader.must("CLIENT", "CONSISTENCY", "READ", "dc_each_safe_quorum")
                 reader.must("WATCH", "other")
@@ -213,34 +203,25 @@ class WatchTest(unittest.TestCase):
 
 
 class FlushTest(unittest.TestCase):
-    """A flush of the second rack reaches the third, but not the first."""
+    def test_it_outlives_its_leader_although_the_next_rack_has_missed_it(self):
+        def route(dialer, node):
+            return HeldLink(node.peer) if {dialer.rack, node.rack} == {"rack0", "rack1"} else None
 
-    def setUp(self):
-        self.ring = self.enterContext(Ring(route=towards_first_rack))
-        first, second, third = self.ring.nodes
-        self.lagging, flushing, self.flushed = (
-            self.enterContext(self.ring.client(node)) for node in (first, second, third)
-        )
-        flushing.must("SET", "k", 1)
-        flushing.pipeline([("SET", "n", 100), ("INCRBY", "n", 5)])
-        self.ring.await_settled()
-        self.ring.links[second, first].hold()
-        flushing.must("CLIENT", "CONSISTENCY", "WRITE", "dc_quorum")
-        flushing.must("FLUSHALL")
-        self.ring.kill(second)
-
-    def test_a_quorum_read_does_not_miss_it(self):
-        self.lagging.must("CLIENT", "CONSISTENCY", "READ", "dc_quorum")
-        self.assertIsNone(self.lagging.must("GET", "k"))
-        self.lagging.must("CLIENT", "CONSISTENCY", "READ", "dc_one")
-        self.assertIn(self.lagging.must("GET", "n"), (b"105", None))
-        self.lagging.must("CLIENT", "CONSISTENCY", "READ", "dc_quorum")
-        self.assertIsNone(self.lagging.must("GET", "n"))
-
-    def test_a_safe_read_makes_a_majority_hold_it(self):
-        self.flushed.must("CLIENT", "CONSISTENCY", "READ", "dc_safe_quorum")
-        self.assertIsNone(self.flushed.must("GET", "k"))
-        self.assertIsNone(self.lagging.must("GET", "k"))
+        with Ring(route=route, base=()) as ring:
+            leader, lagging, _ = ring.nodes
+            ring.await_leader(leader, "k")
+            with ring.client(leader) as client:
+                client.pipeline([("SET", "k", 1), ("SET", "n", 100), ("INCRBY", "n", 5)])
+                ring.assert_equal(["k", "n"])
+                for link in ring.links.values():
+                    link.hold()
+                client.must("FLUSHALL")
+            ring.kill(leader)
+            ring.await_leader(lagging, "k")
+            with ring.client(lagging) as client:
+                self.assertEqual(client.must("MGET", "k", "n"), [None, None])
+                self.assertEqual(client.must("INCR", "n"), 1)
+                self.assertEqual(client.must("DBSIZE"), 1)
 
 
 class WaitingTest(unittest.TestCase):
@@ -304,26 +285,24 @@ class WaitingTest(unittest.TestCase):
 
 
 class LongValueTest(unittest.TestCase):
-    def test_all_readers_see_it_at_a_node_that_has_missed_the_extension_of_its_deadline(self):
-        with Ring(route=lambda _, node: HeldLink(node.peer)) as ring:
-            first, second, late = ring.nodes
-            writer = self.enterContext(ring.client(first))
-            readers = [self.enterContext(ring.client(late)) for _ in range(6)]
-            for reader in readers:
-                reader.must("CLIENT", "CONSISTENCY", "READ", "dc_quorum")
-            ends = time.time() + 4 * ALLOWANCE
-            writer.pipeline([("SET", "k", "x" * 5000, "PXAT", int(ends * 1000)), ("WAIT", 2, 0)])
-            for pair in (first, late), (late, first):
-                ring.links[pair].hold()
-            ring.await_nodes_up(late, 2)
-            readers[0].must("STRLEN", "k")
-            self.assertEqual(writer.pipeline([("EXPIRE", "k", 1000), ("WAIT", 1, 0)]), [1, 1])
+    def test_a_follower_that_hears_late_of_the_extension_of_its_deadline_keeps_it(self):
+        with Ring(route=lambda _, node: HeldLink(node.peer), base=()) as ring:
+            leader, _, late = ring.nodes
+            ring.await_leader(leader, "k")
+            writer, reader = (self.enterContext(ring.client(node)) for node in (leader, late))
+            reader.must("CLIENT", "CONSISTENCY", "READ", "dc_one")
+            ends = time.time() + 2 * ALLOWANCE
+            writer.must("SET", "k", "x" * 5000, "PXAT", int(ends * 1000))
+            ring.await_true("it has arrived", lambda: reader.must("STRLEN", "k") == 5000)
+            links = ring.links[leader, late], ring.links[late, leader]
+            for link in links:
+                link.hold()
+            self.assertEqual(writer.must("EXPIRE", "k", 1000), 1)
             time.sleep(max(ends + 0.2 - time.time(), 0))
-            ring.links[late, second].delay_seconds = 0.05
-            for reader in readers:
-                reader.send("STRLEN", "k")
-                time.sleep(0.005)
-            self.assertEqual([reader.read() for reader in readers], [5000] * len(readers))
+            self.assertEqual(reader.must("STRLEN", "k"), 0)
+            for link in links:
+                link.release()
+            ring.await_true("it is back", lambda: reader.must("STRLEN", "k") == 5000)
 
     def test_a_quorum_read_fetches_it_when_its_writer_has_died(self):
         def route(dialer, node):
@@ -362,7 +341,10 @@ class LevelTest(unittest.TestCase):
             node, other = ring.nodes[:2]
             ring.set_state(node, "standby")
             ring.await_true("seen", lambda: b"STANDBY" in ring.status_line(other, node))
-            self.assertIsInstance(client.call("GET", "k"), resp_client.Error)
+            ring.await_leader(other, "k")
+            self.assertIsNone(client.must("GET", "k"))
+            misses = [ring.figure(each, "keyspace_misses") for each in ring.nodes]
+            self.assertEqual(misses, [0, 1, 0, 0])
 
 
 class TasksTest(unittest.TestCase):

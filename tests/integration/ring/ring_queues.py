@@ -7,7 +7,6 @@ The queues have different origins. Each job must go to one worker, and replies a
 
 import concurrent.futures
 import contextlib
-import re
 import select
 import socket
 import struct
@@ -308,7 +307,12 @@ class ChangeOfOwnerTest(unittest.TestCase):
                 time.sleep(2)
                 client.must("RPUSH", queues[1], "job")
                 began = time.monotonic()
-                self.assertEqual(worker.read_reply()[1], b"job")
+                reply = worker.read_reply()
+                # Its node cannot know whether the leader that hangs has taken a job for it.
+                if isinstance(reply, Error):
+                    self.assertRegex(reply, b"^UNKNOWN ")
+                    reply = worker.must("BLPOP", *queues, 0)
+                self.assertEqual(reply[1], b"job")
                 self.assertLess(time.monotonic() - began, 4)
 
     def test_a_worker_that_goes_after_the_owner_is_back_takes_no_job(self):
@@ -440,24 +444,23 @@ class DepartedWorkerTest(unittest.TestCase):
         self.assertEqual(producer.must("RPOP", queue), b"job")
 
     @heavy
-    def test_by_a_slow_origin_of_another_key(self):
+    def test_by_a_slow_leader_of_another_key(self):
         def route(dialer, node):
-            return HeldLink(node.peer) if (dialer.rack, node.rack) == ("rack2", "rack0") else None
+            is_slow = (dialer.rack, dialer.token, node.rack, node.token) == ("rack2", 0, "rack0", 0)
+            return HeldLink(node.peer) if is_slow else None
 
-        with Ring(options=QUORUM, route=route) as ring, ring.client(ring.nodes[1]) as producer:
-            def queue_of(rack):
-                return next(queue for queue in QUEUES if re.search(
-                    rack + b".*origin", producer.must("RING", "OWNERS", queue)))
-
-            time.sleep(1)
-            (link,), slow, queue = ring.links.values(), queue_of(b"rack0"), queue_of(b"rack1")
-            with self.subTest("another queue"), ring.client(ring.nodes[2]) as worker:
+        ring = Ring(nodes=2, options=QUORUM, route=route)
+        with ring, ring.client(ring.nodes[2]) as producer:
+            (slow,), (queue,) = (ring.keys_of(node, 1) for node in ring.nodes[:2])
+            ring.await_leader(ring.nodes[0], slow)
+            (link,) = ring.links.values()
+            with self.subTest("another queue"), ring.client(ring.nodes[4]) as worker:
                 worker.send("BRPOP", slow, queue, 0)
                 time.sleep(0.95)  # It asks all queues once a second.
                 link.hold()
                 time.sleep(0.1)
                 self.check_job_stays(worker, producer, queue, link.release)
-            with self.subTest("an earlier write"), ring.client(ring.nodes[2]) as worker:
+            with self.subTest("an earlier write"), ring.client(ring.nodes[4]) as worker:
                 link.hold()
                 worker.send_raw(encode(("SET", slow, 1)) + encode(("BRPOP", queue, 0)))
                 self.check_job_stays(worker, producer, queue, link.release)

@@ -48,7 +48,7 @@ class ScriptsTest(unittest.TestCase):
                 errors = [each for each in refused if each != 9]
                 self.assertTrue(errors, "two keys that one node does not own")
                 self.assertTrue(all(each.startswith(b"CROSSSLOT") for each in errors), errors)
-                self.check_functions(a, b)
+                self.check_functions(a, b, ring.keys_of(ring.nodes[1], 1)[0])
                 ring.assert_equal(KEYS)
 
     def test_those_without_writes_use_the_read_level(self):
@@ -59,6 +59,8 @@ class ScriptsTest(unittest.TestCase):
             client.must("RING", "CONSISTENCY", "WRITE", "DC_QUORUM")
             for node in ring.nodes[2:]:
                 ring.kill(node)
+            for node in ring.nodes[:2]:
+                ring.await_nodes_up(node, 2)
             name = client.must("SCRIPT", "LOAD", "#!lua flags=no-writes\n" + read)
             client.must(*"ACL SETUSER ann on nopass ~* +evalsha +fcall +eval +get".split())
             client.must("AUTH", "ann", "any")
@@ -67,7 +69,7 @@ class ScriptsTest(unittest.TestCase):
                 self.assertEqual(client.call("FCALL", "may_get", 1, key), 1)
             self.assertIsInstance(client.call("EVAL", read, 1, KEYS[0]), Error)
 
-    def check_functions(self, a, b):
+    def check_functions(self, a, b, far):
         """The library of the client's node counts, whichever the owner has."""
 
         def replies(client, command, function):
@@ -86,7 +88,7 @@ class ScriptsTest(unittest.TestCase):
         a.must("CLIENT", "CONSISTENCY", "WRITE", "DC_QUORUM")
         self.assertEqual(replies(a, "FCALL", "step"), {15})
         for family in ("FUNCTION", "SCRIPT"):
-            flush = [["MULTI"], ["DEL", KEYS[0]], [family, "FLUSH"], ["EXEC"]]
+            flush = [["MULTI"], ["DEL", far], [family, "FLUSH"], ["EXEC"]]
             self.assertIn(b"is for this node", a.pipeline(flush)[3])
         self.assertEqual(replies(b, "FCALL_RO", "may_get"), {1})
         b.must("ACL", "SETUSER", "bob", "on", "nopass", "~*", "+fcall_ro")

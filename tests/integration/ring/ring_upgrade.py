@@ -6,6 +6,8 @@ Nothing that was acknowledged may be lost, come back, differ between nodes or be
 and the data from before the upgrade is at every node afterwards. scripts/upgrade-test runs this.
 """
 
+import collections
+import functools
 import os
 import random
 import signal
@@ -16,34 +18,63 @@ import ring_verify
 import tally
 from durable_data import fill_collections, fill_moves, fill_strings
 from durable_node import differences, everything
+from ring_join import DURABLE, GrowingRing, SingleNode
 from ring_mixed import add_fractions, words_of
 from ring_verify import await_commands, end_load, start_load
 from tally import require, same
 
 
-class UpgradedRing(local_ring.DiskRing):
-    """Two data centers of three racks. One rack has two nodes, which forward to each other."""
+class TwoBuilds:
+    """For a kind of ring: its nodes run the old build, until `builds` has another for them."""
 
-    def __init__(self, mode, old, new):
-        options = ["--storage-mode=" + mode]
-        super().__init__(dcs=2, nodes=lambda *place: 2 if place == (1, 0) else 1, options=options)
+    def __init__(self, old, new, *options, **shape):
+        super().__init__(*options, **shape)
         self.new = new
-        self.builds = dict.fromkeys(self.nodes, old)
+        self.builds = collections.defaultdict(lambda: old)
 
     def start(self, node):
         local_ring.SERVER[:] = self.builds[node]
         super().start(node)
 
-    def upgrade(self, node):
-        """As the manual has it. The load goes on while the node is away, and once it is back."""
+    def upgrade(self, node, meanwhile=lambda: None):
+        """As the manual has it."""
         self.await_true("none is behind", lambda: self.ring_info(node)["ring_hint_slots"] == "0")
         node.process.send_signal(signal.SIGTERM)
-        same(local_ring.ended(node.process), 0, "exit code of the old build")
-        await_commands(self, self.nodes[self.nodes.index(node) - 1], 200)
+        same(local_ring.ended(node.process), 0, "exit code of the former process")
+        meanwhile()
         self.builds[node] = self.new + local_ring.WITH_SECRET + ["--peer-allow-unauthenticated=yes"]
         self.start(node)
         self.await_normal(self.nodes)
-        await_commands(self, node, 500)
+        self.await_true("it is ready", lambda: self.is_ready(node))
+
+    def serves_alone(self, node):
+        """Whether it takes a write when the other racks are gone, which ends them."""
+        for other in self.nodes:
+            if (other.dc, other.rack) != (node.dc, node.rack):
+                self.kill(other)
+        self.await_nodes_up(node, sum(each.process.poll() is None for each in self.nodes))
+        reply = self.call(node, "SET", "alone", "v")
+        require(reply.startswith((b"OK", b"NOREPLICAS")), reply)
+        return reply == b"OK"
+
+
+class UpgradedRing(TwoBuilds, local_ring.DiskRing):
+    """Two data centers of three racks. One rack has two nodes, which forward to each other."""
+
+    def __init__(self, mode, old, new, level=None):
+        options = ["--storage-mode=" + mode]
+        if level:
+            options += ["--ring-read-consistency=" + level, "--ring-write-consistency=" + level]
+        shape = {"dcs": 2, "nodes": lambda *place: 2 if place == (1, 0) else 1}
+        super().__init__(old, new, options=options, base=(), **shape)
+
+
+class JoinedRing(TwoBuilds, GrowingRing):
+    pass
+
+
+class CreatedRing(TwoBuilds, SingleNode):
+    pass
 
 
 def fill(ring):
@@ -62,30 +93,75 @@ def require_only_interruptions(ring, errors):
         require(is_of_connection or is_transient, "unexpected error: %r" % error)
 
 
-def upgrades_under_load(name, mode, old, new):
-    with UpgradedRing(mode, old, new) as ring:
+def upgrades_under_load(name, mode, level, old, new):
+    with UpgradedRing(mode, old, new, level) as ring:
         before = fill(ring)
-        load = start_load(ring)
+        # Otherwise all clients would end up at the node that is upgraded last.
+        load = start_load(ring, ["--no-failover"], level=None)
         try:
             await_commands(ring, ring.nodes[0], 500)
             for number, node in enumerate(ring.nodes, 1):
-                ring.upgrade(node)
+                # The load goes on while the node is away, and once it is back.
+                neighbour = ring.nodes[number - 2]
+                ring.upgrade(node, functools.partial(await_commands, ring, neighbour, 200))
+                await_commands(ring, node, 500)
+                for upgraded in ring.nodes[:number]:
+                    same(ring.call(upgraded, "SET", "upgraded", number), b"OK")
                 print("%s: %d of %d nodes upgraded" % (name, number, len(ring.nodes)), flush=True)
             for node in ring.nodes:
                 same(ring.call(node, "CONFIG", "SET", "peer-allow-unauthenticated", "no"), b"OK")
             await_commands(ring, ring.nodes[0], 500)
-            run = end_load(load)
+            run = end_load(load, is_quorum=level == "dc_quorum")
         finally:
             load.kill()
         failed = sum(error["count"] for error in run["errors"])
         print("%s: %d requests verified, %d failed" % (name, run["requests"], failed))
         require_only_interruptions(ring, run["errors"])
-        require(failed * 100 < run["requests"], "over 1 %% have failed: %r" % run["errors"])
+        # At a quorum, a data center has none while its second rack restarts, and then its last
+        # rack refuses until it is upgraded.
+        percent = 25 if level == "dc_quorum" else 1
+        require(failed * 100 < percent * run["requests"], "too many failed: %r" % run["errors"])
         ring.await_settled()
         for node in ring.nodes:
             with ring.client(node) as client:
                 after = {key: value for key, value in everything(client).items() if key in before}
             same(differences(before, after), "", "%s %s" % (node.dc, node.rack))
+        same(ring.serves_alone(ring.nodes[1]), level == "dc_primary", "one rack serves alone")
+
+
+def a_node_that_has_joined_gets_the_default(old, new):
+    """The old build has stored its own defaults there."""
+    with JoinedRing(old, new, storage=DURABLE, base=()) as ring:
+        joined = ring.join(rack="rack1")
+        for node in reversed(ring.nodes):
+            ring.upgrade(node)
+        same(ring.call(ring.nodes[0], "ACL", "SETUSER", "shared"), b"OK")
+        require(b"shared" in ring.call(joined, "ACL", "USERS"), "the user is not at all nodes")
+        same(ring.serves_alone(joined), False, "one rack serves alone")
+
+
+def a_created_ring_gets_the_default(level, old, new):
+    """It keeps its primary until the last node is upgraded, and a level that a node is given."""
+    chosen = ["--ring-write-consistency=" + level] if level else []
+    with CreatedRing(old, new, *chosen, storage=DURABLE) as ring:
+        ring.await_true("it is a ring", lambda: ring.create() == b"OK")
+        for rack in "rack2", "rack3":
+            node = ring.join(*chosen, rack=rack)
+            if ring.ring_info(node)["ring_role"] == "spare":
+                plan = ring.call(node, "RING", "PLAN", "ADD", "127.0.0.1:%d" % node.peer)
+                ring.call(node, "RING", "COMMIT", plan.split()[-1])
+                ring.await_true("it holds keys", lambda n=node: n in ring.holders("n"))
+                ring.await_stable()
+        number = 0
+        for node in ring.nodes[2], ring.nodes[2], ring.nodes[1], ring.nodes[0]:
+            ring.upgrade(node)
+            for each in ring.nodes:
+                ring.call(each, "CONFIG", "RESETSTAT")
+            for each in ring.nodes:
+                same(ring.call(each, "INCR", "n"), number := number + 1)
+                same(ring.call(each, "GET", "n"), b"%d" % number)
+            require(ring.figure(ring.nodes[2], "keyspace_hits") == 0, "the last rack has read")
+        same(ring.serves_alone(ring.nodes[0]), bool(level), "one rack serves alone")
 
 
 def further_databases_wait_for_the_last_node(old, new):
@@ -112,15 +188,24 @@ def main():
     parser = tally.arguments(__doc__)
     parser.add_argument("--old", required=True, help="command line of the older server")
     parser.add_argument("--bench", required=True, help="dyno-bench")
+    parser.add_argument("--only", default="", help="run the cases with this in their name")
     given = parser.parse_args()
     ring_verify.BENCH.append(os.path.abspath(given.bench))
     builds = words_of(given.old), words_of(given.server)
     count = tally.Tally("ring_upgrade")
-    for name, mode in ("durable", "durable"), ("in memory", "off"):
-        count.run(name, upgrades_under_load, name, mode, *builds)
+    cases = [("joined", a_node_that_has_joined_gets_the_default)]
+    cases += [("created", a_created_ring_gets_the_default, None)]
+    cases += [("created at dc_primary", a_created_ring_gets_the_default, "dc_primary")]
+    for level in None, "dc_quorum", "dc_primary":
+        for kind, mode in ("durable", "durable"), ("in memory", "off"):
+            name = "%s, %s" % (kind, level or "no level")
+            cases.append((name, upgrades_under_load, name, mode, level))
     if subprocess.run(builds[0] + ["--databases=17", "--check-config"], capture_output=True,
                       check=False).returncode != 0:
-        count.run("further databases", further_databases_wait_for_the_last_node, *builds)
+        cases.append(("further databases", further_databases_wait_for_the_last_node))
+    for case in cases:
+        if given.only in case[0]:
+            count.run(*case, *builds)
     count.finish()
 
 

@@ -32,29 +32,29 @@ def take_bench(arguments):
     del arguments[at : at + 2]
 
 
-def start_load(ring, more=()):
-    """It goes on until end_load()."""
+def start_load(ring, more=(), level="dc_quorum"):
+    """It goes on until end_load(). Without a level, at the ring's."""
     words = [BENCH[0], "--verify", "-q", "--no-info", "-c", "12", "--rate", "1500"]
     words += ["--duration", "3h", "--verify-settle", "5s", "--json", "-", *more]
     # Every node may be asked, and they are not the same data center's.
-    words += ["--allow-stale", "--read-level", "dc_quorum", "--write-level", "dc_quorum"]
+    words += ["--allow-stale"] + (["--read-level", level, "--write-level", level] if level else [])
     for node in ring.nodes:
         words += ["-e", "127.0.0.1:%d,dc=%s,rack=%s" % (node.port, node.dc, node.rack)]
     return subprocess.Popen(words, stdout=subprocess.PIPE, stderr=subprocess.STDOUT)
 
 
 def await_commands(ring, node, count):
-    """Until so many more have run there: a busy machine takes its time."""
+    """Until so many more have arrived there: a busy machine takes its time."""
 
     def so_far():
         with ring.client(node) as client:
-            return int(resp_client.info(client, "stats")["total_commands_processed"])
+            return int(resp_client.info(client, "stats")["total_reads_processed"])
 
     end = so_far() + count
     ring.await_true("the load goes on", lambda: so_far() >= end)
 
 
-def end_load(load):
+def end_load(load, is_quorum=True):
     """Has all read back; what it reports when that is as it must be."""
     load.send_signal(signal.SIGINT)
     text = load.communicate(timeout=4 * PATIENCE)[0].decode()
@@ -62,7 +62,7 @@ def end_load(load):
         raise AssertionError(text)
     run = json.loads(text[text.index("{") : text.rindex("}") + 1])["runs"][-1]
     # A quorum write misses no earlier one, which --allow-stale would let pass.
-    if run["verify"]["findings"]["stale increments"]["count"] > 0:
+    if is_quorum and run["verify"]["findings"]["stale increments"]["count"] > 0:
         raise AssertionError(text)
     return run
 

@@ -422,13 +422,6 @@ class QuorumTest(unittest.TestCase):
         with Ring(nodes=2, options=QUORUM) as ring, ThreadPoolExecutor(3) as pool:
             self.assertEqual(set().union(*pool.map(flush, ring.nodes[::2])), {b"OK"})
 
-    def test_a_flush_stands_in_for_no_node(self):
-        with Ring(options=QUORUM) as ring:
-            for node in ring.nodes:
-                with ring.client(node) as client:
-                    client.must("FLUSHALL")
-                self.assertEqual(ring.ring_info(node)["ring_writes_stood_in"], "0")
-
     def test_a_flush_has_no_rivals(self):
         keys = ["n%d" % i for i in range(20)]
         with Ring(options=QUORUM) as ring, ring.client(ring.nodes[0]) as client:
@@ -509,13 +502,16 @@ class QuorumTest(unittest.TestCase):
         with Ring(options=QUORUM) as ring, ring.client(ring.nodes[0]) as client:
             self.assertEqual(client.pipeline([MULTI, ("EXISTS", *["k"] * 70_000), EXEC])[-1], [0])
             many = [MULTI, ("EXISTS", *range(70_000)), EXEC]
-            self.assertIn(b"at most 65536", client.pipeline(many)[-1])
+            for node in ring.nodes[:2]:
+                with ring.client(node) as own:
+                    self.assertEqual(own.pipeline(many)[-1], [0])
 
     def test_users_watches_and_a_flush_in_a_transaction(self):
-        with Ring(options=QUORUM) as ring, ring.client(ring.nodes[0]) as client:
+        with Ring(options=QUORUM) as ring, ring.client(ring.nodes[1]) as client:
+            ring.await_leader(ring.nodes[0], "key")
             client.must("SET", "secret_1", "text")
             client.must("ACL", "SETUSER", "app", "on", ">word", "~app*", "+@all")
-            with ring.client(ring.nodes[0]) as user:
+            with ring.client(ring.nodes[1]) as user:
                 user.must("AUTH", "app", "word")
                 user.must("RPUSH", "app", 1)
                 for name in ("SORT", "SORT_RO"):
@@ -541,7 +537,7 @@ class QuorumTest(unittest.TestCase):
             flush = [MULTI, ("FLUSHALL",), EXEC]
             self.assertEqual(client.pipeline(flush)[-1], [b"OK"])
             self.assertEqual(client.must("DBSIZE"), 0)
-            for node in ring.nodes[1:]:
+            for node in ring.nodes[::2]:
                 ring.kill(node)
             ring.await_true("no quorum", lambda: b"NOREPLICAS" in client.call("SET", "key", 1))
             self.assertIn(b"NOREPLICAS", client.pipeline(flush)[-1])

@@ -40,6 +40,20 @@ tests:
           - {labels: '{instance="monitored"}', value: 1}
           - {labels: '{instance="annotated"}', value: 1}
 
+  - name: a group without a leader is reported, and an election is not
+    interval: 1m
+    input_series:
+      - {series: 'dyno_group_lacks_leader{instance="cut",group="0"}', values: 0x5 1x20}
+      - {series: 'dyno_group_lacks_leader{instance="elects",group="0"}', values: 0x9 1 0x15}
+      - {series: 'dyno_group_elections_total{instance="elects",group="0"}', values: 1x9 2x16}
+      - {series: 'dyno_group_elections_total{instance="flaps",group="0"}', values: 0+2x25}
+    promql_expr_test:
+      - expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
+        eval_time: 10m
+        exp_samples:
+          - {labels: '{alertname="DynoNoLeader",instance="cut"}', value: 1}
+          - {labels: '{alertname="DynoManyElections",instance="flaps"}', value: 1}
+
   - name: memory alerts spare a full cache and a node without maxmemory
     interval: 1m
     input_series:

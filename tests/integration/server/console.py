@@ -530,6 +530,20 @@ class PageTest(unittest.TestCase):
             self.assertCountEqual(names[: len(shown)], shown.values())
             self.shoot("alike")
 
+    def test_leaders_are_shown_and_their_lack_is_an_alarm(self):
+        with local_ring.Ring(base=()) as ring:
+            leader, second, third = ring.nodes
+            ring.await_leader(leader, "k")
+            self.page.open(url_of(third.admin))
+            self.page.await_text(address(leader), ".groups [data-title=Leader]")
+            self.page.await_text("has no lag", ".groups [data-title=Followers]")
+            self.shoot("leaders")
+            ring.kill(leader)
+            self.page.await_text(address(second), ".groups [data-title=Leader]")
+            ring.kill(second)
+            self.page.await_text("of the keys have no leader", "main")
+            self.page.await_text("None", ".groups [data-title=Leader]")
+
     def test_alone(self):
         port = free_port()
         options = {"admin-listen": "127.0.0.1:%d" % port}

@@ -80,8 +80,9 @@ class MetricsTest(unittest.TestCase):
             self.assertEqual(page.one("errors_total", err="OOM"), 0)
 
     def test_waits_for_the_ring_and_a_peer_that_is_away(self):
-        with Ring(options=["--ring-timeout=300ms"]) as ring, ring.client(ring.nodes[0]) as client:
-            node, *others = ring.nodes
+        with Ring(options=["--ring-timeout=300ms"]) as ring, ring.client(ring.nodes[1]) as client:
+            node, others = ring.nodes[1], ring.nodes[::2]
+            ring.await_leader(others[0], "key")
             client.must("SET", "local", 1)
             client.must("CLIENT", "CONSISTENCY", "READ", "DC_QUORUM")
             client.must("CLIENT", "CONSISTENCY", "WRITE", "DC_QUORUM")

@@ -25,7 +25,7 @@ from tally import ALLOWANCE, require, until
 PASSWORD = "open sesame"
 CHANGED = b"TRYAGAIN A key changed while it was sent: it stays, and the target has what it was"
 BUSY = b"BUSY Too many MIGRATE commands are running"
-RING = b"ERR MIGRATE on a ring is possible at a node that owns the keys, with writes at DC_ONE"
+RING = b"ERR MIGRATE on a ring is possible only at the node that runs the keys' writes"
 AT_ONCE_MAX = 4
 
 
@@ -370,7 +370,14 @@ def from_a_ring(options, target):
             ring.await_settled()
             same(migrate(elsewhere, target.port, "k", 0, 1000), Error(RING), "not at an owner")
             here.must("CLIENT", "CONSISTENCY", "WRITE", "dc_quorum")
-            same(migrate(here, target.port, "k", 0, 1000), Error(RING), "at a quorum")
+            ring.await_leader(owners[0], "k")
+            with ring.client(owners[1]) as follower:
+                follower.must("CLIENT", "CONSISTENCY", "WRITE", "dc_quorum")
+                same(migrate(follower, target.port, "k", 0, 1000), Error(RING), "at a follower")
+            same(migrate(here, target.port, "k", 1, 60000), b"OK", "at the leader")
+            ring.assert_equal(["k"])
+            same(ring.call(owners[1], "EXISTS", "k"), 0)
+            here.must("RPUSH", "k", "a", "b")
             here.must("CLIENT", "CONSISTENCY", "WRITE", "dc_one")
             for node in ring.nodes:
                 reply = migrate(here, node.port, "k", 0, 60000, "REPLACE")

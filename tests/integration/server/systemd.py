@@ -12,7 +12,7 @@ import tempfile
 import resp_client
 import tally
 from server_process import free_port, pure_cache
-from tally import PATIENCE, require, same
+from tally import PATIENCE, require, same, until
 
 
 class Service(contextlib.ExitStack):
@@ -88,6 +88,19 @@ def a_ring_node_is_ready_when_readyz_says_so(server):
                 same(readyz(service), 200)
 
 
+def a_new_ring_starts_node_by_node(server):
+    """No leader is elected before the last one runs."""
+    ports = [free_port() for _ in range(3)]
+    seeds = ",".join(f"127.0.0.1:{port}:r{port}:dc1:0" for port in ports)
+    with contextlib.ExitStack() as stack:
+        for port in ports:
+            place = [f"--peer-listen=127.0.0.1:{port}", f"--ring-rack=r{port}"]
+            service = stack.enter_context(Service(server, *place, f"--ring-seeds={seeds}"))
+            until(lambda last=service: "READY" in last.receive(), "it has started")
+        with resp_client.Client(service.port) as client:
+            same(client.call("SET", "k", "v"), b"OK")
+
+
 def a_node_that_cannot_start_is_never_ready(server):
     with socket.create_server(("127.0.0.1", 0)) as taken:
         address = "%s:%d" % taken.getsockname()
@@ -112,6 +125,7 @@ def main():
     for case in (
         a_single_node_is_ready_and_stops,
         a_ring_node_is_ready_when_readyz_says_so,
+        a_new_ring_starts_node_by_node,
         a_node_that_cannot_start_is_never_ready,
         a_missing_socket_is_logged_once,
     ):

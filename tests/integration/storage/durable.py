@@ -141,13 +141,15 @@ def cases(long):
     yield "one disk of a ring is full", durable_ring.one_disk_is_full
     for fsync in "always", "everysec":
         yield "two disks of a ring are full, " + fsync, durable_ring.two_disks_are_full, fsync
+    yield "two followers cannot store", durable_ring.two_followers_cannot_store
     yield "the only disk is full", durable_ring.the_only_disk_of_a_data_center_is_full
     yield "hints do not fill memory", durable_ring.hints_do_not_fill_memory
     yield "hints wait on disk", durable_ring.hints_on_disk
     yield "hints on disk are damaged", durable_ring.hints_on_disk, "damage"
     yield "hints on disk give way to data", durable_ring.hints_on_disk, "full"
     yield "hints outlive a restart", durable_ring.hints_outlive_a_restart
-    yield "hints are lost", durable_ring.hints_are_lost
+    for level in "dc_one", "dc_quorum":
+        yield "hints are lost, " + level, durable_ring.hints_are_lost, level
     yield "a node of a ring starts on an old copy", durable_ring.one_is_old
     yield "a node returns to new ones", durable_ring.one_is_old, 600, True
     yield "a ring around one that was alone", durable_ring.one_was_alone

@@ -440,6 +440,21 @@ def two_disks_are_full(fsync):
         until(lambda: client.call("SET", "k", "v") == b"OK", "quorum writes succeed")
 
 
+def two_followers_cannot_store():
+    """Their leader learns it although it sends them nothing but its log."""
+    with ring("everysec", "dc_quorum") as three:
+        three.await_leader(three.nodes[0], "k")
+        for node in three.nodes[1:]:
+            limit_files(node, 1)
+        until(lambda: b"NOREPLICAS" in three.call(three.nodes[0], "SET", "k", 1), "it refuses")
+        for node in three.nodes:
+            same(three.call(node, "SET", "refused", 1)[:10], b"NOREPLICAS")
+        for node in three.nodes[1:]:
+            limit_files(node, resource.RLIM_INFINITY)
+        until(lambda: three.call(three.nodes[0], "SET", "k", 2) == b"OK", "writes succeed")
+        same(three.call(three.nodes[1], "MGET", "k", "refused"), [b"2", None])
+
+
 def the_only_disk_of_a_data_center_is_full():
     """With ring.failover = all, the other data center runs its writes."""
     with ring("everysec", "dc_one", ["--ring-failover=all", UNHELD], racks=1, dcs=2) as two:
@@ -534,12 +549,13 @@ def hints_outlive_a_restart(count=20000):
         same(("bytes copied", copied, copied < 100_000), ("bytes copied", copied, True))
 
 
-def hints_are_lost(count=6000):
+def hints_are_lost(level, count=6000):
     """What a node missed is found again, though more than is kept, and its keepers are killed.
 
-    The writes are in the data of those who have them, and digests tell which slots differ.
+    The writes are in the data of those who have them, and digests tell which slots differ. At a
+    quorum, it is the log that a disk keeps too little of.
     """
-    with ring("everysec", "dc_quorum", FEW_HINTS) as three:
+    with ring("everysec", level, FEW_HINTS) as three:
         one, other, away = three.nodes
         names = ["k%d" % i for i in range(count)]
         with three.client(one) as client:
@@ -555,8 +571,9 @@ def hints_are_lost(count=6000):
                 ]
                 three.await_true("writes are taken", lambda words=commands: not any(
                     isinstance(reply, resp_client.Error) for reply in client.pipeline(words)))
-            three.await_true("hints outgrow their bound",
-                             lambda: int(three.ring_info(one)["ring_hint_slots"]) > 0)
+            if level == "dc_one":
+                three.await_true("hints outgrow their bound",
+                                 lambda: int(three.ring_info(one)["ring_hint_slots"]) > 0)
             client.must("WAITAOF", 1, 0, 0)
         with three.client(other) as client:
             client.must("WAITAOF", 1, 0, 0)
@@ -604,6 +621,10 @@ def one_is_old(count=600, others_are_new=False):
             three.await_true("what was removed is forgotten", is_forgotten)
             three.kill(old)
             client.must("SET", "while away", "1")
+        # A node is filled from keys, and these two lose their logs before either can lead again.
+        with three.client(other) as client:
+            client.must("CLIENT", "CONSISTENCY", "READ", "DC_ONE")
+            three.await_true("it is merged", lambda: client.must("EXISTS", "while away") == 1)
         for node in (one, other) if others_are_new else ():
             three.kill(node)
             shutil.rmtree(three.path(node))

@@ -467,7 +467,8 @@ def a_failing_disk_lets_keys_be_removed():
         fill(client, 30000)
         make_disk_fail(node, client)
         same(client.must("DEL", *("key:%d" % i for i in range(1, 30000))), 29999)
-        client.must("UNLINK", *client.must("KEYS", "more:*"))
+        # Not UNLINK: while memory is full, the value that is read next may leave it again.
+        client.must("DEL", *client.must("KEYS", "more:*"))
         kept = client.must("GET", "key:0")
         node.await_true("the files go", lambda: not glob.glob(node.path + "/spill/*.sst"))
         limit_files(node, resource.RLIM_INFINITY)

@@ -23,10 +23,10 @@ Hello hello_of(const SmallRing& ring, NodeIndex node) {
 std::string greet(Lane& lane, Now now, Hello hello, LinkId link) {
   std::string bytes;
   write_message(MessageKind::kHello, 0, hello, &bytes);
-  lane.drain().closes.clear();  // The number of the link is used again.
+  lane.drain(now).closes.clear();  // The number of the link is used again.
   lane.accepted_from(link, {});
   lane.accepted(now, link, bytes);
-  Outbox& box = lane.drain();
+  Outbox& box = lane.drain(now);
   std::string answer = std::exchange(box.to_links[link], {});
   std::string_view rest = answer;
   PeerDecoder decoder;
@@ -52,7 +52,7 @@ TEST_CASE("no view awaits a node whose writes it passes over") {
   steward.forget(2);
   ring.pass(30'000);
   REQUIRE(steward.view()->passed_over == std::vector<NodeIndex>{2});
-  (void)steward.handle_answer(ring.now, 2, {.kind = MessageKind::kLease});
+  (void)steward.handle_answer(ring.now, 2, {.kind = MessageKind::kAddresses});
   steward.wish(NodeState::kNormal);  // Makes a view before the next tick.
   CHECK(steward.view()->nodes[2].is_awaited);
   CHECK(steward.view()->passed_over.empty());
@@ -134,18 +134,16 @@ TEST_CASE("a node with a shorter list cannot say what was written everywhere") {
                          &topology, {{}, {"dc3"}})
               .empty());
   RegisterStore store(1);
-  Leases leases(topology, 0, 0);
-  Steward steward(topology, 0, 1, StewardOptions{}, store, leases);
-  WriteBoard board(1);
-  Lane lane(topology, Identity{"ring", 0, 0, 1, 1}, 0, LaneOptions{}, store, leases, board,
-            &steward);
+  SharedLogs logs{1, /*is_durable=*/false};
+  Steward steward(topology, 0, 1, StewardOptions{}, store, logs);
+  Lane lane(topology, Identity{"ring", 0, 0, 1, 1}, 0, LaneOptions{}, store, logs, &steward);
   Hello hello;
   hello.cluster = "ring";
   hello.incarnation = 1;
   hello.tokens = {0};
   LinkId link = 9;
   auto greet_from = [&](std::string_view dc, std::string_view rack, size_t dcs) {
-    lane.drain().clear();
+    lane.drain({}).clear();
     hello.dc = dc;
     hello.rack = rack;
     hello.topology = topology.fingerprints()[dcs - 1];
@@ -156,7 +154,7 @@ TEST_CASE("a node with a shorter list cannot say what was written everywhere") {
   for (const auto& [dcs, lacks] : {std::pair<size_t, bool>{3, false}, {1, true}}) {
     ++hello.incarnation;
     CHECK(greet_from("dc1", "r2", dcs) == "welcome");
-    const auto notes = lane.drain().notes;
+    const auto notes = lane.drain({}).notes;
     for (const Note& note : notes) steward.handle_note(note);
     CHECK(steward.view()->nodes[1].lacks_dcs == lacks);
     steward.handle_note(MarkSeen{1, hello.incarnation, 0, 500, 500});
@@ -177,8 +175,8 @@ struct GrowingRing {
     return made;
   }();
   RegisterStore store{1};
-  Leases leases{topology, 0, 0};
-  Steward steward{topology, 0, 1, StewardOptions{}, store, leases};
+  SharedLogs logs{1, /*is_durable=*/false};
+  Steward steward{topology, 0, 1, StewardOptions{}, store, logs};
 };
 
 TEST_CASE("a stale node keeps its data as long as it could not copy any") {
@@ -315,8 +313,8 @@ TEST_CASE("a node notices when another one does not reach it, and repair brings 
 
 TEST_CASE("an empty node does not serve while a replica that it cannot reach sends heartbeats") {
   SmallRing ring;
-  Leases leases(ring.topology, 0, 0);
-  Steward steward(ring.topology, 0, 1, StewardOptions{}, *ring.stores[0], leases);
+  SharedLogs logs{1, /*is_durable=*/false};
+  Steward steward(ring.topology, 0, 1, StewardOptions{}, *ring.stores[0], logs);
   Heartbeat heartbeat;
   heartbeat.state = static_cast<uint8_t>(NodeState::kNormal);
   heartbeat.complete = 1;
@@ -333,8 +331,8 @@ TEST_CASE("an empty node does not serve while a replica that it cannot reach sen
 
 TEST_CASE("a node that fills its memory says so, whatever it is to be") {
   SmallRing ring;
-  Leases leases(ring.topology, 0, 0);
-  Steward steward(ring.topology, 0, 1, StewardOptions{}, *ring.stores[0], leases);
+  SharedLogs logs{1, /*is_durable=*/false};
+  Steward steward(ring.topology, 0, 1, StewardOptions{}, *ring.stores[0], logs);
   for (NodeState wished : {NodeState::kLeaving, NodeState::kStandby, NodeState::kNormal}) {
     steward.wish(wished);
     CHECK(steward.own_state() == NodeState::kLoading);
@@ -343,8 +341,8 @@ TEST_CASE("a node that fills its memory says so, whatever it is to be") {
 
 TEST_CASE("a node that all refuse does not begin without the data that they have") {
   SmallRing ring;
-  Leases leases(ring.topology, 0, 0);
-  Steward steward(ring.topology, 0, 1, StewardOptions{}, *ring.stores[0], leases);
+  SharedLogs logs{1, /*is_durable=*/false};
+  Steward steward(ring.topology, 0, 1, StewardOptions{}, *ring.stores[0], logs);
   int64_t now_us = 0;
   for (; now_us < 3 * Bootstrap::kGraceUs; now_us += Bootstrap::kGraceUs / 4) {
     steward.turned_away({now_us, 0});
@@ -358,8 +356,8 @@ TEST_CASE("a node that all refuse does not begin without the data that they have
 
 TEST_CASE("a node whose list is contradicted gives up, unless the others may be wrong") {
   SmallRing ring;
-  Leases leases(ring.topology, 0, 0);
-  Steward steward(ring.topology, 0, 1, StewardOptions{}, *ring.stores[0], leases);
+  SharedLogs logs{1, /*is_durable=*/false};
+  Steward steward(ring.topology, 0, 1, StewardOptions{}, *ring.stores[0], logs);
   Now now{0, 0};
   const auto pass = [&](bool is_refused) {
     for (int i = 0; i < 8; ++i, now.mono_us += Steward::kOutvotedUs / 4) {
@@ -396,21 +394,19 @@ TEST_CASE("nodes that all who serve refuse do not begin empty beside each other"
   Topology topology;
   REQUIRE(Topology::make(specs, &topology).empty());
   RegisterStore store(4);
-  Leases leases(topology, 3, 0);
-  Steward steward(topology, 3, 1, StewardOptions{}, store, leases);
-  WriteBoard board(1);
-  Lane lane(topology, Identity{"ring", 0, 3, 1, 1}, 0, LaneOptions{}, store, leases, board,
-            &steward);
+  SharedLogs logs{1, /*is_durable=*/false};
+  Steward steward(topology, 3, 1, StewardOptions{}, store, logs);
+  Lane lane(topology, Identity{"ring", 0, 3, 1, 1}, 0, LaneOptions{}, store, logs, &steward);
   Now now = ring.now;
   steward.link_up(now, 4, 0);
   for (int i = 0; i < 8; ++i) {
     lane.dialed(now, 0);
-    const std::string hello = std::exchange(lane.drain().to_nodes[0], {});
+    const std::string hello = std::exchange(lane.drain(now).to_nodes[0], {});
     ring.lanes[0]->accepted_from(999, {});
     (void)ring.lanes[0]->accepted(ring.now, 999, hello);
-    const std::string refusal = std::exchange(ring.lanes[0]->drain().to_links[999], {});
+    const std::string refusal = std::exchange(ring.lanes[0]->drain(ring.now).to_links[999], {});
     CHECK(lane.received(now, 0, refusal) == refusal.size());
-    CHECK(lane.drain().hangups.back().second.find("not in this one's ring.seeds") !=
+    CHECK(lane.drain(now).hangups.back().second.find("not in this one's ring.seeds") !=
           std::string::npos);
     now.mono_us += Bootstrap::kGraceUs / 2;
     steward.handle_timeout(now);
@@ -442,7 +438,7 @@ TEST_CASE("addresses that cannot be are refused") {
     bytes.clear();
     write_message(MessageKind::kAddresses, 0, addresses, &bytes, kSkip);
     CHECK(other.lanes[0]->received(other.now, 2, bytes) == bytes.size());
-    CHECK(other.lanes[0]->drain().hangups.size() == 1);
+    CHECK(other.lanes[0]->drain(other.now).hangups.size() == 1);
   }
 }
 
@@ -451,14 +447,14 @@ TEST_CASE("a link that is about to be closed cannot greet again, as another node
   Lane& lane = *ring.lanes[0];
   REQUIRE(greet(ring, hello_of(ring, 1)) == "welcome");
   const LinkId replaced = SmallRing::link_of(1, 0);
-  REQUIRE(lane.drain().closes.size() == 1);
-  REQUIRE(lane.drain().closes[0].link == replaced);
+  REQUIRE(lane.drain(ring.now).closes.size() == 1);
+  REQUIRE(lane.drain(ring.now).closes[0].link == replaced);
   std::string bytes;
   Hello hello = hello_of(ring, 2);
   write_message(MessageKind::kHello, 0, hello, &bytes);
   CHECK(lane.accepted(ring.now, replaced, bytes) == bytes.size());
-  CHECK(lane.drain().to_links[replaced].empty());
-  CHECK(lane.drain().closes.size() == 1);
+  CHECK(lane.drain(ring.now).to_links[replaced].empty());
+  CHECK(lane.drain(ring.now).closes.size() == 1);
 }
 
 TEST_CASE("the lane of a hello is told from its first bytes") {

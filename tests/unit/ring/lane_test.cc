@@ -14,15 +14,15 @@ TEST_CASE("what is not the protocol closes the link") {
     SmallRing ring;
     ring.lanes[0]->accepted_from(999, {});
     CHECK(ring.lanes[0]->accepted(ring.now, 999, bytes) == bytes.size());
-    CHECK(ring.lanes[0]->drain().closes.size() == 1);
+    CHECK(ring.lanes[0]->drain(ring.now).closes.size() == 1);
   }
   SmallRing ring;
   std::string bytes;
   Held held{true};
   write_message(MessageKind::kHeld, 0, held, &bytes);
   CHECK(ring.lanes[0]->accepted(ring.now, 110, bytes) == bytes.size());
-  REQUIRE(ring.lanes[0]->drain().closes.size() == 1);
-  CHECK(ring.lanes[0]->drain().closes[0].reason == "an unexpected held");
+  REQUIRE(ring.lanes[0]->drain(ring.now).closes.size() == 1);
+  CHECK(ring.lanes[0]->drain(ring.now).closes[0].reason == "an unexpected held");
 }
 
 TEST_CASE("a message of an unknown kind is passed over when it says so") {
@@ -30,11 +30,11 @@ TEST_CASE("a message of an unknown kind is passed over when it says so") {
   std::string bytes;
   write_message_bytes(static_cast<MessageKind>(200), kSkip, 0, "news", &bytes);
   ring.lanes[0]->accepted(ring.now, 110, bytes);
-  CHECK(ring.lanes[0]->drain().closes.empty());
+  CHECK(ring.lanes[0]->drain(ring.now).closes.empty());
   bytes.clear();
   write_message_bytes(static_cast<MessageKind>(200), 0, 0, "news", &bytes);
   ring.lanes[0]->accepted(ring.now, 110, bytes);
-  CHECK(ring.lanes[0]->drain().closes.size() == 1);
+  CHECK(ring.lanes[0]->drain(ring.now).closes.size() == 1);
 }
 
 TEST_CASE("a frame that cannot be applied is refused once, and nothing behind it is taken") {
@@ -46,7 +46,7 @@ TEST_CASE("a frame that cannot be applied is refused once, and nothing behind it
   write_message(MessageKind::kBatch, 0, batch, &bytes);
   ring.lanes[0]->accepted(ring.now, 110, bytes);
   ring.lanes[0]->accepted(ring.now, 110, bytes);
-  Outbox& box = ring.lanes[0]->drain();
+  Outbox& box = ring.lanes[0]->drain(ring.now);
   CHECK(box.closes.empty());
   REQUIRE(box.refusals.size() == 1);
   CHECK(box.refusals[0].origin == 1);
@@ -59,9 +59,9 @@ TEST_CASE("a frame that cannot be applied is refused once, and nothing behind it
 }
 
 TEST_CASE("a write that a replica refuses holds up nothing, and its key is pulled") {
-  SmallRing ring;  // Its node 0 originates the quorum writes of d.
+  SmallRing ring({}, SmallRing::pair_and_far());
   ring.stores[1]->refused = {"d"};
-  CHECK(ring.ask(0, "d=1", Level::kDcQuorum) == "0 OK");
+  CHECK(ring.ask(0, "d=1", Level::kDcOne) == "0 OK");
   CHECK(ring.ask(0, "b=2", Level::kDcOne) == "0 OK");
   CHECK(ring.stores[1]->registers["b"].value == "2");
   ring.pass(1000);
@@ -72,8 +72,7 @@ TEST_CASE("a write that a replica refuses holds up nothing, and its key is pulle
   CHECK(ring.lanes[0]->hint_bytes() == 0);
   CHECK(ring.lanes[0]->streams().to(1)->dirty().empty());
   // It does not count as written.
-  ring.stores[2]->refused = {"d"};
-  CHECK(ring.ask(0, "d=3", Level::kDcQuorum).starts_with("2 -"));
+  CHECK(ring.ask(0, "d=3", Level::kDcPair).starts_with("2 -"));
 }
 
 TEST_CASE("states that are refused are asked for again, and the others come") {
@@ -98,9 +97,9 @@ TEST_CASE("states that are refused are asked for again, and the others come") {
 }
 
 TEST_CASE("a write to a value on disk is acknowledged when that has come, and others wait for it") {
-  SmallRing ring;  // Its node 0 originates the quorum writes of d.
+  SmallRing ring({}, SmallRing::three_dcs());
   ring.stores[1]->away = ring.stores[2]->away = {"d"};
-  CHECK(ring.ask(0, "d=1", Level::kDcQuorum) == "nothing");
+  CHECK(ring.ask(0, "d=1", Level::kDcEachSafeQuorum) == "nothing");
   ring.begin(0, "b=2", Level::kDcOne);
   CHECK(ring.answers.size() == 1);
   CHECK_FALSE(ring.stores[1]->registers.contains("b"));
@@ -111,12 +110,13 @@ TEST_CASE("a write to a value on disk is acknowledged when that has come, and ot
   CHECK(ring.stores[1]->registers["c"].value == "3");
   ring.answers.clear();
   ring.bring_back(1);
-  CHECK(ring.answers == std::vector<std::string>{"0 OK"});
   CHECK(ring.stores[1]->registers["d"].value == "1");
   CHECK(ring.stores[1]->registers["b"].value == "2");
   CHECK(ring.lanes[1]->held_bytes() == 0);
   CHECK_FALSE(ring.stores[2]->registers.contains("b"));
+  CHECK(ring.answers.empty());
   ring.bring_back(2);
+  CHECK(ring.answers == std::vector<std::string>{"0 OK"});
   CHECK(ring.stores[2]->registers["b"].value == "2");
 }
 
@@ -137,7 +137,7 @@ TEST_CASE("more writes than are merged in a turn come in order, and are acknowle
     ring.stores[0]->frames_left = 1;
     rest.remove_prefix(ring.lanes[0]->accepted(ring.now, 110, rest));
     CHECK(rest.empty());
-    std::string answer = std::exchange(ring.lanes[0]->drain().to_links[110], {});
+    std::string answer = std::exchange(ring.lanes[0]->drain(ring.now).to_links[110], {});
     std::string_view answers = answer;
     PeerDecoder decoder;
     PeerMessage message;
@@ -157,13 +157,13 @@ TEST_CASE("more writes than are merged in a turn come in order, and are acknowle
 }
 
 TEST_CASE("a state is told, and merged, when its value has come from disk") {
-  SmallRing ring;
+  SmallRing ring({}, SmallRing::three_dcs());
   ring.stores[0]->registers["a"] = {257, "old"};
   for (NodeIndex node : {NodeIndex{1}, NodeIndex{2}}) {
     ring.stores[node]->registers["a"] = {513, "new"};
     ring.stores[node]->away = {"a"};
   }
-  CHECK(ring.ask(0, "a?", Level::kDcQuorum) == "nothing");
+  CHECK(ring.ask(0, "a?", Level::kDcEachSafeQuorum) == "nothing");
   ring.stores[0]->away = {"a"};
   ring.bring_back(1);
   ring.bring_back(2);
@@ -173,24 +173,22 @@ TEST_CASE("a state is told, and merged, when its value has come from disk") {
 }
 
 TEST_CASE("a node stays up while a large state of it waits for the disk") {
-  SmallRing ring;
+  SmallRing ring({}, SmallRing::three_dcs());
   ring.pass(500);
-  ring.cut(0, 2);
   ring.stores[1]->registers["a"] = {513, std::string(HeldMessages::kBytesMax, 'x')};
   ring.stores[0]->away = {"a"};
-  CHECK(ring.ask(0, "a?", Level::kDcQuorum) == "nothing");
+  CHECK(ring.ask(0, "a?", Level::kDcEachSafeQuorum) == "nothing");
   REQUIRE(ring.lanes[0]->held_bytes() > HeldMessages::kBytesMax);
   ring.pass(3000);
   CHECK(ring.stewards[0]->view()->nodes[1].state == NodeState::kNormal);
 }
 
 TEST_CASE("a comparison whose values do not fit into memory together frees its link") {
-  SmallRing ring;
-  ring.cut(0, 2);
+  SmallRing ring({}, SmallRing::three_dcs());
   ring.stores[1]->registers["a"] = ring.stores[1]->registers["b"] = {513, "new"};
   ring.stores[1]->away = {"a"};
   ring.more_keys = {"b"};
-  CHECK(ring.ask(0, "a?", Level::kDcQuorum) == "nothing");
+  CHECK(ring.ask(0, "a?", Level::kDcEachSafeQuorum) == "nothing");
   ring.skip(Coordinator::kValuesUs - 1);
   ring.bring_back(1, {"b"});
   CHECK(ring.lanes[1]->held_bytes() > 0);
@@ -229,8 +227,8 @@ TEST_CASE("a stamp of the far future is refused, and nothing of it is kept") {
   std::string bytes;
   write_message(MessageKind::kBatch, 0, batch, &bytes);
   ring.lanes[0]->accepted(ring.now, 110, bytes);
-  REQUIRE(ring.lanes[0]->drain().refusals.size() == 1);
-  CHECK(ring.lanes[0]->drain().refusals[0].reason == "a stamp of the far future");
+  REQUIRE(ring.lanes[0]->drain(ring.now).refusals.size() == 1);
+  CHECK(ring.lanes[0]->drain(ring.now).refusals[0].reason == "a stamp of the far future");
   CHECK(ring.stores[0]->registers["a"].value == "1");
   CHECK_FALSE(ring.stores[0]->registers.contains("b"));
 }
@@ -246,7 +244,7 @@ TEST_CASE("a request at a level that there is not closes the link") {
   std::string bytes;
   write_message(MessageKind::kForward, 7, forward, &bytes);
   ring.lanes[0]->accepted(ring.now, 110, bytes);
-  Outbox& box = ring.lanes[0]->drain();
+  Outbox& box = ring.lanes[0]->drain(ring.now);
   CHECK(box.runs.empty());
   REQUIRE(box.closes.size() == 1);
   CHECK(box.closes[0].reason == "a broken forward");
@@ -265,7 +263,7 @@ TEST_CASE("answers that nobody asked for change nothing") {
     write_message(MessageKind::kHeld, id, held, &bytes);
   }
   CHECK(ring.lanes[0]->received(ring.now, 1, bytes) == bytes.size());
-  Outbox& box = ring.lanes[0]->drain();
+  Outbox& box = ring.lanes[0]->drain(ring.now);
   CHECK(box.hangups.empty());
   CHECK(box.answers.empty());
   CHECK(ring.stores[0]->registers.empty());
@@ -285,7 +283,7 @@ TEST_CASE("an answer that cannot be ends the link") {
       write_message(MessageKind::kReply, 1, reply, &bytes);
     }
     ring.lanes[0]->received(ring.now, 1, bytes);
-    REQUIRE(ring.lanes[0]->drain().hangups.size() == 1);
+    REQUIRE(ring.lanes[0]->drain(ring.now).hangups.size() == 1);
     CHECK_FALSE(ring.lanes[0]->is_linked(1));
   }
 }

@@ -7,7 +7,6 @@
 
 #include <random>
 
-#include "ring/coordinator/quorum.h"
 #include "tests/support/changing_ring.h"
 
 namespace dyno::layout_test {
@@ -163,21 +162,6 @@ TEST_CASE("who owns, votes on and holds a moving token in each phase") {
   CHECK(roles(ChangePhase::kJoint) == "ov");
   CHECK(roles(ChangePhase::kSwitch) == "ho");
   CHECK(roles(ChangePhase::kStable) == "-o");
-}
-
-TEST_CASE("a joint quorum needs a majority of both sets of racks") {
-  ChangingRing ring({{0}, {0}, {0}});
-  REQUIRE(ring.edit({.add = {ring.join("r4"), ring.join("r5")}}) == "");
-  ring.go_to(ChangePhase::kJoint);
-  const Topology topology = ring.topology();
-  const auto is_reached = [&](std::initializer_list<RackNumber> racks) {
-    Quorum quorum(topology, Level::kDcQuorum, 0);
-    for (const RackNumber rack : racks) quorum.done(rack);
-    return quorum.reached();
-  };
-  CHECK_FALSE(is_reached({1, 2}));
-  CHECK_FALSE(is_reached({1, 4, 5}));
-  CHECK(is_reached({1, 2, 5}));
 }
 
 }  // namespace

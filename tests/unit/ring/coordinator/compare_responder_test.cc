@@ -14,14 +14,16 @@ struct Asked : CoordinatorParts {
   Asked() { store.registers = {{"a", {500, "1"}}, {"b", {600, "2"}}}; }
 
   Handled ask(int64_t waited_us = 0) {
-    return responder.handle_compare(now, kLink, 1, 9, question, waited_us);
+    return responder.handle_compare(kLink, 1, 9, question, waited_us);
   }
   CompareAnswer answer() {
     message = take_one(outbox.to_links[kLink], MessageKind::kCompareAnswer);
     return message.as<CompareAnswer>();
   }
 
-  CompareResponder responder{replicas, arbiter, replies, store, board, outbox, counts};
+  SharedLogs logs{1, /*is_durable=*/false};
+  HeldExports exports{logs, 0, outbox};
+  CompareResponder responder{replicas, store, exports, counts};
   Compare question{false, {{{0, "a"}, 500, 0}, {{0, "b"}, 1, 0}}};
   Message message;
 };

@@ -1,13 +1,22 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Requests at every level on three racks: where they run, what they wait for, and how they are
-// answered when that does not arrive.
+// Requests at every level: where they run, what they wait for, and how they are answered when that
+// does not arrive. Node 0 is the leader, and the primary.
 #include "ring/coordinator/coordinator.h"
 
 #include "tests/support/small_ring.h"
 
 namespace dyno::coordinator_test {
 namespace {
+
+using Answers = std::vector<std::string>;
+constexpr Level kEachDc = Level::kDcEachSafeQuorum;
+// Requests end before the followers of a silent leader elect another.
+constexpr int64_t kBriefMs = 200;
+
+void hold_all_of_first(SmallRing& ring) {
+  for (const NodeIndex node : {1, 2}) ring.hold(0, node);
+}
 
 TEST_CASE("at DC_ONE a request runs here") {
   SmallRing ring;
@@ -20,52 +29,31 @@ TEST_CASE("at DC_ONE a request runs here") {
   CHECK(ring.stores[2]->registers["a"].value == "1");
 }
 
-TEST_CASE("a quorum write runs at the origin of its slot, and waits for one other rack") {
+TEST_CASE("a quorum write runs at the leader, and waits for one other rack") {
   SmallRing ring;
-  NodeIndex origin = origin_of(ring, "a");
-  auto near = static_cast<NodeIndex>((origin + 1) % 3);
-  auto far = static_cast<NodeIndex>((origin + 2) % 3);
-  ring.hold(origin, near);
-  ring.hold(origin, far);
-  ring.begin(origin, "a=1", Level::kDcQuorum);
-  CHECK(ring.answers.empty());
+  hold_all_of_first(ring);
+  CHECK(ring.ask(0, "a=1", Level::kDcQuorum) == "nothing");
+  ring.deliver(0, 2);
+  CHECK(ring.answers == Answers{"0 OK"});
   ring.release();
-  CHECK(ring.answers == std::vector<std::string>{"0 OK"});
-  CHECK(ring.ask(near, "a=2", Level::kDcQuorum) == "0 OK");
-  CHECK(stamp_rack(ring.stores[far]->registers["a"].stamp) == origin + 1);
-}
-
-TEST_CASE("a write that arrives late has only the rest of its time to begin") {
-  SmallRing ring;
-  ring.timeout_ms = 2000;
-  const NodeIndex origin = origin_of(ring, "a");
-  const auto near = static_cast<NodeIndex>((origin + 1) % 3);
-  ring.hold(near, origin);
-  ring.begin(near, "a=1", Level::kDcQuorum);
-  // The origin stands still. Then it has no lease, and has to ask the others.
-  ring.skip(1900 * kMicrosPerMs);
-  for (NodeIndex node = 0; node < 3; ++node) ring.hold(origin, node);
-  ring.deliver(near, origin);
-  ring.pass(200);
-  REQUIRE(ring.answers.size() == 1);
-  ring.release();
-  ring.pass(200);
-  CHECK(ring.stores[origin]->registers["a"].value.empty());
+  CHECK(ring.ask(1, "a=2", Level::kDcQuorum) == "0 OK");
+  CHECK(ring.ask(2, "a?", Level::kDcQuorum) == "0 2");
+  ring.pass(10);
+  CHECK(stamp_rack(ring.stores[2]->registers["a"].stamp) == 1);
 }
 
 TEST_CASE("large writes take turns, and one whose turn does not come is not applied") {
   LaneOptions options;
   options.coordinator.writes = {.large_bytes = 8, .bytes_min = 1, .bytes_max = 1};
-  for (const int hops : {0, 1}) {
+  for (const NodeIndex asked : {0, 1}) {
     SmallRing ring(options);
     ring.are_withdrawable = false;
-    const NodeIndex origin = origin_of(ring, "a");
-    const auto asked = static_cast<NodeIndex>((origin + hops) % 3);
+    ring.timeout_ms = kBriefMs;
     const auto write = [&](std::initializer_list<const char*> commands) {
-      for (NodeIndex node = 0; node < 3; ++node) ring.hold(origin, node);
+      hold_all_of_first(ring);
       for (const char* command : commands) ring.begin(asked, command, Level::kDcQuorum);
     };
-    const auto value = [&] { return ring.stores[origin]->registers["a"].value; };
+    const auto value = [&] { return ring.stores[0]->registers["a"].value; };
     write({"a=the first", "a=the second", "a=the third"});
     CHECK(value() == "the first");
     ring.release();
@@ -75,7 +63,7 @@ TEST_CASE("large writes take turns, and one whose turn does not come is not appl
 
     write({"a=in time", "a=too late", "a=1"});
     CHECK(value() == "1");
-    ring.pass(510);
+    ring.pass(kBriefMs + 10);
     CHECK(std::ranges::count_if(ring.answers, [](const std::string& answer) {
             return answer.find("TRYAGAIN too many large writes") != std::string::npos;
           }) == 1);
@@ -90,166 +78,121 @@ TEST_CASE("a write that has used up half of its time lets a newer one go first")
   options.coordinator.writes = {.large_bytes = 1, .bytes_min = 1, .bytes_max = 1};
   SmallRing ring(options);
   ring.are_withdrawable = false;
-  const NodeIndex origin = origin_of(ring, "a");
-  for (NodeIndex node = 0; node < 3; ++node) ring.hold(origin, node);
-  ring.begin(origin, "a=first", Level::kDcQuorum);
-  ring.begin(origin, "a=old", Level::kDcQuorum);
-  ring.pass(260);
-  ring.begin(origin, "a=new", Level::kDcQuorum);
+  ring.timeout_ms = kBriefMs;
+  hold_all_of_first(ring);
+  ring.begin(0, "a=first", Level::kDcQuorum);
+  ring.begin(0, "a=old", Level::kDcQuorum);
+  ring.pass(kBriefMs / 2 + 10);
+  ring.begin(0, "a=new", Level::kDcQuorum);
   ring.release();
   ring.pass(50);
   CHECK(ring.answers == std::vector<std::string>(3, "0 OK"));
-  CHECK(ring.stores[origin]->registers["a"].value == "old");
+  CHECK(ring.stores[0]->registers["a"].value == "old");
 }
 
 TEST_CASE("without acknowledgements the outcome of a write is not known") {
-  for (Level level : {Level::kDcQuorum, Level::kDcSafeQuorum}) {
-    SmallRing ring;
-    NodeIndex origin = origin_of(ring, "a");
-    for (NodeIndex node = 0; node < 3; ++node) {
-      if (node != origin) ring.hold(origin, node);
-    }
-    ring.begin(origin, "a=1", level);
-    ring.pass(490);
+  for (const Level level : {Level::kDcQuorum, Level::kDcSafeQuorum, Level::kDcPair, kEachDc}) {
+    const bool has_three_racks = level == Level::kDcQuorum || level == Level::kDcSafeQuorum;
+    SmallRing ring({}, has_three_racks ? std::vector<NodeSpec>() : SmallRing::pair_and_far());
+    ring.timeout_ms = kBriefMs;
+    level == kEachDc ? ring.hold(0, 2) : hold_all_of_first(ring);
+    ring.begin(0, "a=1", level);
+    ring.pass(kBriefMs - 10);
     CHECK(ring.answers.empty());
     ring.pass(20);
-    REQUIRE(ring.answers.size() == 1);
-    CHECK(ring.answers[0] ==
-          (level == Level::kDcQuorum
-               ? "2 -UNKNOWN write applied on 1 of 2 required replicas; outcome unknown\r\n"
-               : "2 -ERR Dynomite: Failed to achieve Quorum\r\n"));
+    const std::string_view error = level == kEachDc ? kSafeQuorumError : kUnknownOutcomeError;
+    CHECK(ring.answers == Answers{"2 " + std::string(error)});
   }
 }
 
-TEST_CASE("a write that changes nothing is answered when a majority holds what it found") {
+TEST_CASE("a read, and a write that changes nothing, wait for the commit of what they have found") {
   SmallRing ring;
-  const NodeIndex origin = origin_of(ring, "a");
-  ring.stores[origin]->registers["a"] = {ring.stores[origin]->next_stamp(), "only here"};
-  ring.stores[origin]->unchanged = {"a"};
-  SUBCASE("the others are reached") {
-    CHECK(ring.ask(origin, "a=1", Level::kDcQuorum) == "nothing");
-    ring.pass(200);
-    CHECK(ring.stores[(origin + 1) % 3]->registers["a"].value.empty());
-    ring.pass(150);
-    CHECK(ring.answers == std::vector<std::string>{"0 same"});
-    CHECK(ring.stores[(origin + 1) % 3]->registers["a"].value == "only here");
-  }
-  SUBCASE("one gets a later write meanwhile, and no state travels") {
-    CHECK(ring.ask(origin, "a=1", Level::kDcQuorum) == "nothing");
-    ring.stores[(origin + 2) % 3]->registers["a"] = {ring.stores[origin]->next_stamp(), "later"};
-    ring.pass(10);
-    CHECK(ring.answers == std::vector<std::string>{"0 same"});
-    CHECK(ring.stores[origin]->registers["a"].value == "only here");
-  }
-  SUBCASE("on disk, where writes wait for that") {
-    for (ModelLogDisk& log : ring.logs) log.appended = 1;
-    for (const bool is_origin_first : {true, false}) {
-      for (NodeIndex node = 0; node < 3; ++node) {
-        ring.stores[node]->registers["a"] = {UINT64_MAX, "in memory"};
-        ring.logs[node].synced = (node == origin) == is_origin_first ? 1 : 0;
-      }
-      CHECK(ring.ask(origin, "a=1", Level::kDcQuorum) == "nothing");
-      for (ModelLogDisk& log : ring.logs) log.synced = 1;
-      ring.settle();
-      CHECK(ring.answers == std::vector<std::string>{"0 same"});
-    }
-  }
-  SUBCASE("not by an answer from before it ran, which has waited for no disk") {
-    // Only one of the two is asked to confirm.
-    NodeIndex late = kNoNode;
-    SUBCASE("of one") {
-      late = static_cast<NodeIndex>((origin + 1) % 3);
-    }
-    SUBCASE("of the other") {
-      late = static_cast<NodeIndex>((origin + 2) % 3);
-    }
-    // With a key of another origin, it compares first.
-    ring.more_keys = {key_of_another_origin(ring, origin)};
-    ring.timeout_ms = 2000;
-    for (NodeIndex node = 0; node < 3; ++node) {
-      ring.stores[node]->registers["a"] = {UINT64_MAX, "in memory"};
-      ring.stores[node]->registers[ring.more_keys[0]] = {UINT64_MAX, "in memory"};
-      ring.logs[node].appended = node == origin ? 0 : 1;
-    }
-    ring.begin(origin, "a=1", Level::kDcQuorum);
-    ring.pass(300);
-    ring.hold(late, origin);
-    ring.pass(250);
-    REQUIRE(ring.lanes[origin]->coordinator().counts().confirmed == 1);
+  ring.timeout_ms = kBriefMs;
+  hold_all_of_first(ring);
+  ring.begin(0, "a=1", Level::kDcQuorum);
+  CHECK(ring.ask(0, "b?", Level::kDcQuorum) == "0 ");
+  ring.stores[0]->unchanged = {"a"};
+  ring.begin(0, "a?", Level::kDcQuorum);
+  REQUIRE(ring.answers.empty());
+  CHECK(ring.ask(0, "a=2", Level::kDcQuorum) == "nothing");
+  SUBCASE("it comes") {
     ring.release();
-    CHECK(ring.answers.empty());
-    for (ModelLogDisk& log : ring.logs) log.synced = 1;
-    ring.pass(500);
-    CHECK(ring.answers == std::vector<std::string>{"0 same"});
+    CHECK(ring.answers == Answers{"0 OK", "0 1", "0 same"});
   }
-  SUBCASE("they are not") {
-    for (NodeIndex node = 0; node < 3; ++node) ring.hold(origin, node);
-    CHECK(ring.ask(origin, "a=1", Level::kDcQuorum) == "nothing");
-    ring.pass(510);
-    REQUIRE(ring.answers.size() == 1);
-    CHECK(ring.answers[0].starts_with("2 -UNKNOWN"));
+  SUBCASE("it does not") {
+    ring.pass(kBriefMs + 10);
+    CHECK(std::ranges::count(ring.answers, "1 " + std::string(kNoLeaderError)) == 2);
   }
-  SUBCASE("they are known to have it") {
-    ring.pass(1000);
-    CHECK(ring.ask(origin, "a=1", Level::kDcQuorum) == "0 same");
-    CHECK(ring.lanes[origin]->coordinator().counts().confirmed == 0);
-  }
+}
+
+TEST_CASE("a write that changes nothing is answered when all data centers hold what it found") {
+  SmallRing ring({}, SmallRing::three_dcs());
+  ring.stores[0]->registers["a"] = {ring.stores[0]->next_stamp(), "only here"};
+  ring.stores[0]->unchanged = {"a"};
+  ring.logs[2].appended = 1;
+  CHECK(ring.ask(0, "a=1", kEachDc) == "nothing");
+  for (const auto& store : ring.stores) CHECK(store->registers["a"].value == "only here");
+  ring.logs[2].synced = 1;
+  ring.settle();
+  CHECK(ring.answers == Answers{"0 same"});
 }
 
 TEST_CASE("a rack that cannot merge a write counts when it has pulled the key") {
-  SmallRing ring;
-  const NodeIndex origin = origin_of(ring, "a");
-  const auto near = static_cast<NodeIndex>((origin + 1) % 3);
-  ring.stores[near]->patched = {"a"};
-  for (NodeIndex node = 0; node < 3; ++node) ring.hold(origin, node);
+  SmallRing ring({}, SmallRing::pair_and_far());
+  ring.stores[1]->patched = {"a"};
+  hold_all_of_first(ring);
   SUBCASE("the frame is merged at once") {}
   SUBCASE("the rest of the frame waits for the disk") {
-    ring.stores[near]->waits_after_patch = true;
+    ring.stores[1]->waits_after_patch = true;
   }
-  ring.begin(origin, "a=1", Level::kDcQuorum);
-  ring.deliver(origin, near);
-  ring.bring_back(near);
+  ring.begin(0, "a=1", Level::kDcPair);
+  ring.deliver(0, 1);
+  ring.bring_back(1);
   CHECK(ring.answers.empty());
   ring.release();
-  CHECK(ring.answers == std::vector<std::string>{"0 OK"});
-  CHECK(ring.stores[near]->registers["a"].value == "1");
+  CHECK(ring.answers == Answers{"0 OK"});
+  CHECK(ring.stores[1]->registers["a"].value == "1");
 }
 
 TEST_CASE("nor does it count for the next write of that key before") {
-  SmallRing ring;
-  ring.pass(2000);
-  const NodeIndex origin = origin_of(ring, "a");
-  const auto near = static_cast<NodeIndex>((origin + 1) % 3);
-  ring.stores[near]->patched = ring.stores[origin]->huge = {"a"};
-  CHECK(ring.ask(origin, "a=1", Level::kDcQuorum) == "0 OK");
-  ring.stores[near]->patched.clear();
-  int64_t until_next_pull_ms = 0;
+  SmallRing ring({}, SmallRing::pair_and_far());
+  ring.stores[1]->patched = ring.stores[0]->huge = {"a"};
+  CHECK(ring.ask(0, "a=1", Level::kDcOne) == "0 OK");
+  ring.stores[1]->patched.clear();
   SUBCASE("at once") {}
   SUBCASE("after many pulls have failed") {
-    ring.stores[near]->refused_states = {"a"};  // Repair would bring it.
+    ring.stores[1]->refused_states = {"a"};  // Repair would bring it.
     ring.pass(20'000);
-    ring.stores[near]->refused_states.clear();
-    until_next_pull_ms = 7000;
+    ring.stores[1]->refused_states.clear();
   }
-  ring.hold(origin, static_cast<NodeIndex>((origin + 2) % 3));
-  CHECK(ring.ask(origin, "a=2", Level::kDcQuorum) == "nothing");
-  ring.stores[origin]->huge.clear();
-  ring.pass(300);
-  CHECK(ring.answers == std::vector<std::string>{"0 OK"});
-  ring.pass(until_next_pull_ms);
-  CHECK_FALSE(ring.boards[near]->lacks_any(origin));
+  ring.hold(0, 1);
+  ring.begin(0, "a=2", Level::kDcPair);
+  ring.deliver(0, 1);
+  CHECK((ring.stores[1]->registers["a"].value == "2" && ring.answers.empty()));
+  ring.stores[0]->huge.clear();
+  ring.release();
+  CHECK(ring.answers == Answers{"0 OK"});
+  ring.pass(7000);
+  CHECK_FALSE(ring.lacks_any(1, 0));
 }
 
-TEST_CASE("a node that is being filled is not told to pull what a write has built on") {
-  SmallRing ring;
+TEST_CASE("by default one of two racks goes on alone, but not at DC_QUORUM") {
+  SmallRing ring({}, SmallRing::pair_and_far());
+  CHECK(ring.ask(1, "a=1", Level::kDcQuorum) == "0 OK");
+  ring.cut(0, 1);
   ring.pass(2000);
-  const NodeIndex origin = origin_of(ring, "a");
-  auto view = std::make_shared<View>(*ring.stewards[origin]->view());
-  view->nodes[(origin + 1) % 3].state = NodeState::kLoading;
-  ring.lanes[origin]->handle_note(ring.now, ViewChanged{view});
-  for (const auto& store : ring.stores) store->patched = {"a"};
-  CHECK(ring.ask(origin, "a=1", Level::kDcQuorum) == "0 OK");
-  CHECK(ring.lanes[origin]->coordinator().counts().bases_pulled == 1);
+  CHECK(ring.ask(1, "a=2", Level::kDcQuorum).starts_with("1 -NOREPLICAS"));
+  CHECK(ring.ask(1, "a=3", Level::kDcPair) == "0 OK");
+}
+
+TEST_CASE("other data centers get a leader's write once it is committed") {
+  SmallRing ring({}, SmallRing::pair_and_far());
+  ring.hold(0, 1);
+  CHECK(ring.ask(0, "a=1", Level::kDcQuorum) == "nothing");
+  ring.pass(100);
+  CHECK(!ring.stores[2]->registers.contains("a"));
+  ring.release();
+  CHECK(ring.stores[2]->registers["a"].value == "1");
 }
 
 TEST_CASE("a key that could not be merged comes from another rack when its writer has gone") {
@@ -259,16 +202,16 @@ TEST_CASE("a key that could not be merged comes from another rack when its write
   CHECK(ring.lanes[1]->coordinator().owes_nothing());
   ring.cut(0, 1);
   ring.cut(0, 2);
-  for (int i = 0; i < 1000 && ring.boards[1]->lacks_any(2); ++i) ring.pass(10);
-  CHECK_FALSE(ring.boards[1]->lacks_any(2));
+  for (int i = 0; i < 1000 && ring.stores[1]->registers["a"].value.empty(); ++i) ring.pass(10);
   CHECK(ring.stores[1]->registers["a"].value == "1");
-  CHECK(ring.boards[1]->lacks_any(0));
+  CHECK(ring.lacks_any(1, 0));
 }
 
 TEST_CASE("whether a quorum is there is looked at before anything runs") {
   SmallRing ring;
   ring.cut(0, 1);
   ring.cut(0, 2);
+  ring.pass(500);
   CHECK(ring.ask(0, "a=1", Level::kDcQuorum) ==
         "1 -NOREPLICAS Not enough good replicas to write.\r\n");
   CHECK(ring.ask(0, "a?", Level::kDcQuorum) ==
@@ -279,97 +222,24 @@ TEST_CASE("whether a quorum is there is looked at before anything runs") {
   CHECK(ring.ask(1, "a?", Level::kDcSafeQuorum) == "0 2");
 }
 
-TEST_CASE("a quorum read shows what another rack knows") {
-  SmallRing ring;
+TEST_CASE("a read at DC_EACH_SAFE_QUORUM shows what any data center knows, or fails") {
+  SmallRing ring({}, SmallRing::three_dcs());
   // Written where no stream has a part in it.
-  for (NodeIndex node = 1; node < 3; ++node) ring.stores[node]->registers["a"] = {512, "new"};
-  CHECK(ring.ask(0, "a?", Level::kDcOne) == "0 ");
-  CHECK(ring.ask(0, "a?", Level::kDcQuorum) == "0 new");
-  CHECK(ring.lanes[0]->coordinator().counts().states_merged == 1);
-}
-
-TEST_CASE("a quorum read asks a fenced node only if it has to") {
-  SmallRing ring;
-  ring.stewards[1]->refuse_writes(true);
-  ring.pass(300);
-  REQUIRE(ring.stewards[1]->own_state() == NodeState::kFenced);
-  SUBCASE("its answers hang") {
-    ring.hold(1, 0);
+  ring.stores[2]->registers["a"] = {512, "new"};
+  CHECK(ring.ask(0, "a?", Level::kDcQuorum) == "0 ");
+  SUBCASE("all answer") {
+    CHECK(ring.ask(0, "a?", kEachDc) == "0 new");
+    CHECK(ring.lanes[0]->coordinator().counts().states_merged == 1);
+    return;
   }
-  SUBCASE("the other is away") {
-    ring.cut(0, 2);
-    ring.pass(1000);
+  SUBCASE("the key is too large to send") {
+    ring.stores[2]->huge = {"a"};
   }
-  for (int i = 0; i < 10; ++i) {
-    CHECK(ring.ask(0, "k" + std::to_string(i) + "?", Level::kDcQuorum).starts_with("0 "));
+  SUBCASE("one is away") {
+    ring.cut(0, 1);
+    CHECK(ring.ask(0, "a=1", kEachDc).starts_with("1 -NOREPLICAS"));
   }
-}
-
-TEST_CASE("however long the timeout is, a quorum read asks another rack while its answer counts") {
-  SmallRing ring;
-  ring.timeout_ms = 60'000;
-  ring.hold(static_cast<NodeIndex>(1 + slot_of(token_of("a", 0)) % 2), 0);
-  ring.begin(0, "a?", Level::kDcQuorum);
-  REQUIRE(ring.answers.empty());
-  ring.pass(3000);
-  CHECK(ring.answers == std::vector<std::string>{"0 "});
-}
-
-TEST_CASE("a rack whose key is too large to send fails a quorum read at once") {
-  SmallRing ring;
-  for (NodeIndex node = 1; node < 3; ++node) {
-    ring.stores[node]->registers["a"] = {ring.stores[node]->next_stamp(), "huge"};
-    ring.stores[node]->huge = {"a"};
-  }
-  CHECK(ring.ask(0, "a?", Level::kDcQuorum).starts_with("1 -CLUSTERDOWN"));
-  CHECK(ring.lanes[1]->coordinator().counts().declined == 1);
-  ring.stores[2]->huge.clear();
-  CHECK(ring.ask(0, "a?", Level::kDcQuorum) == "0 huge");
-}
-
-TEST_CASE("an answer to the first question of a read is none to its second") {
-  SmallRing ring;
-  for (const auto& store : ring.stores) store->registers["a"] = {512, "old"};
-  auto first = static_cast<NodeIndex>(1 + slot_of(token_of("a", 0)) % 2);
-  auto second = static_cast<NodeIndex>(3 - first);
-  ring.hold(first, 0);
-  ring.hold(second, 0);
-  ring.begin(0, "a?", Level::kDcQuorum);
-  ring.pass(200);
-  // Both were asked, and have answered. What has come meanwhile makes the read ask again.
-  ring.stores[0]->registers["a"] = {1024, "new"};
-  ring.stores[first]->registers["a"] = {2048, "newest"};
-  ring.deliver(second, 0);
-  CHECK(ring.lanes[0]->coordinator().counts().asked_whole == 1);
-  CHECK(ring.answers.empty());
-  ring.deliver(first, 0);
-  CHECK(ring.answers == std::vector<std::string>{"0 newest"});
-}
-
-TEST_CASE("a link that breaks before a read asks again leaves no question open") {
-  LaneOptions options;
-  options.coordinator.slow_state_bytes = 1;
-  SmallRing ring(options);
-  const auto first = static_cast<NodeIndex>(1 + slot_of(token_of("a", 0)) % 2);
-  const auto second = static_cast<NodeIndex>(3 - first);
-  ring.stores[first]->registers["a"] = {512, "value"};
-  ring.stores[0]->needed_whole = {"a"};
-  ring.hold(second, 0);
-  ring.begin(0, "a?", Level::kDcQuorum);
-  ring.cut(0, first);
-  ring.pass(30);
-  REQUIRE(ring.lanes[0]->coordinator().counts().asked_again == 1);
-  ring.stores[0]->needed_whole.clear();
-  ring.release();
-  ring.join(0, first);
-  ring.pass(1000);
-  ring.cut(0, second);
-  // Each answer would seem to be that to the question before it, and so to be slow.
-  for (Stamp stamp = 1024; stamp < 4096; stamp += 256) {
-    ring.pass(200);
-    ring.stores[first]->registers["a"] = {stamp, "value"};
-    CHECK(ring.ask(0, "a?", Level::kDcQuorum) == "0 value");
-  }
+  CHECK(ring.ask(0, "a?", kEachDc) == "1 " + std::string(kSafeQuorumError));
 }
 
 TEST_CASE("a value that changes faster than it is pulled is pulled now and then") {
@@ -394,122 +264,71 @@ TEST_CASE("a value that changes faster than it is pulled is pulled now and then"
   CHECK(coordinator.unanswered() == 0);
 }
 
-TEST_CASE("a safe read is answered when a majority holds what it shows") {
+TEST_CASE("a request waits for the next leader, unless it is withdrawn") {
   SmallRing ring;
-  ring.stores[0]->registers["a"] = {512, "new"};
-  ring.hold(1, 0);
-  ring.hold(2, 0);
-  ring.begin(0, "a?", Level::kDcSafeQuorum);
-  CHECK(ring.answers.empty());
-  ring.release();
-  REQUIRE(ring.answers == std::vector<std::string>{"0 new"});
-  CHECK((ring.stores[1]->registers["a"].value == "new" ||
-         ring.stores[2]->registers["a"].value == "new"));
-}
-
-TEST_CASE("at DC_QUORUM the rack that was behind is told afterwards") {
-  SmallRing ring;
-  ring.stores[0]->registers["a"] = {512, "new"};
-  CHECK(ring.ask(0, "a?", Level::kDcQuorum) == "0 new");
-  ring.settle();
-  CHECK(ring.lanes[0]->coordinator().counts().racks_behind == 1);
-  CHECK((ring.stores[1]->registers["a"].value == "new" ||
-         ring.stores[2]->registers["a"].value == "new"));
-}
-
-TEST_CASE("at DC_QUORUM no rack pulls what the streams are about to bring") {
-  SmallRing ring;
-  ring.stores[0]->registers["a"] = {512, "new"};
-  ring.stores[0]->written_lately = "a";
-  CHECK(ring.ask(0, "a?", Level::kDcQuorum) == "0 new");
-  ring.settle();
-  CHECK(ring.lanes[0]->coordinator().counts().racks_behind == 0);
-  // At a safe level the answer waits for it.
-  CHECK(ring.ask(0, "a?", Level::kDcSafeQuorum) == "0 new");
-  CHECK(ring.lanes[0]->coordinator().counts().racks_behind > 0);
-}
-
-TEST_CASE("a safe write that meets a later one is stamped anew") {
-  SmallRing ring;
-  NodeIndex origin = origin_of(ring, "a");
-  for (NodeIndex node = 0; node < 3; ++node) {
-    if (node != origin) ring.stores[node]->registers["a"] = {Stamp{1} << 60, "later"};
+  ring.timeout_ms = 2000;
+  ring.cut(0, 1);
+  ring.cut(0, 2);
+  CHECK(ring.ask(2, "a=1", Level::kDcSafeQuorum) == "nothing");
+  SUBCASE("it is not") {
+    ring.pass(1000);
+    CHECK(ring.answers == Answers{"0 OK"});
+    CHECK(ring.ask(1, "a?", Level::kDcSafeQuorum) == "0 1");
   }
-  CHECK(ring.ask(origin, "a=1", Level::kDcSafeQuorum) == "0 OK");
-  CHECK(ring.lanes[origin]->coordinator().counts().restamped == 1);
-  for (const auto& store : ring.stores) CHECK(store->registers["a"].value == "1");
+  SUBCASE("it is") {
+    ring.lanes[2]->withdraw(1);
+    ring.pass(1000);
+    CHECK(ring.answers == Answers{"1 " + std::string(Coordinator::kWithdrawnReply)});
+    for (const auto& store : ring.stores) CHECK(store->registers.empty());
+  }
 }
 
-TEST_CASE("when the origin is cut off, writes go on at another") {
+TEST_CASE("a request that is withdrawn on its way runs if it need not wait") {
   SmallRing ring;
-  NodeIndex origin = origin_of(ring, "a");
-  auto one = static_cast<NodeIndex>((origin + 1) % 3);
-  auto two = static_cast<NodeIndex>((origin + 2) % 3);
-  ring.cut(origin, one);
-  ring.cut(origin, two);
-  ring.begin(one, "a=1", Level::kDcSafeQuorum);
-  CHECK(ring.answers.empty());
-  ring.pass(500);
-  CHECK(ring.answers == std::vector<std::string>{"0 OK"});
-  CHECK(ring.ask(two, "a?", Level::kDcSafeQuorum) == "0 1");
+  ring.hold(1, 0);
+  ring.begin(1, "a=1", Level::kDcQuorum);
+  ring.lanes[1]->withdraw(1);
+  ring.release();
+  CHECK(ring.answers == Answers{"0 OK"});
 }
 
-TEST_CASE("another stands in for an origin that answers, but reaches no quorum") {
+TEST_CASE("a node whose clock was ahead leaves writes to others until time has caught up") {
   SmallRing ring;
-  NodeIndex origin = origin_of(ring, "a");
-  auto one = static_cast<NodeIndex>((origin + 1) % 3);
-  auto two = static_cast<NodeIndex>((origin + 2) % 3);
-  auto view = std::make_shared<View>(*ring.stewards[origin]->view());
-  view->nodes[one].state = view->nodes[two].state = NodeState::kDown;
-  ring.lanes[origin]->handle_note(ring.now, ViewChanged{view});
-  CHECK(ring.ask(origin, "a=1", Level::kDcQuorum).starts_with("1 -NOREPLICAS"));
-  ring.answers.clear();
-  ring.begin(one, "a=2", Level::kDcQuorum);
+  // What the others take for the far future as long as this lasts.
+  ring.stores[1]->latest_accepted = ring.stores[2]->latest_accepted =
+      first_stamp_of(ring.now.unix_ms + 1900);
+  CHECK(ring.stores[0]->observe(first_stamp_of(ring.now.unix_ms + 2000)));
+  ring.pass(200);
+  CHECK(ring.stewards[0]->own_state() == NodeState::kStandby);
+  ring.pass(900);
+  CHECK(ring.stewards[0]->own_state() == NodeState::kFenced);
+  for (const Level level : {Level::kDcOne, Level::kDcQuorum}) {
+    CHECK(ring.ask(0, "a=1", level) == "0 OK");
+    CHECK(stamp_rack(ring.stores[1]->registers["a"].stamp) > 1);
+  }
   ring.pass(600);
-  CHECK(ring.answers == std::vector<std::string>{"0 OK"});
-  CHECK(ring.stores[two]->registers["a"].value == "2");
+  CHECK(ring.stewards[0]->own_state() == NodeState::kNormal);
 }
 
-TEST_CASE("another stands in for an origin that says that it runs nothing") {
-  SmallRing ring;
-  NodeIndex origin = origin_of(ring, "a");
-  auto one = static_cast<NodeIndex>((origin + 1) % 3);
-  auto view = std::make_shared<View>(*ring.stewards[origin]->view());
-  view->nodes[origin].state = NodeState::kLeaving;
-  ring.lanes[origin]->handle_note(ring.now, ViewChanged{view});
-  ring.pass(500);
-  ring.lanes[origin]->handle_note(ring.now, ViewChanged{view});
-  ring.begin(one, "a=1", Level::kDcQuorum);
-  ring.pass(500);
-  CHECK(ring.answers == std::vector<std::string>{"0 OK"});
-}
-
-TEST_CASE("nobody stands in for an origin that refuses a write, but goes on writing") {
+TEST_CASE("what a leader has no room for is not tried elsewhere") {
   LaneOptions options;
   options.coordinator.request_bytes_max = 100;
   SmallRing ring(options);
-  NodeIndex origin = origin_of(ring, "a");
-  auto one = static_cast<NodeIndex>((origin + 1) % 3);
-  auto two = static_cast<NodeIndex>((origin + 2) % 3);
-  ring.hold(origin, one);
-  ring.hold(origin, two);
-  ring.begin(origin, "a=" + std::string(200, 'v'), Level::kDcQuorum);
-  ring.begin(one, "a=1", Level::kDcQuorum);
+  hold_all_of_first(ring);
+  ring.begin(0, "a=" + std::string(200, 'v'), Level::kDcQuorum);
+  ring.begin(1, "a=1", Level::kDcQuorum);
   ring.release();
-  CHECK(std::ranges::count(ring.answers,
-                           "1 -TRYAGAIN too many requests wait for other nodes\r\n") == 1);
-  CHECK(ring.lanes[one]->coordinator().counts().stood_in == 0);
-  CHECK(ring.lanes[one]->coordinator().counts().failed_over == 0);
+  CHECK(std::ranges::count(ring.answers, "1 " + std::string(Coordinator::kFullReply)) == 1);
+  CHECK(ring.lanes[1]->coordinator().counts().failed_over == 0);
 }
 
 TEST_CASE("a request that would not fit a message is refused") {
   SmallRing ring;
-  const NodeIndex other = (origin_of(ring, "a") + 1) % 3;
   Request request{.id = 1, .write = true, .level = Level::kDcQuorum, .deadline_us = kNever};
   request.keys.assign(2, {0, std::string(kBodyBytesMax / 4, 'a'), token_of("a", 0)});
   request.command.resize(kBodyBytesMax / 2);
-  ring.lanes[other]->begin(ring.now, std::move(request));
-  const Outbox& box = ring.lanes[other]->drain();
+  ring.lanes[1]->begin(ring.now, std::move(request));
+  const Outbox& box = ring.lanes[1]->drain(ring.now);
   REQUIRE(box.answers.size() == 1);
   CHECK(box.answers[0].outcome == Outcome::kNotApplied);
 }
@@ -517,13 +336,13 @@ TEST_CASE("a request that would not fit a message is refused") {
 TEST_CASE("a write that was sent and lost is tried elsewhere only when that is harmless") {
   for (bool repeatable : {false, true}) {
     SmallRing ring;
-    NodeIndex origin = origin_of(ring, "a");
-    auto near = static_cast<NodeIndex>((origin + 1) % 3);
-    ring.hold(near, origin);
-    ring.begin(near, "a=1", Level::kDcQuorum, repeatable);
+    ring.timeout_ms = 2000;
+    ring.hold(1, 0);
+    ring.begin(1, "a=1", Level::kDcQuorum, repeatable);
     CHECK(ring.answers.empty());
-    ring.cut(near, origin);
-    ring.pass(500);
+    ring.cut(1, 0);
+    ring.cut(2, 0);
+    ring.pass(1000);
     REQUIRE(ring.answers.size() == 1);
     CHECK(ring.answers[0] ==
           (repeatable ? "0 OK"
@@ -575,7 +394,7 @@ TEST_CASE("a request is forwarded once") {
   std::string bytes;
   write_message(MessageKind::kForward, 7, forward, &bytes);
   CHECK(ring.lanes[0]->accepted(ring.now, 110, bytes) == bytes.size());
-  Outbox& box = ring.lanes[0]->drain();
+  Outbox& box = ring.lanes[0]->drain(ring.now);
   CHECK(box.runs.empty());
   CHECK(box.to_links[110].find("-TRYAGAIN the request was forwarded too often") !=
         std::string::npos);
@@ -586,11 +405,9 @@ TEST_CASE("keys of unlike owners are told apart by where each runs") {
   REQUIRE(Topology::make({{"dc", "r1", {0}, "h", 1}, {"dc", "r1", {1u << 31}, "h", 2}}, &topology)
               .empty());
   RegisterStore store(1);
-  Leases leases(topology, 0, 0);
-  Steward steward(topology, 0, 1, StewardOptions{}, store, leases);
-  WriteBoard board(1);
-  Lane lane(topology, Identity{"ring", 0, 0, 1, 1}, 0, LaneOptions{}, store, leases, board,
-            &steward);
+  SharedLogs logs{1, /*is_durable=*/false};
+  Steward steward(topology, 0, 1, StewardOptions{}, store, logs);
+  Lane lane(topology, Identity{"ring", 0, 0, 1, 1}, 0, LaneOptions{}, store, logs, &steward);
   auto view = std::make_shared<View>();
   view->nodes.assign(2, {NodeState::kNormal, 1, 0});
   lane.handle_note({}, ViewChanged{view});

@@ -33,20 +33,23 @@ TEST_CASE_FIXTURE(Sender, "a write arrives with less time, and not at all after 
   CHECK((arrived.command == "a=1" && arrived.keys == op.request.keys && arrived.write));
   CHECK(arrived.deadline_us < op.request.deadline_us);
   CHECK(Forwarder::check_arrival(now, forward, &arrived).empty());
-  now.unix_ms += kTimeoutUs / kMicrosPerMs + 1;
+  now.unix_ms += kTimeoutUs / kMicrosPerMs - 5;
+  CHECK(Forwarder::check_arrival(now, forward, &arrived).empty());
+  CHECK(arrived.deadline_us == now.mono_us + 5 * kMicrosPerMs);
+  now.unix_ms += 6;
   CHECK(Forwarder::check_arrival(now, forward, &arrived) ==
         "-TRYAGAIN the request has arrived too late\r\n");
 }
 
 TEST_CASE_FIXTURE(Sender, "without a reply, a read is tried elsewhere and a write is not") {
-  CHECK(forwarder.lose(sent("a?"), 1) == NextStep::kTryElsewhere);
+  CHECK(forwarder.lose({}, sent("a?"), 1) == NextStep::kTryElsewhere);
   Operation& write = sent("a=1");
-  CHECK(forwarder.lose(write, 2) == NextStep::kWait);
-  CHECK(forwarder.lose(write, 1) == NextStep::kFinish);
+  CHECK(forwarder.lose({}, write, 2) == NextStep::kWait);
+  CHECK(forwarder.lose({}, write, 1) == NextStep::kFinish);
   CHECK(write.outcome == Outcome::kUnknown);
 }
 
-TEST_CASE_FIXTURE(Sender, "the refusal of an origin that still writes is final") {
+TEST_CASE_FIXTURE(Sender, "the refusal of a leader that still serves is final") {
   CHECK(reply(sent("a=1"), Outcome::kElsewhere) == NextStep::kTryElsewhere);
   Operation& write = sent("a=1");
   CHECK(reply(write, Outcome::kDone, 2) == NextStep::kWait);

@@ -13,14 +13,13 @@ namespace {
 constexpr NodeIndex kWriter = 1;
 constexpr NodeIndex kOther = 2;
 
-struct Acceptor : SmallRing {
+struct Acceptor {
   void pull(const RequestKey& which) {
     keys.note_asked(kWriter, which);
     keys.note_pulled(kWriter, which);
   }
 
-  WriteBoard board{1};
-  LackingKeys keys{board, kNodes};
+  LackingKeys keys{SmallRing::kNodes};
   const RequestKey key{0, "key", 7};
 };
 
@@ -34,10 +33,10 @@ TEST_CASE_FIXTURE(Acceptor, "a pull covers the writes that came before it began"
   CHECK(keys.oldest(kOther) == LackingKeys::kNoWrite);
   keys.note_pulled(kWriter, key);
   CHECK(keys.oldest(kWriter) == 20);
-  CHECK(board.lacks(key.token, kOther));
+  CHECK(keys.has_token(kWriter, key.token));
   pull(key);
   CHECK(keys.oldest(kWriter) == LackingKeys::kNoWrite);
-  CHECK(!board.lacks_any(kWriter));
+  CHECK(!keys.has_token(kWriter, key.token));
 }
 
 TEST_CASE_FIXTURE(Acceptor, "a key that is set aside is lacking for its writer alone") {
@@ -45,10 +44,9 @@ TEST_CASE_FIXTURE(Acceptor, "a key that is set aside is lacking for its writer a
   keys.note_asked(kWriter, key);
   keys.set_aside(kWriter, key);
   keys.note_pulled(kOther, key);
-  CHECK((board.lacks(key.token, kWriter) && !board.lacks_any(kOther)));
+  CHECK((keys.contains(kWriter, key) && !keys.contains(kOther, key)));
   CHECK(!keys.take_due(kWriter));
   keys.note_returned(kWriter);
-  CHECK(board.lacks(key.token, kOther));
   CHECK(keys.take_due(kWriter) == key);
 }
 
@@ -65,10 +63,10 @@ TEST_CASE_FIXTURE(SmallRing, "a pull that has taken too long is repeated") {
   stores[0]->patched = stores[kWriter]->away = stores[kOther]->away = {"a"};
   CHECK(ask(kWriter, "a=1", Level::kDcOne) == "0 OK");
   pass(40'000);
-  CHECK(boards[0]->lacks_any(kWriter));
+  CHECK(lacks_any(0, kWriter));
   bring_back(kWriter);
   pass(25'000);
-  CHECK(!boards[0]->lacks_any(kWriter));
+  CHECK(!lacks_any(0, kWriter));
 }
 
 TEST_CASE_FIXTURE(SmallRing, "keys wait their turn when there are too many to pull at once") {
@@ -82,7 +80,7 @@ TEST_CASE_FIXTURE(SmallRing, "keys wait their turn when there are too many to pu
   pass(50);
   const auto has_come = [](const auto& each) { return each.second.value == "1"; };
   CHECK(std::ranges::count_if(stores[0]->registers, has_come) == kCount);
-  CHECK(!boards[0]->lacks_any(kWriter));
+  CHECK(!lacks_any(0, kWriter));
 }
 
 }  // namespace

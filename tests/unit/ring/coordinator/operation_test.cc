@@ -21,22 +21,20 @@ bool may_go(Kind kind, const std::vector<Operation::Phase>& path) {
 }
 
 TEST_CASE("each kind has phases of its own") {
-  CHECK(may_go(Kind::kRead,
-               {kNew, kForwarded, kComparing, kRunning, kComparing, kRunning, kHolding}));
-  CHECK(may_go(Kind::kWrite, {kNew, kQueued, kWaiting, kComparing, kForwarded, kRunning, kAcking}));
-  CHECK(may_go(Kind::kConfirmation, {kAcking, kComparing, kComparing, kHolding}));
+  CHECK(may_go(Kind::kRead, {kNew, kForwarded, kParked, kFetching, kRunning, kCommitting}));
+  CHECK(may_go(Kind::kWrite, {kNew, kQueued, kForwarded, kRunning, kCommitting, kAcking}));
   CHECK(may_go(Kind::kPull, {kNew, kPulling, kResting}));
   CHECK(!may_go(Kind::kRead, {kNew, kQueued}));
-  CHECK(!may_go(Kind::kRead, {kRunning, kAcking}));
-  CHECK(!may_go(Kind::kWrite, {kWaiting, kRunning}));
+  CHECK(!may_go(Kind::kRead, {kCommitting, kAcking}));
+  CHECK(!may_go(Kind::kWrite, {kNew, kFetching}));
   CHECK(!may_go(Kind::kPull, {kNew, kForwarded}));
 }
 
-TEST_CASE("no phase leads a write that has run to running again") {
-  for (const auto to : {kNew, kQueued, kForwarded, kWaiting, kComparing, kRunning}) {
+TEST_CASE("a write that has run is routed anew only while it waits for its commit") {
+  for (const auto to : {kQueued, kForwarded, kParked, kRunning}) {
     CHECK(!may_go(Kind::kWrite, {kRunning, to}));
     CHECK(!may_go(Kind::kWrite, {kAcking, to}));
-    CHECK(may_go(Kind::kConfirmation, {kComparing, to}) == (to == kComparing));
+    CHECK(may_go(Kind::kWrite, {kCommitting, to}));
   }
 }
 
@@ -56,13 +54,13 @@ TEST_CASE("a spare keeps small buffers, and nothing else") {
   Operation op;
   op.enter(kForwarded);
   op.forward = {{1}, {1}, true, 1};
-  op.write.permit.has_asked = true;
-  op.compare.asks_whole = true;
+  op.write.has_lock_order = true;
+  op.compare.needs_all = true;
   op.tokens.resize(1000);
   op.reset();
   CHECK(op.phase() == kNew);
   CHECK((op.forward.tried.empty() && op.forward.tried.capacity() != 0));
-  CHECK((!op.forward.maybe_applied && !op.write.permit.has_asked && !op.compare.asks_whole));
+  CHECK((!op.forward.maybe_applied && !op.write.has_lock_order && !op.compare.needs_all));
   CHECK(op.tokens.capacity() < 1000);
 }
 

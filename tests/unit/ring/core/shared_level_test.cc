@@ -39,4 +39,14 @@ TEST_CASE("no peer brings a level that does not exist, or one that nothing could
   CHECK(level.get() == Level::kDcOne);
 }
 
+TEST_CASE("a level is the default until somebody chooses one, here or at another node") {
+  SharedLevel level;
+  SharedLevel other;
+  CHECK(level.merge(other.change()));
+  CHECK_FALSE(level.is_chosen());
+  other.set(Level::kDcOne, 1000);
+  CHECK(level.merge(other.change()));
+  CHECK((level.is_chosen() && other.is_chosen()));
+}
+
 }  // namespace dyno::shared_level_test

@@ -321,8 +321,9 @@ TEST_CASE("texts") {
         "  4000000000 to 499: c:8101\n"
         "rack r1 of dc2, number 3\n"
         "  0 to 4294967295: f:8101\n");
-  CHECK(topology.describe_owners(1000, topology.addresses()) ==
-        "token 1000, slot 0\n  dc1 r1 b:8101 origin\n  dc1 r2 e:8101\n  dc2 r1 f:8101\n");
+  CHECK(
+      topology.describe_owners(1000, topology.addresses(), std::vector{topology.owner(1, 1000)}) ==
+      "token 1000, slot 0\n  dc1 r1 b:8101 leader\n  dc1 r2 e:8101\n  dc2 r1 f:8101\n");
   std::vector<PeerAddress> moved = {{"h", 8101}};
   CHECK(build({node("dc", "r", {1, 2}, "old")}).describe_json(moved) ==
         R"({"dcs":[{"name":"dc","racks":[{"name":"r","servers":[)"

@@ -185,24 +185,12 @@ TEST_CASE_FIXTURE(Trio, "a primary that its successor does not reach gives way t
   for (const Node& node : nodes) CHECK(node.view.primary_of(topology, 0, 7) == 1);
 }
 
-TEST_CASE_FIXTURE(Trio, "the level is out of force while an older version is up") {
-  nodes[0].primacy.greeted(2, /*knows_level=*/false);
-  decide(0);
-  CHECK_FALSE(nodes[0].view.has_primaries);
-  nodes[0].misses[2] = true;
-  decide(0);
-  CHECK(nodes[0].view.has_primaries);
-  CHECK(nodes[0].view.nodes[2].lacks_primaries);
-}
-
-TEST_CASE("DC_PRIMARY lies between DC_ONE and the quorums, and older versions are not told of it") {
+TEST_CASE("DC_PRIMARY lies between DC_ONE and the quorums") {
   CHECK(parse_level("dc_primary") == Level::kDcPrimary);
-  CHECK_FALSE(is_safe(Level::kDcPrimary));
   CHECK(stronger(Level::kDcPrimary, Level::kDcOne) == Level::kDcPrimary);
   CHECK(stronger(Level::kDcPrimary, Level::kDcQuorum) == Level::kDcQuorum);
   SharedLevel level;
   level.set(Level::kDcPrimary, 1000);
-  CHECK(level.change_without_primary() == 0);
   SharedLevel other;
   CHECK(other.merge(level.change()));
   CHECK(other.get() == Level::kDcPrimary);

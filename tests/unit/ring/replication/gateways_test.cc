@@ -335,7 +335,7 @@ std::string close_reason(MessageKind kind, auto body) {
   std::string bytes;
   write_message(kind, 0, body, &bytes);
   ring.lanes[0]->accepted(ring.now, 110, bytes);
-  Outbox& box = ring.lanes[0]->drain();
+  Outbox& box = ring.lanes[0]->drain(ring.now);
   return box.closes.empty() ? "" : box.closes.front().reason;
 }
 

@@ -251,16 +251,14 @@ TEST_CASE("frames arrive in order, once, and are acknowledged together") {
   REQUIRE(receiver.mark);
   CHECK(receiver.mark->watermark == 3);
   CHECK(receiver.mark->published == 2);
-  receiver.stream.note_dominated(2, 99);
+  receiver.stream.note_unmerged(2);
   auto ack = receiver.stream.take_ack();
   REQUIRE(ack);
   auto result = sender.acknowledge(*ack);
   CHECK(result.valid);
   CHECK(result.first == 1);
   CHECK(result.through == 3);
-  REQUIRE(result.dominated.size() == 1);
-  CHECK(result.dominated[0].number == 2);
-  CHECK(result.dominated[0].stamp == 99);
+  CHECK(result.unmerged == std::vector<uint64_t>{2});
   CHECK(sender.log_bytes() == 0);
   CHECK_FALSE(receiver.stream.take_ack());
   std::string rest;

@@ -1,14 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // The window of a stream over a model of a line: it fills the line, and keeps the queue short.
-// And its relatives: the round trip that it builds on, and the window of comparisons.
+// And the round trip that it builds on.
 #include "ring/replication/wan_window.h"
 
 #include <doctest/doctest.h>
 
 #include <deque>
 
-#include "ring/coordinator/compare_window.h"
 #include "ring/core/round_trip.h"
 
 namespace dyno::wan_window_test {
@@ -77,18 +76,6 @@ TEST_CASE("the round trip passes over a burst, and follows a lasting change up t
   CHECK(after(7, 300) == 300);
   CHECK(after(20, 2000) == RoundTrip::kRiseMaxUs / kMicrosPerMs);
   CHECK(after(1, 60) == 60);
-}
-
-TEST_CASE("comparisons are held back by lasting slowness, not by one pause") {
-  constexpr size_t kStateBytes = 10'000;
-  CompareWindow window(kStateBytes);
-  for (int i = 0; i < 100; ++i) window.note_question({0, 0});
-  for (int i = 0; i < 50; ++i) window.note_answer({kSecondUs, 0}, 0, kStateBytes);
-  CHECK(window.has_room());
-  for (int i = 0; i < 48; ++i) window.note_answer({2 * kSecondUs, 0}, 0, kStateBytes);
-  CHECK(!window.has_room());
-  for (int i = 0; i < 2; ++i) window.note_answer({2 * kSecondUs, 0}, 0, kStateBytes);
-  CHECK(window.has_room());
 }
 
 }  // namespace

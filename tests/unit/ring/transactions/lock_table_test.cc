@@ -73,6 +73,17 @@ TEST_CASE_FIXTURE(Fixture, "a command that was held up goes before later locks")
   CHECK(ask(3, patient) == LockVerdict::kDone);
 }
 
+TEST_CASE_FIXTURE(Fixture, "those that wait for all locks learn when the last has gone") {
+  CHECK(ask(1, write) == LockVerdict::kDone);
+  CHECK(holds_up(/*writes=*/true));
+  (void)ask(1, release);
+  REQUIRE(table.is_active());
+  const uint64_t epoch = table.epoch();
+  CHECK_FALSE(holds_up(/*writes=*/true));
+  CHECK_FALSE(table.is_active());
+  CHECK(table.epoch() > epoch);
+}
+
 TEST_CASE_FIXTURE(Fixture, "a lock on the whole node meets every other") {
   CHECK(ask(2, write) == LockVerdict::kDone);
   CHECK(ask(3, {.is_whole = true}, {99}) == LockVerdict::kBusy);

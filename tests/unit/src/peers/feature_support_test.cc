@@ -24,7 +24,7 @@ struct Rig {
 
 TEST_CASE_FIXTURE(Rig, "a node of an older release keeps streams out until it is upgraded") {
   support.greeted(2, 0);
-  const std::string refusal = support.refusal(ring.topology, view, /*has_had_stream=*/true);
+  const std::string refusal = support.refusal(ring.topology, view, /*has_had=*/true);
   CHECK(refusal.starts_with("ERR "));
   CHECK(refusal.ends_with(ring.topology.node(2).address.text()));
   support.greeted(2, kKnowsStreams);

@@ -247,35 +247,6 @@ TEST_CASE("an answer to an earlier question does not undo the place that a pull 
   CHECK(store.had_from(2, key) == pulled);
 }
 
-TEST_CASE("a state counts as a merge if it tells of a new removal, even of something unknown") {
-  const std::vector<std::array<std::string_view, 3>> histories = {
-      {"PING", "SET k 1", "DEL k"},
-      {"SADD k a", "SADD k b", "SREM k b"},
-      {"RPUSH k a", "RPUSH k b", "RPOP k"},
-      {"HSET k a 1", "HINCRBY k b 1", "HDEL k b"},
-  };
-  for (const auto& [known, added, removed] : histories) {
-    const std::string removal(removed);  // Clang 14 cannot capture a binding.
-    CAPTURE(removal);
-    ReplicaNode here(1);
-    ReplicaNode there(2);
-    here.replica.set_near_racks(std::array<uint8_t, 2>{1, 2});
-    there(known);
-    for (const auto& written : there.written) here.receive(written.frame);
-    there(added);
-    there(removed);
-    FrameWriter state;
-    there.read_key(0, "k", &state);
-    const std::string_view frame = state.finish();
-    const auto& merges = here.replica.slot(here.client.keyspace().hash("k").slot()).merges;
-    const uint32_t before = merges;
-    for (int i = 0; i < 2; ++i) {
-      here.receive(frame, FrameOrigin::kState);
-      CHECK(merges == before + 1);
-    }
-  }
-}
-
 TEST_CASE("a write is merged when its value has come back, even if that has filled memory") {
   Fixture f;
   ColdValues cold(f.node.client, &f.node.replica);
@@ -502,171 +473,6 @@ TEST_CASE("a frame of more actors than a counter has is refused, and nothing of 
   }
 }
 
-// A data center of two racks, of which the node is in the first, and one of one.
-struct TwoDcs {
-  TwoDcs() {
-    std::vector<NodeSpec> specs = {{"dc1", "r1", {0}, "host", 1},
-                                   {"dc1", "r2", {0}, "host", 2},
-                                   {"dc2", "r1", {0}, "host", 3}};
-    REQUIRE(Topology::make(specs, &topology).empty());
-    while (topology.node(self).rack_number != 1) ++self;
-    node.replica.set_near_racks(topology.dcs()[topology.node(self).dc_index].racks);
-  }
-  RackNumber rack(bool near) {
-    uint16_t own = topology.node(self).dc_index;
-    for (const Topology::Rack& rack : topology.racks()) {
-      if (rack.number != 1 && (rack.dc_index == own) == near) return rack.number;
-    }
-    return 0;
-  }
-  // The node writes, and a node of that rack wins over it elsewhere; `then` is what runs here next.
-  std::string restamped(bool near, const std::string& write, const std::string& then) {
-    RingStore store(node.replica, topology, self, [this] { return node.client.now_ms; });
-    node(write);
-    Frame frame{node.written.back().stamp, {}, node.written.back().frame};
-    node.client.now_ms += 1;
-    if (!then.empty()) node(then);
-    Stamp winner = make_stamp(node.client.now_ms + 5, 0, rack(near));
-    std::optional<Frame> anew = store.restamp(frame, winner);
-    if (!anew) return "refused";
-    return anew->stamp > winner ? "above" : "below";
-  }
-
-  Topology topology;
-  NodeIndex self = 0;
-  ReplicaNode node{1};
-};
-
-TEST_CASE("a write is stamped anew when nobody can have written with it in sight") {
-  CHECK(TwoDcs().restamped(false, "SET k v", "") == "above");
-  // Of this data center.
-  CHECK(TwoDcs().restamped(true, "SET k v", "") == "refused");
-  // The node itself.
-  CHECK(TwoDcs().restamped(false, "SET k v", "SET k w") == "refused");
-  CHECK(TwoDcs().restamped(false, "SADD k v", "SREM k v") == "refused");
-  CHECK(TwoDcs().restamped(false, "SADD k v", "SADD k w") == "above");
-  CHECK(TwoDcs().restamped(false, "SET k v PX 1", "PING") == "refused");
-  // It would be later than its own deadline.
-  CHECK(TwoDcs().restamped(false, "SET k v PX 4", "") == "refused");
-  // What it says would be another thing.
-  CHECK(TwoDcs().restamped(false, "RPUSH k v", "") == "refused");
-  CHECK(TwoDcs().restamped(false, "INCR k", "") == "refused");
-}
-
-TEST_CASE("a write is not stamped anew over what has built on it") {
-  const char* const kLines[][3] = {
-      {"SET k v", "DEL k", "SET k w NX"},
-      {"RPUSH k v", "DEL k", "RPUSH k w"},
-      {"SADD k v", "DEL k", "SADD k w"},
-      {"PING", "SET k v", "EXPIRE k 100"},
-      {"PING", "HSET k f v", "HEXPIRE k 100 FIELDS 1 f"},
-      {"SADD k v w", "SREM k v", "SUNIONSTORE k k"},
-  };
-  for (const auto& lines : kLines) {
-    CAPTURE(std::string(lines[2]));
-    for (const bool is_followed : {false, true}) {
-      TwoDcs dcs;
-      dcs.node(lines[0]);
-      CHECK(dcs.restamped(false, lines[1], is_followed ? lines[2] : "") ==
-            (is_followed ? "refused" : "above"));
-    }
-  }
-}
-
-TEST_CASE("what has built on a write counts even if another data center replaces it") {
-  for (const bool replaces : {false, true}) {
-    TwoDcs dcs;
-    ReplicaNode& node = dcs.node;
-    node("SADD k old");
-    node("DEL k");
-    const Frame frame{node.written.back().stamp, {}, node.written.back().frame};
-    node("SADD k near");
-    ReplicaNode far(dcs.rack(false));
-    far.client.now_ms += 1;
-    far(replaces ? "SET k far" : "SADD k far");
-    REQUIRE(node.receive(far.written.back().frame).refused == "");
-    RingStore store(node.replica, dcs.topology, dcs.self, [&] { return node.client.now_ms; });
-    CHECK(!store.restamp(frame, far.written.back().stamp).has_value());
-  }
-}
-
-TEST_CASE("a write is not stamped anew over a later one that another data center has overwritten") {
-  for (const std::string write : {"SET k ", "HSET k f "}) {
-    for (const std::string later : {"none", "here", "near"}) {
-      CAPTURE(write + later);
-      TwoDcs dcs;
-      ReplicaNode& node = dcs.node;
-      const auto write_at = [&](bool is_near) {
-        ReplicaNode other(dcs.rack(is_near));
-        other.client.now_ms += is_near ? 1 : 2;
-        other(write + "other");
-        REQUIRE(node.receive(other.written.back().frame).refused == "");
-        return other.written.back().stamp;
-      };
-      node(write + "first");
-      const Frame frame{node.written.back().stamp, {}, node.written.back().frame};
-      if (later == "here") node(write + "second");
-      if (later == "near") write_at(/*is_near=*/true);
-      const Stamp winner = write_at(/*is_near=*/false);
-      RingStore store(node.replica, dcs.topology, dcs.self, [&] { return node.client.now_ms; });
-      CHECK(store.restamp(frame, winner).has_value() == (later == "none"));
-    }
-  }
-}
-
-TEST_CASE("nor is it over a flush of its own data center") {
-  for (const std::string flusher : {"here", "near", "far"}) {
-    CAPTURE(flusher);
-    TwoDcs dcs;
-    ReplicaNode& node = dcs.node;
-    const auto run_at = [&](bool is_near, int64_t later_ms, const char* command) {
-      ReplicaNode other(dcs.rack(is_near));
-      other.client.now_ms += later_ms;
-      other(command);
-      for (const auto& each : other.written) REQUIRE(node.receive(each.frame).refused == "");
-      return other.written.back().stamp;
-    };
-    node("SET k first");
-    const Frame frame{node.written.back().stamp, {}, node.written.back().frame};
-    flusher == "here" ? (void)node("FLUSHALL") : (void)run_at(flusher == "near", 1, "FLUSHALL");
-    const Stamp winner = run_at(/*is_near=*/false, 2, "SET k far");
-    RingStore store(node.replica, dcs.topology, dcs.self, [&] { return node.client.now_ms; });
-    CHECK(store.restamp(frame, winner).has_value() == (flusher == "far"));
-  }
-}
-
-TEST_CASE("a write whose removal nobody remembers is not brought back to be stamped anew") {
-  TwoDcs dcs;
-  ReplicaNode& node = dcs.node;
-  node("SADD k other");
-  node("SADD k v");
-  const Frame frame{node.written.back().stamp, {}, node.written.back().frame};
-  node("SREM k v");
-  node.client.now_ms += 100;
-  node.collect(node.replica.clock().last());
-  RingStore store(node.replica, dcs.topology, dcs.self, [&] { return node.client.now_ms; });
-  const Stamp winner = make_stamp(node.client.now_ms + 5, 0, dcs.rack(false));
-  CHECK(!store.restamp(frame, winner).has_value());
-  CHECK(node("SMEMBERS k") == "*1\r\n$5\r\nother\r\n");
-}
-
-TEST_CASE("an eviction that is stamped anew spares what it had not seen") {
-  TwoDcs dcs;
-  ReplicaNode& node = dcs.node;
-  ReplicaNode far(dcs.rack(false));
-  node("SET k old");
-  node.evict("k");
-  const Frame frame{node.written.back().stamp, {}, node.written.back().frame};
-  far.client.now_ms += 1;
-  far("SET k new");
-  node.client.now_ms += 2;
-  REQUIRE(node.receive(far.written.back().frame).refused == "");
-  RingStore store(node.replica, dcs.topology, dcs.self, [&] { return node.client.now_ms; });
-  const Stamp winner = make_stamp(node.client.now_ms + 5, 0, dcs.rack(false));
-  CHECK(store.restamp(frame, winner).has_value());
-  CHECK(node("GET k") == "$3\r\nnew\r\n");
-}
-
 TEST_CASE("a node whose clock was set back keeps its later writes when it drops what is older") {
   Fixture f;
   const std::string old_key = f.key("old", true);
@@ -698,6 +504,118 @@ TEST_CASE("ring store: holds that overlap do not stop the watermark") {
   CHECK(store.watermark() == second);
   store.release_watermark(newer);
   CHECK(store.watermark() > second);
+}
+
+// All that the node has written, as an entry of a log has it.
+std::string entry_of(const ReplicaNode& leader) {
+  std::string frames;
+  for (const auto& each : leader.written) frames += each.frame;
+  return frames;
+}
+
+TEST_CASE("a committed entry is merged in turns, and waits for values on disk") {
+  Fixture f;
+  ColdValues cold(f.node.client, &f.node.replica);
+  ReplicaNode leader(2);
+  const std::string key = f.key("k", true);
+  const std::string hash = f.key("h", true);
+  (void)f.node("HSET " + hash + " old 1");
+  for (int i = 0; i < 100; ++i) (void)leader("INCR " + key);
+  (void)leader("HSET " + hash + " new 1");
+  (void)cold.chill(hash);
+  const std::string entry = entry_of(leader);
+  std::string_view rest = entry;
+  RingStore store = f.store();
+  const auto apply = [&](size_t bytes_max) {
+    const Store::Committed done = store.apply_committed(rest, leader.written[0].stamp, bytes_max);
+    CHECK(done.unmerged.empty());
+    rest.remove_prefix(done.taken);
+    return !done.has_to_wait;
+  };
+  CHECK(apply(1));
+  CHECK((rest.size() < entry.size() && rest.size() > entry.size() / 2));
+  CHECK(!apply(SIZE_MAX));
+  CHECK(rest == leader.written.back().frame);
+  cold.bring_back_wanted();
+  CHECK((apply(SIZE_MAX) && rest.empty()));
+  CHECK(f.node("GET " + key) == "$3\r\n100\r\n");
+  CHECK(f.node("HLEN " + hash) == ":2\r\n");
+}
+
+TEST_CASE("a committed entry counts as of its own time, whatever the clock here shows") {
+  for (const int64_t lead_ms : {-3'600'000, 3'600'000}) {
+    Fixture f;
+    ReplicaNode leader(2);
+    const std::string key = f.key("k", true);
+    (void)leader("SET " + key + " v PX 100");
+    (void)leader("PERSIST " + key);
+    f.node.client.now_ms += lead_ms;
+    RingStore store = f.store();
+    for (const auto& each : leader.written) {
+      const Store::Committed done = store.apply_committed(each.frame, each.stamp, SIZE_MAX);
+      CHECK((done.taken == each.frame.size() && done.unmerged.empty()));
+    }
+    CHECK(f.node("GET " + key) == "$1\r\nv\r\n");
+  }
+}
+
+TEST_CASE("what cannot be merged of a committed entry is reported, and holds up nothing") {
+  Fixture f;
+  ReplicaNode leader(2);
+  const std::string key = f.key("k", true);
+  (void)leader("SET " + key + " " + std::string(10'000, 'x'));
+  (void)leader("APPEND " + key + " y");
+  RingStore store = f.store();
+  const ReplicaNode::Written& patch = leader.written.back();
+  CHECK(store.apply_committed(patch.frame, patch.stamp, SIZE_MAX).unmerged == patch.tokens);
+  for (const std::string& broken :
+       {std::string("?"), std::string(20, '\0'), patch.frame.substr(0, 20)}) {
+    const Store::Committed done = store.apply_committed(broken, patch.stamp, SIZE_MAX);
+    CHECK((done.taken == broken.size() && !done.has_to_wait));
+  }
+}
+
+TEST_CASE("an entry is split into frames for streams, without its flushes") {
+  Fixture f;
+  ReplicaNode leader(2);
+  const std::string own = f.key("k", true);
+  const std::string foreign = f.key("k", false);
+  (void)leader("FLUSHALL");
+  (void)leader.run({"MSET", own, "1", foreign, "2", "", "3"});
+  RingStore store = f.store();
+  const std::vector<Token> tokens = store.tokens_in(entry_of(leader));
+  CHECK(std::set(tokens.begin(), tokens.end()) ==
+        std::set{f.token(own), f.token(foreign), f.token("")});
+  for (const Frame& frame : store.split(entry_of(leader), 7)) {
+    CHECK(frame.stamp == 7);
+    const auto is_own = [&](Token token) { return f.topology.owns(f.self, token); };
+    CHECK(std::ranges::all_of(frame.tokens, is_own) == std::ranges::any_of(frame.tokens, is_own));
+  }
+}
+
+TEST_CASE("keys that are undone leave no trace, and become what another member has") {
+  for (const auto& [first, then] : {std::pair<std::string, std::string>{"SET k 1", "DEL k"},
+                                    {"PING", "SET k 1 EX 100"},
+                                    {"INCR k", "INCRBY k 5"},
+                                    {"HSET k a 1", "HSET k b 1"},
+                                    {"RPUSH k a b", "LPOP k"},
+                                    {"XADD k 1-1 f v", "XADD k 2-1 f v"}}) {
+    Fixture f;
+    ReplicaNode follower(2);
+    (void)f.node("SET other 1");
+    (void)f.node(first);
+    for (const auto& each : std::exchange(f.node.written, {})) (void)follower.receive(each.frame);
+    const Version committed = f.version("k");
+    const std::string dump = f.node("DUMP k");
+    (void)f.node(then);
+    CHECK(f.store().undo(entry_of(f.node)));
+    CHECK(is_nothing(f.version("k")));
+    CHECK(f.node("EXISTS k other") == ":1\r\n");
+    f.node.pull(follower);
+    CHECK(f.version("k") == committed);
+    CHECK(f.node("DUMP k") == dump);
+    CHECK(f.node.damaged_slot() == -1);
+  }
 }
 
 }  // namespace

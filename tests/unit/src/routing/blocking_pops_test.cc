@@ -16,8 +16,8 @@ namespace dyno::blocking_pops_test {
 namespace {
 
 struct Rig : RoutingRig {
-  void block() {
-    const std::string line = "BLPOP " + there + " 0";
+  void block(const std::string& timeout = "0") {
+    const std::string line = "BLPOP " + there + " " + timeout;
     const TestCommand sent = command(line);
     pops.begin(client, *sent.spec, sent.args, request(line));
   }
@@ -26,7 +26,7 @@ struct Rig : RoutingRig {
     respond = [this, slices](NodeIndex, const std::string&) { return slices.at(ran.size()); };
   }
 
-  BlockingPops pops{home, lane, config, planner, replies, in_flight};
+  BlockingPops pops{home, config, planner, replies, in_flight};
   const std::string element = "*2\r\n" + bulk_reply(there) + bulk_reply("x");
   const std::string null = "*-1\r\n";
 };
@@ -48,6 +48,12 @@ TEST_CASE_FIXTURE(Rig, "a slice that the ring refuses is repeated after a pause"
   CHECK(turn().empty());
   REQUIRE(pops.alarms().next_us() != kNever);
   pops.alarms().call_due(pops.alarms().next_us());
+  CHECK(turn() == element);
+}
+
+TEST_CASE_FIXTURE(Rig, "a pop whose time is up gives a null only if it has looked at the key") {
+  answer_with({std::string(Coordinator::kWithdrawnReply), element});
+  block("0.0000001");
   CHECK(turn() == element);
 }
 

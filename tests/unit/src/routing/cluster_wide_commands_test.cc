@@ -66,7 +66,8 @@ TEST_CASE_FIXTURE(Rig, "at a quorum level a read first waits for its rack to cat
   CHECK(turn().empty());
   CHECK(!client.parked);
   CHECK(ask(Special::kCount, "DBSIZE") == ":2\r\n");
-  state.seen.nodes[2].state = NodeState::kDown;
+  ring.cut(0, 2);
+  ring.pass(1000);
   CHECK(ask(Special::kCount, "DBSIZE").starts_with("-CLUSTERDOWN quorum unavailable"));
 }
 

@@ -22,7 +22,7 @@ struct Rig : RoutingRig {
   }
 
   RequestBatcher batcher{lane, planner, replies, in_flight};
-  BlockingPops pops{home, lane, config, planner, replies, in_flight};
+  BlockingPops pops{home, config, planner, replies, in_flight};
   ScatterGather parts{home, executor, config, planner, replies, in_flight};
   RequestRouter router{planner, replies, in_flight, batcher, pops, parts};
 };

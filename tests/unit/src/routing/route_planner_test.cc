@@ -19,8 +19,17 @@ TEST_CASE_FIXTURE(RoutingRig, "a client's own level goes before that of the ring
   client.write_level = Level::kDcOne;
   CHECK(!planner.needs_quorum(client, true));
   CHECK(!planner.is_exclusive(client, false));
-  client.read_level = Level::kDcSafeQuorum;
-  CHECK(planner.is_exclusive(client, false));
+  CHECK(planner.is_exclusive(client, true));
+}
+
+TEST_CASE("without a chosen level, requests run at the leader or at the primary of two racks") {
+  for (const auto shape : {RoutingRig::Shape::kWholeRacks, RoutingRig::Shape::kDividedRack}) {
+    RoutingRig rig(shape);
+    rig.config.ring.levels.write.set_default();
+    CHECK(rig.planner.level_of(rig.client, true) ==
+          (shape == RoutingRig::Shape::kWholeRacks ? Level::kDcQuorum : Level::kDcPair));
+    CHECK(rig.planner.level_of(rig.client, false) == Level::kDcOne);
+  }
 }
 
 TEST_CASE_FIXTURE(RoutingRig,
@@ -51,13 +60,15 @@ TEST_CASE_FIXTURE(RoutingRig, "a node is asked only for what it serves, and whil
   CHECK(!planner.may_ask(2, false));
 }
 
-TEST_CASE("scripts reach undeclared keys only on whole racks, and without a quorum") {
+TEST_CASE("scripts reach undeclared keys only on whole racks, and if reads run where writes do") {
   RoutingRig divided;
   CHECK(divided.planner.script_reach(divided.client, true) == ScriptReach::kNone);
   RoutingRig whole(RoutingRig::Shape::kWholeRacks);
   CHECK(whole.planner.script_reach(whole.client, true) == ScriptReach::kKeys);
   whole.client.read_level = Level::kDcQuorum;
   CHECK(whole.planner.script_reach(whole.client, true) == ScriptReach::kNone);
+  whole.client.write_level = Level::kDcQuorum;
+  CHECK(whole.planner.script_reach(whole.client, true) == ScriptReach::kKeys);
 }
 
 }  // namespace dyno::route_planner_test

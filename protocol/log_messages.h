@@ -1,0 +1,142 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The messages of the groups' logs (ring/consensus/). They are sent on the links of lane 0, and
+// only to nodes with Feature::kKeepsLogs. The id of each but kLeads is that of its group.
+#pragma once
+
+#include <cstdint>
+#include <string_view>
+#include <vector>
+
+namespace dyno {
+
+// The entries of a log from index `first` on, up to the next such start, are of this term.
+struct TermStart {
+  uint64_t term = 0;
+  uint64_t first = 0;
+
+  void visit(auto& codec) { codec(term, first); }
+  friend bool operator==(const TermStart&, const TermStart&) = default;
+};
+
+// An entry, or a piece of a large one.
+struct EntryPiece {
+  uint64_t term = 0;
+  uint64_t stamp = 0;
+  uint32_t seal = 0;
+  uint64_t offset = 0;  // Of `frames` in the entry.
+  bool is_last = true;
+  std::string_view frames;
+  std::string_view outcomes = {};  // In the last piece.
+
+  void visit(auto& codec) { codec(term, stamp, seal, offset, is_last, frames, outcomes); }
+};
+
+// Raft's AppendEntries. Without pieces it is a heartbeat.
+struct Append {
+  uint64_t term = 0;
+  int64_t sent_us = 0;  // The answer repeats both.
+  uint64_t serial = 0;
+  uint64_t before = 0;  // The index of the entry before the first piece,
+  uint64_t before_term = 0;
+  uint64_t commit = 0;
+  uint32_t seal = 0;    // The last up to there, for a follower that has skipped its entry.
+  uint64_t last = 0;    // Of the leader's log,
+  int64_t unix_ms = 0;  // at this time.
+  // By member: up to which entry it has all data in its keys.
+  std::vector<uint64_t> settled;
+  // Not empty: the leader has trimmed what the follower lacks, whose log is to begin after
+  // `before`.
+  std::vector<TermStart> history;
+  std::vector<EntryPiece> pieces;
+
+  void visit(auto& codec) {
+    codec(term, sent_us, serial, before, before_term, commit, seal, last, unix_ms);
+    codec(settled, history, pieces);
+  }
+};
+
+// Promises not to vote for the time of a lease.
+struct Appended {
+  uint64_t term = 0;
+  int64_t sent_us = 0;
+  uint64_t serial = 0;
+  bool is_accepted = false;
+  uint64_t stored = 0;             // If not accepted: the last index of the follower's log,
+  std::vector<TermStart> history;  // and its terms.
+  uint64_t applied = 0;
+  bool is_whole = false;
+  uint16_t rank = 0;
+
+  void visit(auto& codec) {
+    codec(term, sent_us, serial, is_accepted, stored, history, applied, is_whole, rank);
+  }
+};
+
+// Raft's RequestVote.
+struct Ballot {
+  uint64_t term = 0;
+  bool is_trial = false;  // A pre-vote, which changes nothing.
+  uint64_t last = 0;
+  uint64_t last_term = 0;
+  uint64_t returned_term = 0;  // Its leader has returned the lease; 0: none has.
+
+  void visit(auto& codec) { codec(term, is_trial, last, last_term, returned_term); }
+};
+
+struct Vote {
+  uint64_t ballot_term = 0;
+  bool is_trial = false;
+  uint64_t term = 0;  // The voter's.
+  bool is_granted = false;
+  bool has_forgotten = false;
+
+  void visit(auto& codec) { codec(ballot_term, is_trial, term, is_granted, has_forgotten); }
+};
+
+// The leader of this term has stepped down, and wants the receiver to stand at once.
+struct TakeOver {
+  uint64_t term = 0;
+
+  void visit(auto& codec) { codec(term); }
+};
+
+struct LogQuestion {
+  uint64_t round = 0;
+
+  void visit(auto& codec) { codec(round); }
+};
+
+// What a member has of a group.
+struct LogStatus {
+  uint64_t round = 0;
+  uint64_t term = 0;
+  bool has_forgotten = false;
+  bool is_whole = false;  // Its keys have all that was written up to `applied`.
+  bool has_lost = false;  // They lack something that they have had.
+  uint64_t applied = 0;
+  uint32_t seal = 0;    // The last that it has applied.
+  uint64_t losses = 0;  // Changes when its keys lose something, and with its process.
+
+  void visit(auto& codec) {
+    codec(round, term, has_forgotten, is_whole, has_lost, applied, seal, losses);
+  }
+};
+
+struct Lead {
+  uint64_t group = 0;
+  uint64_t term = 0;
+  std::vector<uint64_t> lag;  // By member: committed entries that it has not applied.
+  uint64_t commit = 0;
+
+  void visit(auto& codec) { codec(group, term, lag, commit); }
+};
+
+// All groups whose commands the sender runs. For every node.
+struct Leads {
+  std::vector<Lead> groups;
+
+  void visit(auto& codec) { codec(groups); }
+};
+
+}  // namespace dyno

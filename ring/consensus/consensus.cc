@@ -1,0 +1,422 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "ring/consensus/consensus.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "protocol/contains.h"
+
+namespace dyno {
+namespace {
+
+// An election or a move takes less.
+constexpr int64_t kLeaderlessUs = 2000 * kMicrosPerMs;
+
+bool are_same_terms(const Leads& a, const Leads& b) {
+  return std::ranges::equal(a.groups, b.groups, [](const Lead& x, const Lead& y) {
+    return x.group == y.group && x.term == y.term;
+  });
+}
+
+// Keeps the pointer if nothing has changed, so that receipts can be joined.
+void renew(SharedTenures* tenures, std::vector<SharedTenure> all) {
+  if ((*tenures)->all != all) *tenures = std::make_shared<const Tenures>(Tenures{std::move(all)});
+}
+
+}  // namespace
+
+Consensus::Consensus(const Topology& topology, NodeIndex self, uint64_t draw,
+                     const ConsensusOptions& options, const Membership& members, Store& store,
+                     AntiEntropy& repair, SharedLogs& shared, Outbox& outbox)
+    : topology_(topology),
+      options_(options),
+      membership_(members),
+      links_{topology, self, outbox, std::vector<LogPeer>(topology.nodes().size())},
+      context_{.links = links_, .store = store, .repair = repair, .shared = shared, .draw = draw},
+      groups_(std::make_shared<const Groups>(topology)),
+      serving_(std::make_shared<const Tenures>()),
+      ending_(serving_) {}
+
+void Consensus::use_disk(RecordDisk& disk, const Records& records) {
+  context_.disk = &disk;
+  kept_ = read_logs(records);
+}
+
+// --- Groups -------------------------------------------------------------------------------------
+
+void Consensus::begin(Now now) {
+  if (std::exchange(has_begun_, true)) return;
+  find_groups(now, {}, /*is_new=*/false);
+  // Their groups have ended while this node was away.
+  for (auto& [id, log] : std::exchange(kept_, {})) {
+    const EntryLog none;
+    LogRecords records(id, none, context_.disk);
+    for (const SharedEntry& entry : log.entries) {
+      const bool is_doubtful = entry->is_own && entry->index > log.state.applied;
+      if (!is_doubtful || context_.store.undo(entry->frames)) records.erase(*entry);
+    }
+    records.erase_all();
+  }
+  publish(now);
+}
+
+void Consensus::add_member(Now now, const Group& group, bool is_new) {
+  if (!group.has(links_.self) || members_.contains(group.id)) return;
+  const auto is_own = [this](const Group& each) { return each.has(links_.self); };
+  context_.kept_bytes_max =
+      options_.kept_bytes_max /
+      static_cast<uint64_t>(std::max<ptrdiff_t>(std::ranges::count_if(groups_->all(), is_own), 1));
+  auto kept = kept_.extract(group.id);
+  members_[group.id] = std::make_unique<GroupMember>(
+      now, group, context_, kept.empty() ? nullptr : &kept.mapped(), is_new);
+}
+
+// `before`: the groups of the epoch before, if the layout has just switched.
+void Consensus::find_groups(Now now, const std::vector<Group>& before, bool is_new) {
+  const uint16_t dc = topology_.node(links_.self).dc_index;
+  const bool has_logs = topology_.dcs()[dc].racks.size() > 1;
+  std::vector<Group> known = std::exchange(former_, {});
+  if (topology_.phase() == ChangePhase::kSwitch) {
+    std::ranges::copy(before, std::back_inserter(known));
+    std::ranges::copy(Groups(topology_, topology_.document().layout()).all(),
+                      std::back_inserter(known));
+    for (Group& group : known) {
+      const bool counts = group.dc == dc && has_ended(group.id) &&
+                          (has_logs || group.members.size() > 1) &&
+                          std::ranges::count(former_, group.id, &Group::id) == 0;
+      if (counts) former_.push_back(std::move(group));
+    }
+  }
+  for (const Group& group : former_) add_member(now, group, /*is_new=*/false);
+  for (const Group& group : groups_->all()) {
+    if (!has_logs || !group.has(links_.self)) continue;
+    const bool has_served =
+        members_.contains(group.id) &&
+        (before.empty() || std::ranges::count(before, group.id, &Group::id) != 0);
+    add_member(now, group, is_new);
+    KeyCatchUp& catch_up = members_.at(group.id)->catch_up();
+    std::vector<Group> former = former_;
+    std::erase_if(former, [&](const Group& each) { return !intersect(each.ranges, group.ranges); });
+    if (former.empty()) {
+      catch_up.forget_former();
+    } else if (!has_served || !catch_up.is_whole()) {
+      catch_up.succeed(std::move(former));
+    }
+  }
+  std::erase_if(members_, [&](const auto& each) {
+    if (!has_ended(each.first) || std::ranges::count(former_, each.first, &Group::id) != 0) {
+      return false;
+    }
+    each.second->dissolve(now);
+    return true;
+  });
+}
+
+void Consensus::follow(Now now, const Topology& before, bool is_filled) {
+  links_.peers.resize(topology_.nodes().size());
+  look_at_peers();
+  const SharedGroups earlier = std::exchange(groups_, std::make_shared<const Groups>(topology_));
+  if (!has_begun_) return begin(now);
+  // A group that takes over has the time of an election.
+  std::map<GroupId, int64_t> served_us;
+  for (const Group& group : groups_->all()) {
+    const auto known = served_us_.find(group.id);
+    if (known != served_us_.end()) served_us.insert(*known);
+    if (earlier->find(group.id) == Groups::kNone) served_us[group.id] = now.mono_us;
+  }
+  served_us_ = std::move(served_us);
+  std::erase_if(terms_, [this](const auto& each) { return has_ended(each.first); });
+  const bool has_switched = topology_.document().switched != before.document().switched;
+  const bool is_next = topology_.epoch() == before.epoch() + 1;
+  find_groups(now, has_switched && is_next ? earlier->all() : std::vector<Group>(),
+              is_filled && is_next);
+  is_due_ = true;
+}
+
+GroupMember* Consensus::find(GroupId id) const {
+  const auto found = members_.find(id);
+  return found == members_.end() ? nullptr : found->second.get();
+}
+
+void Consensus::lose_keys() {
+  for (const auto& [id, member] : members_) member->lose_keys();
+  for (auto& [id, log] : kept_) log.state.survival = "lost";
+}
+
+bool Consensus::may_elect(const Group& group) const {
+  const auto keeps_log = [this](NodeIndex node) { return !links_.peers[node].is_excused(); };
+  return std::cmp_greater_equal(std::ranges::count_if(group.members, keeps_log),
+                                group.quorum(topology_));
+}
+
+bool Consensus::is_settled() const {
+  return has_begun_ && std::ranges::all_of(members_, [this](const auto& each) {
+           const LogStatus status = each.second->status();
+           const bool is_sealed =
+               !has_ended(each.first) || status.seal >= topology_.document().switched;
+           return (status.is_whole && is_sealed) || !may_elect(each.second->group());
+         });
+}
+
+bool Consensus::is_sound() const {
+  return is_settled() && std::ranges::none_of(members_, [this](const auto& each) {
+           return each.second->status().has_forgotten && may_elect(each.second->group());
+         });
+}
+
+// --- Other nodes --------------------------------------------------------------------------------
+
+void Consensus::look_at_peers() {
+  for (size_t i = 0; i < links_.peers.size(); ++i) {
+    const auto node = static_cast<NodeIndex>(i);
+    if (node == links_.self) continue;
+    const PeerReports::Report& report = membership_.reports.of(node);
+    LogPeer& peer = links_.peers[node];
+    peer.is_up = !membership_.is_down(node);
+    if (report.lanes != 0 && !peer.is_linked) peer.is_old = (report.features & kKeepsLogs) == 0;
+    peer.is_given_up = topology_.is_gone(node) || membership_.absence.is_given_up(node);
+  }
+}
+
+void Consensus::note_trust(Now now, NodeIndex node, bool is_trusted) {
+  // By then a node has shown that its data is sound, or has dropped it.
+  constexpr int64_t kDistrustUs = 15'000 * kMicrosPerMs;
+  LogPeer& peer = links_.peers[node];
+  peer.is_distrusted = false;
+  if (is_trusted || !peer.is_up) {
+    distrusted_us_.erase(node);
+    return;
+  }
+  const int64_t since_us = distrusted_us_.try_emplace(node, now.mono_us).first->second;
+  peer.is_distrusted = now.mono_us - since_us > kDistrustUs;
+}
+
+void Consensus::link_up(NodeIndex node, uint64_t features) {
+  links_.peers[node].is_linked = true;
+  links_.peers[node].is_old = (features & kKeepsLogs) == 0;
+  for (const auto& [id, member] : members_) member->link_up(node);
+  tell_leads(node);
+}
+
+void Consensus::link_down(NodeIndex node) {
+  links_.peers[node].is_linked = false;
+  has_news_ |= leads_.erase(node) != 0;
+}
+
+Leads Consensus::own_leads() const {
+  Leads leads;
+  for (const auto& [id, member] : members_) {
+    if (member->serving() != nullptr && !has_ended(id)) leads.groups.push_back(member->lead());
+  }
+  return leads;
+}
+
+void Consensus::tell_leads(NodeIndex to) {
+  Leads leads = own_leads();
+  if (!leads.groups.empty()) (void)links_.send(to, MessageKind::kLeads, 0, leads);
+}
+
+bool Consensus::is_question(MessageKind kind) {
+  return kind >= MessageKind::kAppend && kind <= MessageKind::kLeads && !is_answer(kind);
+}
+
+bool Consensus::is_answer(MessageKind kind) {
+  return kind == MessageKind::kAppended || kind == MessageKind::kVote ||
+         kind == MessageKind::kLogStatus;
+}
+
+Handled Consensus::handle(Now now, LinkId link, NodeIndex from, const PeerMessage& message) {
+  begin(now);
+  if (message.kind == MessageKind::kLeads) {
+    return with_body<Leads>(message, [&](Leads& leads) {
+      has_news_ |= !are_same_terms(leads_[from], leads);
+      leads_[from] = std::move(leads);
+    });
+  }
+  if (message.kind == MessageKind::kLogStatus) {
+    return with_body<LogStatus>(message, [&](const LogStatus& status) {
+      for (const auto& [id, member] : members_)
+        member->handle_status(now, from, message.id, status);
+    });
+  }
+  GroupMember* member = find(message.id);
+  if (member == nullptr) return Handled::kDone;
+  if (message.kind == MessageKind::kLogQuestion) {
+    return with_body<LogQuestion>(message, [&](const LogQuestion& question) {
+      LogStatus status = member->status();
+      status.round = question.round;
+      links_.answer(link, MessageKind::kLogStatus, message.id, status);
+    });
+  }
+  return member->group().has(from) ? handle_in(*member, now, link, from, message) : Handled::kDone;
+}
+
+Handled Consensus::handle_in(GroupMember& member, Now now, LinkId link, NodeIndex from,
+                             const PeerMessage& message) {
+  switch (message.kind) {
+    case MessageKind::kAppend:
+      return with_body<Append>(message,
+                               [&](auto& body) { member.handle_append(now, link, from, body); });
+    case MessageKind::kAppended:
+      return with_body<Appended>(message,
+                                 [&](auto& body) { member.handle_appended(now, from, body); });
+    case MessageKind::kBallot:
+      return with_body<Ballot>(message,
+                               [&](auto& body) { member.handle_ballot(now, link, from, body); });
+    case MessageKind::kVote:
+      return with_body<Vote>(message, [&](auto& body) { member.handle_vote(now, from, body); });
+    default:
+      return with_body<TakeOver>(message, [&](auto& body) { member.handle_take_over(now, body); });
+  }
+}
+
+// --- A turn -------------------------------------------------------------------------------------
+
+std::vector<Consensus::Committed> Consensus::advance(Now now, const Facts& facts) {
+  begin(now);
+  is_due_ = false;
+  now_us_ = now.mono_us;
+  std::vector<Committed> committed;
+  if (members_.empty()) {
+    if (expiry_limit_ms_ != INT64_MAX) publish(now);
+    return committed;
+  }
+  if (context_.shared.has_written()) {
+    for (const SharedTenure& tenure : context_.shared.take_written()) {
+      if (GroupMember* member = find(tenure->group().id)) member->collect(tenure);
+    }
+  }
+  GroupMember::Facts own{.is_filled = facts.is_filled, .is_idle = facts.is_idle && !has_news_};
+  for (const Group& group : former_) {
+    if (const GroupMember* member = find(group.id)) own.former[group.id] = member->status();
+  }
+  bool has_moved = false;
+  std::vector<SharedEntry> entries;
+  for (const auto& [id, member] : members_) {
+    const auto is_same = [id = id](const SharedTenure& each) { return each->group().id == id; };
+    own.is_announced = std::ranges::any_of(serving_->all, is_same);
+    const bool is_quiet = facts.is_drained && own.is_idle && !own.is_announced;
+    own.seal = has_ended(id) && is_quiet ? topology_.document().switched : 0;
+    own.has_ended = has_ended(id);
+    member->advance(now, own, &entries);
+    for (SharedEntry& entry : entries) committed.push_back({&member->group(), std::move(entry)});
+    entries.clear();
+    has_moved |= member->take_moved();
+    const SharedTenure& tenure = member->serving();
+    has_news_ |= tenure != nullptr ? !contains(serving_->all, tenure) : own.is_announced;
+  }
+  publish(now);
+  if (!has_moved) return committed;
+  context_.shared.messages().release();
+  for (const uint16_t lane : context_.shared.note_move()) {
+    links_.outbox.notes.emplace_back(LogsMoved{lane});
+  }
+  return committed;
+}
+
+void Consensus::publish(Now now) {
+  SharedLogs::Summary summary;
+  int64_t limit_ms = INT64_MAX;
+  for (const auto& [id, member] : members_) {
+    member->summarize(&summary);
+    limit_ms = std::min(limit_ms, member->expiry_limit_ms(now));
+  }
+  context_.shared.publish(std::move(summary));
+  if (std::exchange(expiry_limit_ms_, limit_ms) != limit_ms) context_.store.limit_expiry(limit_ms);
+}
+
+int64_t Consensus::next_timeout() const {
+  int64_t next = is_due_ ? 0 : kNever;
+  for (const auto& [id, member] : members_) next = std::min(next, member->next_timeout());
+  return next;
+}
+
+void Consensus::assess(const Group& group, Leaders::OfGroup* of) {
+  size_t with_logs = 0;
+  NodeIndex older = kNoNode;
+  for (const NodeIndex node : group.members) {
+    const LogPeer& peer = links_.peers[node];
+    if (node != links_.self && !peer.is_up) continue;
+    ++of->members_up;
+    with_logs += peer.is_old ? 0 : 1;
+    if (peer.is_old && older == kNoNode) older = node;
+  }
+  const size_t quorum = group.quorum(topology_);
+  const bool has_older = of->members_up - with_logs >= quorum;
+  of->has_majority = with_logs >= quorum || has_older;
+  if (has_older) of->older = older;
+  if (of->node != kNoNode || has_older || group.members.size() == 1) served_us_[group.id] = now_us_;
+  const auto served = served_us_.find(group.id);
+  of->is_in_service =
+      of->has_majority && served != served_us_.end() && now_us_ - served->second < kLeaderlessUs;
+}
+
+bool Consensus::decide(View* view, uint16_t own_rank) {
+  look_at_peers();
+  for (size_t node = 0; node < links_.peers.size(); ++node) {
+    links_.peers[node].rank = view->nodes[node].primary_rank;
+    links_.peers[node].cannot_reach = view->nodes[node].cannot_reach;
+    view->nodes[node].lacks_logs = links_.peers[node].is_old;
+  }
+  links_.peers[links_.self].rank = own_rank;
+  auto leaders = std::make_shared<Leaders>(
+      Leaders{groups_, std::vector<Leaders::OfGroup>(groups_->all().size())});
+  std::vector<SharedTenure> serving;
+  std::vector<SharedTenure> ending;
+  for (const auto& [id, member] : members_) {
+    const bool serves = member->serving() != nullptr && !has_ended(id);
+    if (member->served() != nullptr) (serves ? serving : ending).push_back(member->served());
+    leaders->elections += member->elections();
+    leaders->undone += member->undone();
+    leaders->log_bytes += member->bytes();
+    leaders->has_heirs |= member->has_heir();
+  }
+  const bool has_stopped = std::ranges::any_of(
+      serving_->all, [&](const SharedTenure& each) { return !contains(serving, each); });
+  const bool has_changed = serving_->all != serving;
+  ending.insert(ending.begin(), serving.begin(), serving.end());
+  renew(&serving_, std::move(serving));
+  renew(&ending_, std::move(ending));
+  leaders->serving = serving_;
+  leaders->ending = ending_;
+  Leads& own = leads_[links_.self] = own_leads();
+  for (size_t node = 0; has_changed && node < links_.peers.size(); ++node) {
+    (void)links_.send(static_cast<NodeIndex>(node), MessageKind::kLeads, 0, own);
+  }
+  for (const auto& [node, leads] : leads_) {
+    if (node != links_.self && !links_.peers[node].is_up) continue;
+    for (const Lead& lead : leads.groups) {
+      const size_t group = groups_->find(lead.group);
+      if (group == Groups::kNone || lead.term <= leaders->by_group[group].term) continue;
+      const Group& led = groups_->all()[group];
+      if (led.has(node) && lead.lag.size() == led.members.size()) {
+        leaders->by_group[group] = {node, lead.term, lead.lag, lead.commit};
+      }
+    }
+  }
+  const uint16_t dc = topology_.serving_dc(links_.self);
+  for (size_t i = 0; i < groups_->all().size(); ++i) {
+    const Group& group = groups_->all()[i];
+    auto& [term, count] = terms_[group.id];
+    count += leaders->by_group[i].term > term ? 1 : 0;
+    term = std::max(term, leaders->by_group[i].term);
+    leaders->by_group[i].elections = count;
+    if (group.dc != dc) continue;
+    assess(group, &leaders->by_group[i]);
+    leaders->has_older_nodes |= std::ranges::any_of(group.members, [this](NodeIndex node) {
+      return links_.peers[node].is_old && !links_.peers[node].is_given_up;
+    });
+  }
+  leaders->has_been_sound = has_been_sound_ = has_been_sound_ || is_sound();
+  view->leaders = std::move(leaders);
+  has_news_ = false;
+  return has_stopped;
+}
+
+std::string Consensus::describe() const {
+  std::string text;
+  for (const auto& [id, member] : members_) text += member->describe();
+  return text;
+}
+
+}  // namespace dyno

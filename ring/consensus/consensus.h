@@ -1,0 +1,116 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// This node's members of all its groups (group_member.h), and what it has heard of the leaders of
+// the others. Part of the steward. docs/internals/leaders.md explains the design.
+//
+// A group of one has no log. When the layout switches, the groups that it changes end: each leader
+// appends a seal once its commands have drained, and the groups that take the ranges serve when
+// they have all that came before it.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "ring/consensus/group_member.h"
+#include "ring/consensus/leaders.h"
+#include "ring/core/held_message.h"
+#include "ring/core/view.h"
+#include "ring/membership/membership.h"
+
+namespace dyno {
+
+struct ConsensusOptions {
+  uint64_t kept_bytes_max = uint64_t{64} << 20;  // See MemberContext; of all groups together.
+};
+
+class Consensus {
+ public:
+  // What the steward knows in a turn.
+  struct Facts {
+    bool is_filled = false;
+    bool is_drained = false;  // No request of an earlier epoch runs.
+    bool is_idle = false;     // The lanes have followed the last view that took a tenure away.
+  };
+  struct Committed {
+    const Group* group = nullptr;  // Valid until the next epoch.
+    SharedEntry entry;
+  };
+
+  Consensus(const Topology& topology, NodeIndex self, uint64_t draw,
+            const ConsensusOptions& options, const Membership& members, Store& store,
+            AntiEntropy& repair, SharedLogs& shared, Outbox& outbox);
+
+  // The node is durable, and has these records. Before anything else.
+  void use_disk(RecordDisk& disk, const Records& records);
+  // Another epoch is installed. `is_filled`: the node has taken part in the one before.
+  void follow(Now now, const Topology& before, bool is_filled);
+  void link_up(NodeIndex node, uint64_t features);
+  void link_down(NodeIndex node);
+  void lose_keys();
+  // Regularly, for each other node.
+  void note_trust(Now now, NodeIndex node, bool is_trusted);
+
+  [[nodiscard]] static bool is_question(MessageKind kind);
+  [[nodiscard]] static bool is_answer(MessageKind kind);
+  // `link` is 0 for an answer.
+  [[nodiscard]] Handled handle(Now now, LinkId link, NodeIndex from, const PeerMessage& message);
+  // Appends what goes with a heartbeat.
+  void tell_leads(NodeIndex to);
+
+  // Call it at the end of each turn of lane 0. Returns the own entries that have been committed:
+  // they must be in the streams to other holders before the lane sends a watermark.
+  [[nodiscard]] std::vector<Committed> advance(Now now, const Facts& facts);
+  [[nodiscard]] int64_t next_timeout() const;
+  // A new view is due at once.
+  [[nodiscard]] bool has_news() const { return has_news_; }
+  // Takes the states of all nodes from a new view, and adds the leaders. Returns whether a tenure
+  // has stopped serving.
+  [[nodiscard]] bool decide(View* view, uint16_t own_rank);
+  // It is whole in all its groups, and those that have ended are sealed.
+  [[nodiscard]] bool is_settled() const;
+  // Likewise, and it remembers its votes: the group can do without another member.
+  [[nodiscard]] bool is_sound() const;
+  [[nodiscard]] std::string describe() const;
+
+ private:
+  void begin(Now now);
+  void find_groups(Now now, const std::vector<Group>& before, bool is_new);
+  void add_member(Now now, const Group& group, bool is_new);
+  void look_at_peers();
+  [[nodiscard]] GroupMember* find(GroupId id) const;
+  // Enough of its members keep logs.
+  [[nodiscard]] bool may_elect(const Group& group) const;
+  [[nodiscard]] bool has_ended(GroupId id) const { return groups_->find(id) == Groups::kNone; }
+  [[nodiscard]] Handled handle_in(GroupMember& member, Now now, LinkId link, NodeIndex from,
+                                  const PeerMessage& message);
+  [[nodiscard]] Leads own_leads() const;
+  void publish(Now now);
+  void assess(const Group& group, Leaders::OfGroup* of);
+
+  const Topology& topology_;
+  const ConsensusOptions options_;
+  const Membership& membership_;
+  LogLinks links_;
+  MemberContext context_;
+  std::map<GroupId, KeptLog> kept_;  // Until it has begun.
+  bool has_begun_ = false;
+  SharedGroups groups_;
+  std::vector<Group> former_;  // Of this data center, while the layout switches.
+  std::map<GroupId, std::unique_ptr<GroupMember>> members_;
+  std::map<NodeIndex, Leads> leads_;
+  std::map<NodeIndex, int64_t> distrusted_us_;  // Since when, of nodes that are up.
+  int64_t now_us_ = 0;
+  std::map<GroupId, std::pair<uint64_t, uint64_t>> terms_;  // The last that was seen, and how many.
+  std::map<GroupId, int64_t> served_us_;                    // When each group last had a leader.
+  SharedTenures serving_;
+  SharedTenures ending_;
+  int64_t expiry_limit_ms_ = INT64_MAX;
+  bool has_been_sound_ = false;
+  bool has_news_ = false;
+  bool is_due_ = true;
+};
+
+}  // namespace dyno

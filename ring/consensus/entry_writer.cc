@@ -1,0 +1,69 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "ring/consensus/entry_writer.h"
+
+#include <algorithm>
+#include <span>
+#include <utility>
+
+namespace dyno {
+
+EntryWriter::Part& EntryWriter::add_to(Tenure& tenure, Stamp stamp, std::string_view frame) {
+  const std::span used = std::span(parts_).first(count_);
+  const auto at =
+      static_cast<size_t>(std::ranges::find(used, &tenure, &Part::tenure) - used.begin());
+  if (at == count_ && count_++ == parts_.size()) parts_.emplace_back();
+  Part& part = parts_[at];
+  part.stamp = part.frames.empty() ? stamp : std::min(part.stamp, stamp);
+  part.tenure = &tenure;
+  part.frames += frame;
+  return part;
+}
+
+bool EntryWriter::add(Token token, Stamp stamp, std::string_view frame) {
+  if (receipt_ == nullptr) return false;
+  Tenure* tenure = receipt_->tenures()->of(token);
+  if (tenure == nullptr) {
+    receipt_->note_lasting_effect();
+    return false;
+  }
+  add_to(*tenure, stamp, frame).tokens.push_back(token);
+  return true;
+}
+
+void EntryWriter::add_flush(Stamp stamp, std::string_view frame) {
+  if (receipt_ == nullptr) return;
+  receipt_->note_lasting_effect();
+  for (const SharedTenure& tenure : receipt_->tenures()->all) {
+    add_to(*tenure, stamp, frame).has_flush = true;
+  }
+}
+
+void EntryWriter::write_from(size_t first, const std::function<void()>& store) {
+  const Part& part = parts_[first];
+  const Tenure::Written written{.tokens = part.has_flush ? std::span<const Token>() : part.tokens,
+                                .stamp = part.stamp,
+                                .frames = part.frames,
+                                .ticket = receipt_->take_ticket()};
+  const uint64_t index = first + 1 == count_
+                             ? part.tenure->write(written, store)
+                             : part.tenure->write(written, [&] { write_from(first + 1, store); });
+  receipt_->note_written(*part.tenure, index);
+}
+
+void EntryWriter::commit(const std::function<void()>& store) {
+  constexpr size_t kKeptBytes = size_t{64} << 10;
+  if (empty()) return store();
+  const std::span used = std::span(parts_).first(count_);
+  // All threads lock tenures in this order.
+  if (count_ > 1) std::ranges::sort(used, std::less(), &Part::tenure);
+  write_from(0, store);
+  for (Part& part : used) {
+    part.has_flush = false;
+    part.tokens.clear();
+    part.frames.clear();
+    if (part.frames.capacity() > kKeptBytes) (void)std::exchange(part, {});
+  }
+  count_ = 0;
+}
+
+}  // namespace dyno

@@ -1,0 +1,47 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Takes the frames that the commands of one thread write as a leader's, and adds those of each
+// command to the logs of their groups, as a whole.
+#pragma once
+
+#include <functional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "ring/consensus/receipt.h"
+
+namespace dyno {
+
+class EntryWriter {
+ public:
+  // The following commands run in the tenures of this receipt, which learns what they write. Null:
+  // in none.
+  void use(Receipt* receipt) { receipt_ = receipt; }
+
+  // False: the frame is for no log, and has to go through the streams.
+  [[nodiscard]] bool add(Token token, Stamp stamp, std::string_view frame);
+  // It cannot be undone, so it goes through the streams in any case.
+  void add_flush(Stamp stamp, std::string_view frame);
+  [[nodiscard]] bool empty() const { return count_ == 0; }
+  // The command has ended, and still has its slots. See Tenure::write() for `store`.
+  void commit(const std::function<void()>& store);
+
+ private:
+  struct Part {
+    Tenure* tenure = nullptr;
+    Stamp stamp = 0;
+    bool has_flush = false;
+    std::vector<Token> tokens;
+    std::string frames;
+  };
+
+  Part& add_to(Tenure& tenure, Stamp stamp, std::string_view frame);
+  void write_from(size_t first, const std::function<void()>& store);
+
+  Receipt* receipt_ = nullptr;
+  std::vector<Part> parts_;  // The first `count_` are in use; the others keep their memory.
+  size_t count_ = 0;
+};
+
+}  // namespace dyno

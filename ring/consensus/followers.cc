@@ -1,0 +1,166 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "ring/consensus/followers.h"
+
+#include <algorithm>
+#include <functional>
+#include <limits>
+
+namespace dyno {
+namespace {
+
+constexpr uint64_t kMessageBytes = uint64_t{256} << 10;
+constexpr uint64_t kPieceHeadBytes = 32;
+constexpr uint64_t kUnansweredBytesMax = uint64_t{4} << 20;
+constexpr uint64_t kUnmergedBytesMax = uint64_t{16} << 20;
+// A commit is told with the next entry, or else so long after the last.
+constexpr int64_t kTellCommitUs = 2 * kMicrosPerMs;
+
+}  // namespace
+
+Followers::Followers(Now now, const Group& group, const LogLinks& links, const EntryLog& log,
+                     uint64_t term)
+    : group_(group), links_(links), log_(log), term_(term) {
+  for (const NodeIndex node : group.members) {
+    if (node == links.self) continue;
+    followers_.push_back({.node = node, .heard_us = now.mono_us, .next = log.last() + 1});
+  }
+}
+
+// It may be another process, which has nothing.
+void Followers::link_up(NodeIndex node) {
+  for (Follower& each : followers_) {
+    if (each.node != node) continue;
+    each = {.node = node,
+            .heard_us = each.heard_us,
+            .answered_us = each.answered_us,
+            .answered_serial = each.serial,
+            .next = log_.last() + 1,
+            .serial = each.serial,
+            .rewound_serial = each.serial};
+  }
+}
+
+void Followers::handle_appended(Now now, NodeIndex from, const Appended& answer) {
+  const auto found = std::ranges::find(followers_, from, &Follower::node);
+  if (found == followers_.end() || answer.serial > found->serial) return;
+  Follower& follower = *found;
+  follower.heard_us = now.mono_us;
+  follower.answered_us = std::clamp(answer.sent_us, follower.answered_us, now.mono_us);
+  follower.answered_serial = std::max(follower.answered_serial, answer.serial);
+  follower.rank = answer.rank;
+  if (answer.serial <= follower.rewound_serial) return;
+  follower.is_matched = answer.is_accepted;
+  follower.is_whole = answer.is_accepted && answer.is_whole;
+  if (answer.is_accepted) {
+    follower.stored = std::min(answer.stored, log_.last());
+    follower.applied = std::min(answer.applied, log_.last());
+    return;
+  }
+  const uint64_t next =
+      common_prefix(answer.history, answer.stored, log_.history(), log_.last()) + 1;
+  follower.stored = 0;
+  follower.applied = std::min(answer.applied, next - 1);
+  follower.next = next;
+  follower.offset = 0;
+  follower.rewound_serial = follower.serial;
+  // One that is to begin anew may have entries to merge first, and is asked again and again.
+  const int64_t pause_us = next <= log_.base() ? kTellCommitUs : 0;
+  follower.due_us = std::min(follower.due_us, now.mono_us + pause_us);
+}
+
+bool Followers::has_room(const Follower& follower, uint64_t commit) const {
+  // Until it has answered, it gets one message.
+  const uint64_t most = follower.is_matched ? kUnansweredBytesMax : 1;
+  return follower.next > log_.base() && follower.next <= log_.last() &&
+         follower.serial - follower.answered_serial < most &&
+         (!follower.is_matched ||
+          log_.bytes_between(follower.applied, std::min(commit, follower.next - 1)) <
+              kUnmergedBytesMax);
+}
+
+void Followers::add_pieces(Follower& follower, Append* message) const {
+  for (uint64_t bytes = 0; bytes < kMessageBytes && follower.next <= log_.last();) {
+    const LogEntry& entry = *log_.at(follower.next);
+    const std::string_view piece =
+        std::string_view(entry.frames).substr(follower.offset, kMessageBytes);
+    const bool is_last = follower.offset + piece.size() == entry.frames.size();
+    message->pieces.push_back(
+        {entry.term, entry.stamp, entry.seal, follower.offset, is_last, piece});
+    if (is_last) message->pieces.back().outcomes = entry.outcomes;
+    follower.offset = is_last ? 0 : follower.offset + piece.size();
+    follower.next += is_last ? 1 : 0;
+    const uint64_t size = kPieceHeadBytes + piece.size() + message->pieces.back().outcomes.size();
+    follower.serial += size;
+    bytes += size;
+  }
+}
+
+void Followers::send(Now now, uint64_t commit, const std::vector<uint64_t>& settled,
+                     uint32_t seal) {
+  for (Follower& each : followers_) {
+    if (!links_.peers[each.node].may_be_asked()) continue;
+    if (each.is_matched && each.told_commit < commit) {
+      each.due_us = std::min(each.due_us, each.sent_us + kTellCommitUs);
+    }
+    while (now.mono_us >= each.due_us || has_room(each, commit)) {
+      Append message{.term = term_, .sent_us = now.mono_us, .commit = commit, .seal = seal};
+      message.last = log_.last();
+      message.unix_ms = now.unix_ms;
+      message.settled = settled;
+      const bool begins_anew = each.next <= log_.base();
+      if (begins_anew) {
+        each.next = log_.base() + 1;
+        each.offset = 0;
+        each.is_matched = false;
+        message.history = log_.history();
+      }
+      message.before = each.next - 1;
+      message.before_term = log_.term_at(message.before);
+      if (!begins_anew && has_room(each, commit)) add_pieces(each, &message);
+      message.serial = ++each.serial;
+      (void)links_.send(each.node, MessageKind::kAppend, group_.id, message);
+      each.told_commit = commit;
+      each.sent_us = now.mono_us;
+      each.due_us = now.mono_us + kHeartbeatUs;
+    }
+  }
+}
+
+int64_t Followers::next_timeout() const {
+  int64_t next = kNever;
+  for (const Follower& each : followers_) {
+    if (links_.peers[each.node].may_be_asked()) next = std::min(next, each.due_us);
+  }
+  return next;
+}
+
+template <class Value>
+Value Followers::by_majority(Value own, Value Follower::*field) const {
+  const size_t quorum = group_.quorum(links_.topology);
+  const auto is_reached = [&](Value value) {
+    const auto has_it = [&](const Follower& each) {
+      return each.*field >= value && !links_.topology.is_gone(each.node);
+    };
+    return static_cast<size_t>(std::ranges::count_if(followers_, has_it) + (own >= value)) >=
+           quorum;
+  };
+  Value best = is_reached(own) ? own : std::numeric_limits<Value>::min();
+  for (const Follower& each : followers_) {
+    if (each.*field > best && is_reached(each.*field)) best = each.*field;
+  }
+  return best;
+}
+
+uint64_t Followers::stored_by_majority(uint64_t own) const {
+  return by_majority(own, &Follower::stored);
+}
+
+int64_t Followers::lease_us() const {
+  return by_majority(kNever - kLeaseUs, &Follower::answered_us) + kLeaseUs;
+}
+
+int64_t Followers::heard_us() const {
+  return by_majority(kNever, &Follower::heard_us);
+}
+
+}  // namespace dyno

@@ -1,0 +1,467 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "ring/consensus/group_member.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "protocol/check.h"
+#include "protocol/contains.h"
+#include "ring/core/planted_fault.h"
+
+namespace dyno {
+namespace {
+
+// A leader that hears from no majority for so long steps down: the others may still hear it.
+constexpr int64_t kUnheardUs = 1000 * kMicrosPerMs;
+// An heir has answered so lately, and lacks no more than this.
+constexpr int64_t kHeirSilenceUs = 250 * kMicrosPerMs;
+constexpr uint64_t kHeirLagBytes = uint64_t{1} << 20;
+constexpr int64_t kHandoverUs = 1000 * kMicrosPerMs;
+constexpr int64_t kStaysUs = 5000 * kMicrosPerMs;
+// A follower whose disk is slow answers so often, for the leader's lease.
+constexpr int64_t kAnswerUs = 50 * kMicrosPerMs;
+// Between reading the clock for a command and writing its entry.
+constexpr int64_t kCommandMs = 20;
+// Keys are swept so much later, when no leader is heard from.
+constexpr int64_t kExpiryDelayMs = 3000;
+
+}  // namespace
+
+GroupMember::GroupMember(Now now, Group group, const MemberContext& context, KeptLog* kept,
+                         bool is_new)
+    : group_(std::move(group)),
+      context_(context),
+      links_(context.links),
+      records_(group_.id, log_, context.disk),
+      catch_up_(group_, links_, context.repair, context.draw + group_.id),
+      applier_(log_, context.store, catch_up_),
+      election_(group_, links_, log_, restore(kept, is_new),
+                now.mono_us + (kept == nullptr && !is_planted(PlantedFault::kForgetfulVotes)
+                                   ? 0
+                                   : Election::kPromiseUs)),
+      settled_(group_.members.size()) {}
+
+Election::Kept GroupMember::restore(KeptLog* kept, bool is_new) {
+  if (kept == nullptr) {
+    if (!is_planted(PlantedFault::kForgetfulVotes)) catch_up_.lack(nullptr, 0, !is_new);
+    return {.has_forgotten = !is_new};
+  }
+  std::vector<SharedEntry> strays = records_.restore(kept, &log_);
+  const KeptState& state = kept->state;
+  commit_ = state.applied;
+  applier_.begin_at(state.applied, state.seal);
+  if (!state.is_whole) catch_up_.lack(nullptr, state.applied, state.has_lost);
+  restore_tenures();
+  for (SharedEntry& entry : strays) {
+    if (!entry->is_own) {
+      records_.erase(*entry);
+      continue;
+    }
+    const SharedTenure tenure = Tenure::begin(group_, entry->term, entry->index, context_.shared);
+    tenure->restore(entry->index, {});
+    tenure->lose_from(entry->index, /*is_doubtful=*/true);
+    tenures_.push_back(tenure);
+    applier_.reject(std::move(entry));
+  }
+  return state.election;
+}
+
+void GroupMember::restore_tenures() {
+  for (uint64_t index = log_.base() + 1; index <= log_.last(); ++index) {
+    const LogEntry& entry = *log_.at(index);
+    if (!entry.is_own || entry.frames.empty()) continue;
+    owed_.add(entry);
+    if (index <= commit_) continue;
+    if (tenures_.empty() || tenures_.back()->term() != entry.term) {
+      tenures_.push_back(Tenure::begin(group_, entry.term, index, context_.shared));
+    }
+    tenures_.back()->restore(index, context_.store.tokens_in(entry.frames));
+  }
+  for (const SharedTenure& tenure : tenures_) (void)tenure->end();
+}
+
+// --- Events -------------------------------------------------------------------------------------
+
+void GroupMember::link_up(NodeIndex node) {
+  if (followers_) followers_->link_up(node);
+}
+
+void GroupMember::handle_append(Now now, LinkId link, NodeIndex from, const Append& message) {
+  // Its writes would take every clock along. The others elect another leader.
+  if (!context_.store.observe(first_stamp_of(message.unix_ms))) return;
+  election_.observe(now, message.term);
+  take_part(now);
+  if (message.term < election_.term()) {
+    Appended refusal{.term = election_.term()};
+    return links_.answer(link, MessageKind::kAppended, group_.id, refusal);
+  }
+  if (election_.leads()) return;
+  election_.follow(now, from);
+  if (!election_.may_acknowledge()) return;
+  end_tenure();
+  leader_link_ = link;
+  const uint64_t applied = applier_.applied();
+  const uint64_t commit = commit_;
+  LogReceiver::Changes changes = receiver_.receive(message, applied, &commit_);
+  if (changes.reset_at) {
+    const uint64_t kept = std::min(applied, *changes.reset_at);
+    records_.truncate(kept);
+    applier_.begin_at(std::max(log_.base(), kept), applier_.seal());
+    catch_up_.lack(nullptr, applier_.applied(), /*has_lost=*/false);
+  }
+  drop(std::move(changes.removed), applied, changes.reset_at && *changes.reset_at < commit);
+  if (changes.has_all && applier_.applied() >= message.commit) applier_.note_seal(message.seal);
+  if (changes.has_all) election_.note_whole_log();
+  if (log_.last() >= message.last && log_.last_term() == message.term) leader_ms_ = message.unix_ms;
+  if (message.settled.size() == settled_.size()) settled_ = message.settled;
+}
+
+void GroupMember::drop(std::vector<SharedEntry> removed, uint64_t applied, bool is_refounded) {
+  for (SharedEntry& entry : removed) {
+    records_.truncate(entry->index - 1);
+    owed_.truncate(entry->index - 1);
+    if (entry->index > applied && is_refounded) {
+      applier_.salvage(std::move(entry));
+    } else if (entry->index > applied && entry->is_own) {
+      applier_.reject(std::move(entry));
+    } else {
+      records_.erase(*entry);
+    }
+  }
+  if (!is_refounded) return;
+  for (const SharedTenure& tenure : tenures_) {
+    tenure->lose_from(tenure->last() + 1, /*is_doubtful=*/true);
+  }
+}
+
+void GroupMember::handle_appended(Now now, NodeIndex from, const Appended& answer) {
+  election_.observe(now, answer.term);
+  take_part(now);
+  if (followers_ && answer.term == election_.term()) followers_->handle_appended(now, from, answer);
+}
+
+void GroupMember::handle_ballot(Now now, LinkId link, NodeIndex from, const Ballot& ballot) {
+  constexpr size_t kHeldVotesMax = 64;
+  Vote vote = election_.handle_ballot(now, from, ballot);
+  if (vote.is_trial || !vote.is_granted) {
+    links_.answer(link, MessageKind::kVote, group_.id, vote);
+  } else if (votes_.size() < kHeldVotesMax) {
+    votes_.push_back({link, vote});
+  }
+}
+
+void GroupMember::handle_vote(Now now, NodeIndex from, const Vote& vote) {
+  election_.handle_vote(now, from, vote);
+  take_part(now);
+}
+
+void GroupMember::handle_status(Now now, NodeIndex from, GroupId group, const LogStatus& status) {
+  if (catch_up_.handle_status(from, group, status) && group == group_.id) {
+    election_.handle_status(now, from, status);
+  }
+}
+
+// --- Tenures ------------------------------------------------------------------------------------
+
+void GroupMember::take_part(Now now) {
+  if (followers_ && !(election_.leads() && tenure_->term() == election_.term())) {
+    followers_.reset();
+    handover_.reset();
+    serving_ = nullptr;
+    has_heir_ = false;
+    tenure_->step_down(now.mono_us);
+    has_moved_ = true;
+  }
+  if (followers_ || !election_.leads()) return;
+  end_tenure();
+  followers_.emplace(now, group_, links_, log_, election_.term());
+  tenure_ = Tenure::begin(group_, election_.term(), log_.last() + 1, context_.shared);
+  tenures_.push_back(tenure_);
+  sealed_ = 0;
+  has_inherited_ = false;
+  ++elections_;
+  // It commits the entries of earlier terms. Its stamp keeps the watermarks of this node back from
+  // those that lack them.
+  write_empty({.stamp = context_.store.clock() + 1});
+}
+
+void GroupMember::end_tenure() {
+  if (tenure_ != nullptr) append_own(std::exchange(tenure_, nullptr)->end());
+}
+
+void GroupMember::append_own(std::vector<SharedEntry> entries) {
+  for (SharedEntry& entry : entries) {
+    owed_.add(*entry);
+    log_.append(std::move(entry));
+  }
+}
+
+void GroupMember::write_empty(const Tenure::Written& written) {
+  append_own(tenure_->take_entries());
+  (void)tenure_->write(written, [] {});
+  append_own(tenure_->take_entries());
+}
+
+void GroupMember::collect(const SharedTenure& tenure) {
+  if (tenure == tenure_) return append_own(tenure->take_entries());
+  for (SharedEntry& entry : tenure->take_entries()) applier_.reject(std::move(entry));
+  if (!contains(tenures_, tenure)) tenures_.push_back(tenure);
+}
+
+// An entry that has left this log may still be committed from another. So only the committed log
+// decides.
+void GroupMember::decide_tenures() {
+  const uint64_t term = log_.term_at(commit_);
+  for (const SharedTenure& tenure : tenures_) {
+    if (tenure->is_decided() || term < tenure->term()) continue;
+    const std::vector<TermStart>& history = log_.history();
+    const auto later = std::ranges::upper_bound(history, tenure->term(), {}, &TermStart::term);
+    const bool is_known = later != history.begin() || later->first <= tenure->first();
+    const bool has_entries = later != history.begin() && std::prev(later)->term == tenure->term();
+    const uint64_t through = term == tenure->term() ? commit_ : has_entries ? later->first - 1 : 0;
+    has_moved_ |= !tenure->is_committed(through) || term > tenure->term();
+    tenure->commit(through);
+    if (term == tenure->term()) continue;
+    uint64_t lost = std::max(through + 1, tenure->first());
+    while (tenure->is_committed(lost)) ++lost;
+    tenure->lose_from(lost, !is_known);
+  }
+  if (applier_.has_rejected()) return;
+  std::erase_if(tenures_, [](const SharedTenure& tenure) { return tenure->is_decided(); });
+}
+
+void GroupMember::dissolve(Now now) {
+  election_.step_down(now);
+  take_part(now);
+  end_tenure();
+  for (uint64_t index = log_.base() + 1; index <= log_.last(); ++index) {
+    records_.erase(*log_.at(index));
+  }
+  records_.erase_all();
+}
+
+// --- Leading ------------------------------------------------------------------------------------
+
+const Followers::Follower* GroupMember::find_heir(Now now) const {
+  const Followers::Follower* heir = nullptr;
+  for (const Followers::Follower& each : followers_->all()) {
+    const bool is_fit =
+        each.is_whole && each.rank != LogLinks::kNoRank && links_.peers[each.node].is_linked &&
+        !links_.topology.is_gone(each.node) && now.mono_us - each.heard_us < kHeirSilenceUs &&
+        each.applied >= log_.base() && log_.bytes_between(each.applied, commit_) < kHeirLagBytes;
+    if (is_fit && (heir == nullptr || each.rank < heir->rank)) heir = &each;
+  }
+  return heir;
+}
+
+void GroupMember::hand_over(Now now, const Facts& facts) {
+  const Followers::Follower* heir = find_heir(now);
+  has_heir_ = heir != nullptr;
+  // Its own links may keep its lease alive while it is of use to nobody else.
+  const auto reaches = [this](NodeIndex node) { return !links_.peers[node].cannot_reach; };
+  const bool is_of_use =
+      catch_up_.is_whole() && std::cmp_greater_equal(std::ranges::count_if(group_.members, reaches),
+                                                     group_.quorum(links_.topology));
+  const uint16_t rank = is_of_use ? links_.peers[links_.self].rank : LogLinks::kNoRank;
+  if (!handover_) {
+    const bool may_go = now.mono_us >= stays_until_us_ || rank == LogLinks::kNoRank;
+    if (heir != nullptr && heir->rank < rank && may_go && !facts.has_ended) {
+      handover_ = {heir->node, now.mono_us + kHandoverUs};
+    }
+    // The lanes have yet to learn that it has stopped serving.
+    if (serving_ != nullptr || !handover_) return;
+  }
+  const auto to = std::ranges::find(followers_->all(), handover_->to, &Followers::Follower::node);
+  if (now.mono_us >= handover_->until_us || !links_.peers[to->node].is_linked) {
+    handover_.reset();
+    stays_until_us_ = now.mono_us + kStaysUs;
+  } else if (served_ == nullptr && std::min(to->stored, commit_) == tenure_->last()) {
+    TakeOver order{election_.term()};
+    const NodeIndex node = to->node;
+    election_.step_down(now);
+    take_part(now);
+    stays_until_us_ = now.mono_us + kStaysUs;
+    (void)links_.send(node, MessageKind::kTakeOver, group_.id, order);
+  }
+}
+
+void GroupMember::lead(Now now, const Facts& facts) {
+  if (now.mono_us - kUnheardUs > followers_->heard_us()) {
+    election_.step_down(now);
+    return take_part(now);
+  }
+  // Locks that were granted in an earlier tenure have not kept out the other leaders.
+  const bool is_ready = catch_up_.is_whole() && applier_.applied() >= tenure_->first() &&
+                        facts.is_filled && !facts.has_ended &&
+                        (served_ == nullptr || served_ == tenure_);
+  settled_[group_.place_of(links_.self)] = catch_up_.is_whole() ? applier_.applied() : 0;
+  for (const Followers::Follower& each : followers_->all()) {
+    settled_[group_.place_of(each.node)] = each.is_whole ? each.applied : 0;
+  }
+  if (const int64_t lease_us = followers_->lease_us(); !tenure_->has_lease_at(lease_us - 1)) {
+    has_moved_ = true;
+    tenure_->extend_lease(lease_us);
+  }
+  tenure_->set_uncommitted_bytes(log_.bytes_between(commit_, log_.last()));
+  const int64_t clock_ms = std::max(now.unix_ms, stamp_ms(context_.store.clock()));
+  followers_->send({now.mono_us, clock_ms}, commit_, settled_, applier_.seal());
+  hand_over(now, facts);
+  serving_ = is_ready && followers_ && !handover_ ? tenure_ : nullptr;
+  if (serving_ == nullptr) return;
+  if (!std::exchange(has_inherited_, true)) serving_->inherit(applier_.outcomes());
+  served_ = serving_;
+}
+
+// --- A turn -------------------------------------------------------------------------------------
+
+void GroupMember::advance(Now now, const Facts& facts, std::vector<SharedEntry>* committed) {
+  const bool may_serve =
+      catch_up_.is_whole() && links_.peers[links_.self].rank != LogLinks::kNoRank;
+  if (!facts.is_announced && facts.is_idle && serving_ == nullptr) served_ = nullptr;
+  election_.handle_timeout(now, may_serve);
+  take_part(now);
+  if (followers_ && facts.seal > sealed_) write_empty({.seal = sealed_ = facts.seal});
+  save(now);
+  if (followers_) {
+    const uint64_t stored = followers_->stored_by_majority(records_.stored());
+    if (stored >= tenure_->first()) commit_ = std::max(commit_, stored);
+  }
+  for (const SharedEntry& entry : applier_.undo(now)) {
+    records_.erase(*entry);
+    undone_ += entry->frames.empty() ? 0 : 1;
+  }
+  std::ranges::move(applier_.apply(now, commit_), std::back_inserter(*committed));
+  decide_tenures();
+  if (!catch_up_.is_whole()) {
+    const bool has_log = !election_.kept().has_forgotten && !applier_.has_rejected();
+    catch_up_.advance(now, {election_.leads(), has_log && facts.is_filled, facts.former});
+    if (catch_up_.is_whole()) receiver_.hurry();
+  }
+  followers_ ? lead(now, facts) : answer_leader(now);
+  save(now);
+  send_votes();
+  log_.trim(std::max(log_.base(), trimmed()));
+  owed_.settle(std::min(settled_by_all(), applier_.applied()));
+}
+
+void GroupMember::save(Now now) {
+  if (context_.disk == nullptr) return;
+  records_.save(now,
+                {.election = election_.kept(),
+                 .applied = applier_.applied(),
+                 .history = log_.history(),
+                 .seal = applier_.seal(),
+                 .is_whole = catch_up_.is_whole(),
+                 .has_lost = catch_up_.has_lost()},
+                trimmed());
+}
+
+void GroupMember::send_votes() {
+  const bool waits = election_.part() == Election::Part::kCandidate || !votes_.empty();
+  if (waits && !records_.has_vote()) return;
+  for (HeldVote& held : std::exchange(votes_, {})) {
+    links_.answer(held.link, MessageKind::kVote, group_.id, held.vote);
+  }
+  std::optional<Ballot> ballot = election_.take_ballot();
+  for (size_t i = 0; ballot && i < group_.members.size(); ++i) {
+    (void)links_.send(group_.members[i], MessageKind::kBallot, group_.id, *ballot);
+  }
+}
+
+void GroupMember::answer_leader(Now now) {
+  const uint64_t stored =
+      is_planted(PlantedFault::kAcksBeforeSync) ? log_.last() : records_.stored();
+  if (stored < log_.last() && now.mono_us - answered_us_ >= kAnswerUs) receiver_.hurry();
+  std::optional<Appended> answer = receiver_.take_answer(stored, applier_.applied());
+  // It has promised nothing to a leader since it has voted for another.
+  if (!answer || answer->term != election_.term()) return;
+  answer->is_whole = catch_up_.is_whole();
+  answer->rank = links_.peers[links_.self].rank;
+  answered_us_ = now.mono_us;
+  links_.answer(leader_link_, MessageKind::kAppended, group_.id, *answer);
+}
+
+uint64_t GroupMember::settled_by_all() const {
+  uint64_t least = UINT64_MAX;
+  for (size_t i = 0; i < settled_.size(); ++i) {
+    const NodeIndex node = group_.members[i];
+    if (node != links_.self && !links_.peers[node].is_excused())
+      least = std::min(least, settled_[i]);
+  }
+  return least;
+}
+
+uint64_t GroupMember::trimmed() const {
+  const uint64_t applied = applier_.applied();
+  uint64_t index = std::max(log_.base(), std::min(settled_by_all(), applied));
+  while (log_.bytes_between(index, applied) > context_.kept_bytes_max) ++index;
+  return index;
+}
+
+int64_t GroupMember::next_timeout() const {
+  int64_t next = std::min({election_.next_timeout(), applier_.next_timeout(),
+                           catch_up_.next_timeout(), records_.next_timeout()});
+  if (followers_) next = std::min(next, followers_->next_timeout());
+  return handover_ ? std::min(next, handover_->until_us) : next;
+}
+
+// --- What others see ----------------------------------------------------------------------------
+
+void GroupMember::summarize(SharedLogs::Summary* summary) const {
+  summary->unshipped = std::min(summary->unshipped, owed_.oldest_after(applier_.applied()));
+  for (size_t i = 0; i < settled_.size(); ++i) {
+    const Stamp oldest = owed_.oldest_after(settled_[i]);
+    const NodeIndex node = group_.members[i];
+    if (oldest == OwedWrites::kNone || node == links_.self || links_.peers[node].is_old) continue;
+    Stamp& owed = summary->owed.try_emplace(node, oldest).first->second;
+    owed = std::min(owed, oldest);
+  }
+  summary->undecided.insert(summary->undecided.end(), tenures_.begin(), tenures_.end());
+}
+
+int64_t GroupMember::expiry_limit_ms(Now now) const {
+  if (log_.last() == 0 || serving_ != nullptr) return INT64_MAX;
+  // An extension that this log lacks is in that of a majority, which keeps the key for it.
+  int64_t limit_ms = std::max(leader_ms_, now.unix_ms - kExpiryDelayMs);
+  for (uint64_t index = applier_.applied() + 1; index <= log_.last(); ++index) {
+    if (log_.at(index)->frames.empty()) continue;
+    limit_ms = std::min(limit_ms, stamp_ms(log_.at(index)->stamp));
+    break;
+  }
+  return limit_ms - kCommandMs;
+}
+
+LogStatus GroupMember::status() const {
+  return {.term = election_.term(),
+          .has_forgotten = election_.kept().has_forgotten,
+          .is_whole = catch_up_.is_whole(),
+          .has_lost = catch_up_.has_lost(),
+          .applied = applier_.applied(),
+          .seal = applier_.seal(),
+          .losses = catch_up_.losses()};
+}
+
+Lead GroupMember::lead() const {
+  Lead lead{group_.id, election_.term(), std::vector<uint64_t>(settled_.size()), commit_};
+  for (const Followers::Follower& each : followers_->all()) {
+    lead.lag[group_.place_of(each.node)] = commit_ - std::min(commit_, each.applied);
+  }
+  return lead;
+}
+
+std::string GroupMember::describe() const {
+  static constexpr std::string_view kParts[] = {"follows", "tries", "stands", "leads"};
+  std::string text = "group";
+  for (const NodeIndex node : group_.members) text += " " + std::to_string(node);
+  text += ": " + std::string(kParts[static_cast<size_t>(election_.part())]) + " in term " +
+          std::to_string(election_.term()) + ", entries after " + std::to_string(log_.base()) +
+          " to " + std::to_string(log_.last()) + ", committed " + std::to_string(commit_) +
+          ", applied " + std::to_string(applier_.applied());
+  if (serving_ != nullptr) text += ", serves";
+  if (applier_.seal() != 0) text += ", sealed";
+  if (election_.kept().has_forgotten) text += ", has forgotten";
+  if (!catch_up_.is_whole()) text += catch_up_.has_lost() ? ", has lost keys" : ", lacks keys";
+  return text + "\n";
+}
+
+}  // namespace dyno

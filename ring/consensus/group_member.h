@@ -1,0 +1,163 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// This node as a member of one group. It passes events to these parts, in the order that the disk
+// and the other members rely on:
+//
+//   Election      who leads
+//   Followers     as the leader: what is sent, and what is committed
+//   LogReceiver   as a follower: what is accepted
+//   LogRecords    what the disk has
+//   LogApplier    what the keys have
+//   KeyCatchUp    what they lack
+//
+// A leader serves once it is whole, and has applied the first entry of its term. It hands over to a
+// member with a better rank: it stops serving, and once its commands have ended and that member has
+// the whole log, it returns its lease.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "ring/consensus/catch_up.h"
+#include "ring/consensus/election.h"
+#include "ring/consensus/followers.h"
+#include "ring/consensus/log_applier.h"
+#include "ring/consensus/log_receiver.h"
+#include "ring/consensus/log_records.h"
+#include "ring/consensus/owed_writes.h"
+#include "ring/consensus/shared_logs.h"
+
+namespace dyno {
+
+// What all members of a node use.
+struct MemberContext {
+  const LogLinks& links;
+  Store& store;
+  AntiEntropy& repair;
+  SharedLogs& shared;
+  RecordDisk* disk = nullptr;
+  uint64_t draw = 0;
+  uint64_t kept_bytes_max = 0;  // Of applied entries that other members lack.
+};
+
+class GroupMember {
+ public:
+  // What the node knows in a turn.
+  struct Facts {
+    bool is_filled = false;
+    bool is_announced = false;  // The latest view says that it serves.
+    bool is_idle = false;       // No command runs in a tenure that has stopped serving.
+    bool has_ended = false;     // The group has,
+    uint32_t seal = 0;          // and if this is not 0, its commands have.
+    std::map<GroupId, LogStatus> former = {};
+  };
+
+  // `kept` is null if the disk has nothing of the group. `is_new`: no earlier process was in it.
+  GroupMember(Now now, Group group, const MemberContext& context, KeptLog* kept, bool is_new);
+  // The parts refer to each other.
+  GroupMember(const GroupMember&) = delete;
+  GroupMember& operator=(const GroupMember&) = delete;
+
+  void link_up(NodeIndex node);
+  void handle_append(Now now, LinkId link, NodeIndex from, const Append& message);
+  void handle_appended(Now now, NodeIndex from, const Appended& answer);
+  void handle_ballot(Now now, LinkId link, NodeIndex from, const Ballot& ballot);
+  void handle_vote(Now now, NodeIndex from, const Vote& vote);
+  void handle_take_over(Now now, const TakeOver& order) { election_.handle_take_over(now, order); }
+  // Of this group, or of a former one.
+  void handle_status(Now now, NodeIndex from, GroupId group, const LogStatus& status);
+  // One of its tenures has new entries.
+  void collect(const SharedTenure& tenure);
+  // The node has dropped its data.
+  void lose_keys() { catch_up_.lack(nullptr, applier_.applied(), /*has_lost=*/true); }
+  [[nodiscard]] KeyCatchUp& catch_up() { return catch_up_; }
+  // The group has ended for all its members.
+  void dissolve(Now now);
+
+  // Does all that is due. Appends the own entries that have turned out to be committed.
+  void advance(Now now, const Facts& facts, std::vector<SharedEntry>* committed);
+  [[nodiscard]] int64_t next_timeout() const;
+  // True once when the fate of a receipt may have changed.
+  [[nodiscard]] bool take_moved() { return std::exchange(has_moved_, false); }
+  void summarize(SharedLogs::Summary* summary) const;
+  [[nodiscard]] int64_t expiry_limit_ms(Now now) const;
+
+  [[nodiscard]] const Group& group() const { return group_; }
+  [[nodiscard]] LogStatus status() const;
+  // The tenure in which it runs commands; null: it does not.
+  [[nodiscard]] const SharedTenure& serving() const { return serving_; }
+  // The last in which it has, until the commands that it has begun there have ended.
+  [[nodiscard]] const SharedTenure& served() const { return served_; }
+  // REQUIRES: it serves.
+  [[nodiscard]] Lead lead() const;
+  // It leads, and another member could.
+  [[nodiscard]] bool has_heir() const { return has_heir_; }
+  [[nodiscard]] uint64_t elections() const { return elections_; }
+  [[nodiscard]] uint64_t undone() const { return undone_; }
+  [[nodiscard]] uint64_t bytes() const { return log_.bytes_between(0, log_.last()); }
+  [[nodiscard]] std::string describe() const;
+
+ private:
+  struct Handover {
+    NodeIndex to = kNoNode;
+    int64_t until_us = kNever;
+  };
+  struct HeldVote {
+    LinkId link = 0;
+    Vote vote;
+  };
+
+  [[nodiscard]] Election::Kept restore(KeptLog* kept, bool is_new);
+  void restore_tenures();
+  // Follows what the election has decided.
+  void take_part(Now now);
+  void end_tenure();
+  void append_own(std::vector<SharedEntry> entries);
+  void write_empty(const Tenure::Written& written);
+  // `is_refounded`: a majority has lost committed entries, so that this member may have the last
+  // copy of any key, and of entries that it does not know to be committed.
+  void drop(std::vector<SharedEntry> removed, uint64_t applied, bool is_refounded);
+  void decide_tenures();
+  void lead(Now now, const Facts& facts);
+  [[nodiscard]] const Followers::Follower* find_heir(Now now) const;
+  void hand_over(Now now, const Facts& facts);
+  void save(Now now);
+  void send_votes();
+  void answer_leader(Now now);
+  [[nodiscard]] uint64_t settled_by_all() const;
+  [[nodiscard]] uint64_t trimmed() const;
+
+  const Group group_;
+  const MemberContext context_;
+  const LogLinks& links_;
+  EntryLog log_;
+  uint64_t commit_ = 0;
+  LogRecords records_;
+  KeyCatchUp catch_up_;
+  LogApplier applier_;
+  OwedWrites owed_;
+  std::vector<SharedTenure> tenures_;  // Those that are undecided, or have something to undo.
+  Election election_;
+  LogReceiver receiver_{log_};
+  std::optional<Followers> followers_;
+  SharedTenure tenure_;  // The last one, until the log takes no more of its entries.
+  SharedTenure serving_;
+  SharedTenure served_;
+  uint32_t sealed_ = 0;  // In that tenure.
+  bool has_inherited_ = false;
+  std::optional<Handover> handover_;
+  int64_t stays_until_us_ = 0;     // After a handover has failed.
+  std::vector<uint64_t> settled_;  // See Append.
+  LinkId leader_link_ = 0;
+  int64_t answered_us_ = 0;
+  int64_t leader_ms_ = INT64_MIN;  // The log has all that the leader had at this time.
+  std::vector<HeldVote> votes_;
+  bool has_heir_ = false;
+  bool has_moved_ = false;
+  uint64_t elections_ = 0;
+  uint64_t undone_ = 0;
+};
+
+}  // namespace dyno

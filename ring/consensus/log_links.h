@@ -1,0 +1,49 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// What the parts of a group's log know of the other members, and how they reach them.
+#pragma once
+
+#include <cstdint>
+#include <vector>
+
+#include "protocol/peer_message.h"
+#include "ring/consensus/groups.h"
+#include "ring/core/outbox.h"
+
+namespace dyno {
+
+struct LogPeer {
+  bool is_linked = false;
+  bool is_up = false;
+  bool is_old = false;         // Its version keeps no logs. It gets writes through its streams.
+  bool is_given_up = false;    // Or removed.
+  bool cannot_reach = false;   // It answers, but cannot send this node its clients' commands.
+  bool is_distrusted = false;  // For long: nothing is pulled from it (ring/repair/completeness.h).
+  uint16_t rank = UINT16_MAX;
+
+  [[nodiscard]] bool may_be_asked() const { return is_linked && !is_old; }
+  // Nothing waits for its answer.
+  [[nodiscard]] bool is_excused() const { return is_old || is_given_up; }
+};
+
+struct LogLinks {
+  // Of a node that is not to lead. Otherwise the smallest rank is preferred.
+  static constexpr uint16_t kNoRank = UINT16_MAX;
+
+  // False if there is no link.
+  bool send(NodeIndex to, MessageKind kind, GroupId group, auto& body) const {
+    if (!peers[to].may_be_asked()) return false;
+    write_message(kind, group, body, &outbox.to_nodes[to]);
+    return true;
+  }
+  void answer(LinkId link, MessageKind kind, GroupId group, auto& body) const {
+    write_message(kind, group, body, &outbox.to_links[link]);
+  }
+
+  const Topology& topology;
+  const NodeIndex self;
+  Outbox& outbox;
+  std::vector<LogPeer> peers = {};  // By node, including this one.
+};
+
+}  // namespace dyno

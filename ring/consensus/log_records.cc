@@ -1,0 +1,187 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "ring/consensus/log_records.h"
+
+#include <algorithm>
+#include <memory>
+
+namespace dyno {
+namespace {
+
+// Applied entries that stay on disk for members that lack them.
+constexpr uint64_t kAppliedEntriesMax = 1024;
+constexpr uint64_t kAppliedBytesMax = uint64_t{4} << 20;
+// If nothing else is to be written.
+constexpr int64_t kSaveAppliedUs = 100 * kMicrosPerMs;
+
+struct StateName {
+  GroupId group = 0;
+
+  void visit(auto& codec) { codec(group); }
+};
+struct EntryName {
+  GroupId group = 0;
+  uint64_t term = 0;
+  uint64_t index = 0;
+
+  void visit(auto& codec) { codec(group, term, index); }
+};
+struct EntryBody {
+  Stamp stamp = 0;
+  uint32_t seal = 0;
+  bool is_own = false;
+  std::string_view frames;
+  std::string_view outcomes;
+
+  void visit(auto& codec) { codec(stamp, seal, is_own, frames, outcomes); }
+};
+
+std::string record_name(auto name) {
+  return std::string(kLogRecordPrefix) + body_of(name);
+}
+
+}  // namespace
+
+std::pair<std::string, std::string> record_of(GroupId group, const LogEntry& entry) {
+  return {
+      record_name(EntryName{group, entry.term, entry.index}),
+      body_bytes(EntryBody{entry.stamp, entry.seal, entry.is_own, entry.frames, entry.outcomes})};
+}
+
+std::map<GroupId, KeptLog> read_logs(const Records& records) {
+  std::map<GroupId, KeptLog> logs;
+  for (const auto& [name, bytes] : records) {
+    const std::string_view rest = std::string_view(name).substr(kLogRecordPrefix.size());
+    EntryName entry;
+    EntryBody body;
+    StateName group;
+    KeptState state;
+    if (read_body(rest, &entry) && read_body(bytes, &body)) {
+      logs[entry.group].entries.push_back(std::make_shared<LogEntry>(
+          LogEntry{entry.term, entry.index, body.stamp, body.seal, std::string(body.frames),
+                   body.is_own, std::string(body.outcomes)}));
+    } else if (read_body(rest, &group) && read_body(bytes, &state)) {
+      logs[group.group].state = std::move(state);
+    }
+  }
+  for (auto& [group, log] : logs) {
+    std::ranges::sort(log.entries, {}, [](const SharedEntry& entry) {
+      return std::pair(entry->index, entry->term);
+    });
+  }
+  return logs;
+}
+
+LogRecords::LogRecords(GroupId group, const EntryLog& log, RecordDisk* disk)
+    : group_(group), log_(log), disk_(disk) {}
+
+std::vector<SharedEntry> LogRecords::restore(KeptLog* kept, EntryLog* log) {
+  KeptState& state = kept->state;
+  EntryLog terms;
+  terms.reset(UINT64_MAX, state.history);
+  std::vector<SharedEntry> strays;
+  std::map<uint64_t, SharedEntry> members;
+  for (SharedEntry& entry : kept->entries) {
+    if (terms.term_at(entry->index) == entry->term) {
+      members[entry->index] = std::move(entry);
+    } else {
+      strays.push_back(std::move(entry));
+    }
+  }
+  uint64_t base = state.applied;
+  while (members.contains(base)) --base;
+  log->reset(base, state.history);
+  while (auto next = members.extract(log->last() + 1)) {
+    written_.emplace_back(next.key(), next.mapped()->term);
+    log->append(std::move(next.mapped()));
+  }
+  for (auto& [index, entry] : members) {
+    index < base ? erase(*entry) : strays.push_back(std::move(entry));
+  }
+  last_written_ = stored_ = log->last();
+  if (log->last() < state.last || state.survival != disk_->survival()) {
+    state.election.has_forgotten = state.has_lost = true;
+    state.is_whole = false;
+  }
+  saved_.election.has_forgotten = state.election.has_forgotten;
+  return strays;
+}
+
+void LogRecords::put(const LogEntry& entry) {
+  const auto [name, bytes] = record_of(group_, entry);
+  disk_->put(name, bytes);
+}
+
+void LogRecords::save(Now now, KeptState state, uint64_t trimmed) {
+  if (disk_ == nullptr) return;
+  const uint64_t recoveries = disk_->recoveries();
+  const bool rewrites = std::exchange(recoveries_, recoveries) != recoveries;
+  const bool has_entries = last_written_ < log_.last();
+  const uint64_t applied = std::exchange(state.applied, saved_.applied);
+  state.survival = disk_->survival();
+  state.last = saved_.last;
+  const bool has_news = state != saved_ || rewrites || saved_.last > log_.last() ||
+                        saved_.applied < log_.base() || saved_.applied > applied;
+  const bool may_erase = !written_.empty() && written_.front().first <= trimmed;
+  if (!has_news && !has_entries && now.mono_us < due_us_) {
+    if (applied == saved_.applied && !may_erase) return;
+    due_us_ = std::min(due_us_, now.mono_us + kSaveAppliedUs);
+    return;
+  }
+  due_us_ = kNever;
+  const bool has_voted = state.election != saved_.election || rewrites;
+  state.applied = applied;
+  state.last = last_written_ = std::max(last_written_, log_.base());
+  // It has acknowledged some of these entries in an earlier process, and they follow this record.
+  if (saved_.election.has_forgotten && !state.election.has_forgotten) state.last = log_.last();
+  saved_ = std::move(state);
+  disk_->put(record_name(StateName{group_}), body_of(saved_));
+  if (has_voted) vote_position_ = disk_->end();
+  for (size_t i = 0; rewrites && i < written_.size(); ++i) {
+    if (written_[i].first > log_.base()) put(*log_.at(written_[i].first));
+  }
+  while (last_written_ < log_.last()) {
+    const LogEntry& entry = *log_.at(++last_written_);
+    if (!entry.is_own || entry.frames.empty() || rewrites) put(entry);
+    written_.emplace_back(entry.index, entry.term);
+  }
+  if (rewrites) unstored_.clear();
+  unstored_.emplace_back(last_written_, disk_->end());
+  erase_through(std::max(trimmed, applied - std::min(applied, kAppliedEntriesMax)));
+  while (!written_.empty() &&
+         log_.bytes_between(written_.front().first - 1, applied) > kAppliedBytesMax) {
+    erase_through(written_.front().first);
+  }
+}
+
+void LogRecords::erase_through(uint64_t index) {
+  for (; !written_.empty() && written_.front().first <= index; written_.pop_front()) {
+    erase({.term = written_.front().second, .index = written_.front().first});
+  }
+}
+
+void LogRecords::erase(const LogEntry& entry) {
+  if (disk_ != nullptr) disk_->put(record_name(EntryName{group_, entry.term, entry.index}), {});
+}
+
+void LogRecords::truncate(uint64_t index) {
+  while (!written_.empty() && written_.back().first > index) written_.pop_back();
+  for (auto& [last, position] : unstored_) last = std::min(last, index);
+  last_written_ = std::min(last_written_, index);
+  stored_ = std::min(stored_, index);
+}
+
+void LogRecords::erase_all() {
+  if (disk_ == nullptr) return;
+  erase_through(UINT64_MAX);
+  disk_->put(record_name(StateName{group_}), {});
+}
+
+uint64_t LogRecords::stored() {
+  if (disk_ == nullptr) return log_.last();
+  for (; !unstored_.empty() && disk_->has(unstored_.front().second); unstored_.pop_front()) {
+    stored_ = unstored_.front().first;
+  }
+  return stored_;
+}
+
+}  // namespace dyno

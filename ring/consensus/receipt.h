@@ -1,0 +1,71 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// What the reply of some commands depends on: the entries that they have written or seen, and the
+// leases under which they have read. For one thread at a time.
+#pragma once
+
+#include <cstdint>
+#include <span>
+#include <utility>
+#include <vector>
+
+#include "ring/consensus/tenure.h"
+
+namespace dyno {
+
+class Receipt {
+ public:
+  enum class Fate : uint8_t {
+    kPending,
+    kConfirmed,
+    kVoid,     // The commands have had no effect, and their replies may be wrong.
+    kUnknown,  // They may have had one.
+  };
+
+  // Forgets all claims. The commands are about to run in these tenures.
+  // `ticket`: see Ticket::id.
+  void begin(const SharedTenures& tenures, uint64_t ticket = 0) {
+    ticket_ = ticket;
+    if (tenures_ != tenures) tenures_ = tenures;
+    claims_.clear();
+    has_lasting_effect_ = false;
+  }
+  [[nodiscard]] const SharedTenures& tenures() const { return tenures_; }
+  // Not 0: the next write is the first of a request with this ticket.
+  [[nodiscard]] uint64_t take_ticket() { return std::exchange(ticket_, 0); }
+  // Nothing is to be waited for.
+  [[nodiscard]] bool empty() const { return claims_.empty(); }
+  [[nodiscard]] bool has_written() const;
+
+  void note_written(Tenure& tenure, uint64_t index);
+  // They have done something that cannot be undone, such as a flush.
+  void note_lasting_effect() { has_lasting_effect_ = true; }
+  // The commands have used keys with these tokens, or any if there are none. `now_us` is later.
+  void note_read(std::span<const Token> tokens, int64_t now_us);
+  // The same without a lease: for state that is passed on.
+  void note_seen(Tenure& tenure, uint64_t index);
+  // Some entry so far may have written for them, as for a pop that has waited.
+  void note_served(std::span<const Token> tokens);
+  // REQUIRES: the same tenures.
+  void add(const Receipt& other);
+
+  [[nodiscard]] Fate fate() const;
+
+ private:
+  struct Claim {
+    Tenure* tenure = nullptr;
+    uint64_t first_written = Tenure::kNoIndex;
+    uint64_t index = 0;
+    int64_t read_us = INT64_MIN;
+  };
+
+  [[nodiscard]] Claim& claim_on(Tenure& tenure);
+  void note_read(Tenure& tenure, uint64_t index, int64_t now_us);
+
+  SharedTenures tenures_;
+  std::vector<Claim> claims_;
+  uint64_t ticket_ = 0;
+  bool has_lasting_effect_ = false;
+};
+
+}  // namespace dyno

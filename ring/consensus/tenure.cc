@@ -1,0 +1,99 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "ring/consensus/tenure.h"
+
+#include "protocol/check.h"
+
+namespace dyno {
+namespace {
+
+// So much is merged without a noticeable pause.
+constexpr size_t kFullEntryBytes = size_t{64} << 10;
+
+}  // namespace
+
+Tenure::Tenure(Group group, uint64_t term, uint64_t first, Keeper& keeper)
+    : group_(std::move(group)),
+      term_(term),
+      first_(first),
+      keeper_(keeper),
+      commit_(first - 1),
+      last_(first - 1) {}
+
+SharedTenure Tenure::begin(Group group, uint64_t term, uint64_t first, Keeper& keeper) {
+  DYNO_CHECK(first != 0);
+  SharedTenure tenure(new Tenure(std::move(group), term, first, keeper));
+  tenure->self_ = tenure;
+  return tenure;
+}
+
+void Tenure::mark(uint64_t index, std::span<const Token> tokens) {
+  // Readers hold the slot's lock after the writer.
+  for (const Token token : tokens) {
+    marks_[slot_of(token) % kMarks].store(index, std::memory_order_release);
+  }
+  if (tokens.empty()) mark_of_all_.store(index);
+}
+
+uint64_t Tenure::write(const Written& written, const std::function<void()>& store) {
+  const std::lock_guard lock(mutex_);
+  if (open_ != nullptr && open_->frames.size() + open_->outcomes.size() >= kFullEntryBytes)
+    close_locked();
+  const bool opens = open_ == nullptr;
+  if (opens) {
+    open_ = std::make_shared<LogEntry>(
+        LogEntry{.term = term_, .index = last() + 1, .stamp = written.stamp, .is_own = true});
+    last_.store(open_->index);
+  }
+  if (opens || (written.stamp != 0 && (open_->stamp == 0 || written.stamp < open_->stamp))) {
+    open_->stamp = written.stamp;
+    keeper_.note_opened(self_.lock(), written.stamp);
+  }
+  open_->seal = std::max(open_->seal, written.seal);
+  open_->frames += written.frames;
+  if (written.ticket != 0) append_outcome(written.ticket, written.reply, &open_->outcomes);
+  if (!written.frames.empty()) mark(open_->index, written.tokens);
+  store();
+  return open_->index;
+}
+
+void Tenure::close_locked() {
+  if (open_ == nullptr) return;
+  closed_.push_back(std::exchange(open_, nullptr));
+  keeper_.note_closed(group_.id, closed_.back());
+}
+
+void Tenure::close_entry() {
+  const std::lock_guard lock(mutex_);
+  close_locked();
+}
+
+std::vector<SharedEntry> Tenure::take_entries() {
+  const std::lock_guard lock(mutex_);
+  close_locked();
+  return std::exchange(closed_, {});
+}
+
+std::vector<SharedEntry> Tenure::end() {
+  const std::lock_guard lock(mutex_);
+  close_locked();
+  lost_from_.store(std::min(lost_from_.load(), last() + 1));
+  return std::exchange(closed_, {});
+}
+
+void Tenure::restore(uint64_t index, std::span<const Token> tokens) {
+  last_.store(index);
+  mark(index, tokens);
+}
+
+void Tenure::lose_from(uint64_t index, bool is_doubtful) {
+  DYNO_CHECK(!is_committed(index));
+  if (is_doubtful) is_doubtful_.store(true);
+  lost_from_.store(std::min(lost_from_.load(), index));
+}
+
+void Tenure::step_down(int64_t now_us) {
+  lease_us_.store(std::min(lease_us_.load(), now_us));
+  is_leading_.store(false);
+}
+
+}  // namespace dyno

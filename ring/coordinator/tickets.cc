@@ -1,0 +1,104 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "ring/coordinator/tickets.h"
+
+#include <xxhash.h>
+
+#include <algorithm>
+#include <array>
+
+#include "protocol/contains.h"
+#include "ring/consensus/leaders.h"
+#include "ring/coordinator/error_replies.h"
+#include "ring/core/planted_fault.h"
+
+namespace dyno {
+namespace {
+
+// If no other term has begun by then, only the link has failed.
+constexpr int64_t kInDoubtUs = 1500 * kMicrosPerMs;
+
+}  // namespace
+
+size_t Tickets::group_of(const Operation& op, NodeIndex leader) const {
+  const LevelRule& rule = replicas_.rule(op.request.level);
+  if (!rule.has_leader() || rule.awaits_other_dcs) return Groups::kNone;
+  const Groups& groups = *replicas_.view().leaders->groups;
+  const size_t found = groups.find(replicas_.dc(), op.tokens.front());
+  if (found == Groups::kNone) return found;
+  const Group& group = groups.all()[found];
+  // At a node with all keys, a script may use some that it has not named.
+  const bool may_reach_others =
+      replicas_.topology().owns_all(leader) && group.ranges.front() != kAllTokens;
+  const bool covers =
+      std::ranges::all_of(op.tokens, [&](Token each) { return group.covers(each); });
+  return covers && !may_reach_others ? found : Groups::kNone;
+}
+
+Tickets::Way Tickets::issue(Now now, Operation& op, NodeIndex node) const {
+  if (!op.request.runs_once() || op.request.is_withdrawable) return Way::kGo;
+  Ticket& ticket = op.request.ticket;
+  const Leaders& leaders = *replicas_.view().leaders;
+  const size_t group = group_of(op, node);
+  const bool is_leader = group != Groups::kNone && leaders.by_group[group].node == node;
+  if (!op.forward.is_in_doubt()) {
+    ticket = {};
+    if (!is_leader || node == replicas_.self()) return Way::kGo;
+    const std::array<uint64_t, 4> name{replicas_.self(), lane_, op.id,
+                                       static_cast<uint64_t>(now.mono_us)};
+    ticket = {.id = XXH3_64bits(name.data(), sizeof name) | 1,
+              .group = leaders.groups->all()[group].id,
+              .term = leaders.by_group[group].term,
+              .after = leaders.by_group[group].commit};
+    return Way::kGo;
+  }
+  // The reply to an earlier try would be taken for that to the next.
+  if (!is_leader || leaders.groups->all()[group].id != ticket.group ||
+      contains(op.forward.abandoned, node)) {
+    return Way::kGiveUp;
+  }
+  if (leaders.by_group[group].term <= op.forward.doubted_term) {
+    return now.mono_us - op.forward.doubted_us < kInDoubtUs ? Way::kWait : Way::kGiveUp;
+  }
+  ticket.term = leaders.by_group[group].term;
+  ticket.is_repeated = !is_planted(PlantedFault::kRepeatsBlindly);
+  return Way::kGo;
+}
+
+bool Tickets::abandon(Now now, Operation& op) const {
+  const Ticket& ticket = op.request.ticket;
+  const Leaders& leaders = *replicas_.view().leaders;
+  const size_t group = leaders.groups->find(ticket.group);
+  if (group == Groups::kNone || leaders.by_group[group].term <= ticket.term ||
+      contains(op.forward.pending, leaders.by_group[group].node)) {
+    return false;
+  }
+  op.forward.abandoned.push_back(op.forward.pending.front());
+  op.forward.pending.clear();
+  op.forward.doubt(now, ticket.term);
+  return true;
+}
+
+std::optional<NextStep> Tickets::redeem(Operation& op) const {
+  const Ticket& ticket = op.request.ticket;
+  if (ticket.id == 0) return std::nullopt;
+  const Tenure* tenure = replicas_.tenures()->of(op.tokens.front());
+  if (tenure == nullptr || tenure->group().id != ticket.group || tenure->term() != ticket.term ||
+      !replicas_.rule(op.request.level).has_leader()) {
+    return op.conclude(op.requester.is_client ? Outcome::kNotApplied : Outcome::kElsewhere,
+                       std::string(kNoLeaderError));
+  }
+  if (!ticket.is_repeated) return std::nullopt;
+  const Outcomes::Found found = tenure->outcomes().find(ticket.id, ticket.after);
+  if (found.kind == Outcomes::Found::kNotApplied) return std::nullopt;
+  if (found.kind == Outcomes::Found::kUnknown) return op.conclude_unknown();
+  return op.conclude(Outcome::kDone, std::string(found.reply));
+}
+
+void Tickets::note_reply(const Operation& op) {
+  const uint64_t ticket = op.request.ticket.id;
+  if (ticket == 0 || !op.receipt.has_written() || op.reply.size() > kOutcomeReplyBytesMax) return;
+  Tenure* tenure = op.receipt.tenures()->of(op.tokens.front());
+  if (tenure->is_leading()) (void)tenure->write({.ticket = ticket, .reply = op.reply}, [] {});
+}
+
+}  // namespace dyno

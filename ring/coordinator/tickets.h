@@ -1,0 +1,46 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Lets a write survive the leader that it was forwarded to. It goes with a Ticket, which binds it
+// to one term, and under which the log has its reply (ring/consensus/outcomes.h). If the leader
+// does not answer, the write is *in doubt*, and goes to the leader of a later term. That one
+// returns the reply from its log, or runs the write, which no earlier term can commit any more.
+//
+// Writes on several groups have no ticket, nor have pops that wait, which other commands serve.
+#pragma once
+
+#include <optional>
+
+#include "ring/coordinator/operation.h"
+#include "ring/coordinator/replica_selector.h"
+
+namespace dyno {
+
+class Tickets {
+ public:
+  // A write looks for a later term so long after it was sent, and then so often.
+  static constexpr int64_t kLookAfterUs = 300 * kMicrosPerMs;
+  static constexpr int64_t kLookUs = 20 * kMicrosPerMs;
+
+  enum class Way : uint8_t { kGo, kWait, kGiveUp };
+
+  Tickets(uint16_t lane, const ReplicaSelector& replicas) : lane_(lane), replicas_(replicas) {}
+
+  // A client's request is about to go to `node`, which may be this one.
+  [[nodiscard]] Way issue(Now now, Operation& op, NodeIndex node) const;
+  // If the node that it waits for is no longer the leader, it is in doubt, and has to be routed.
+  [[nodiscard]] bool abandon(Now now, Operation& op) const;
+
+  // At the leader. Nothing: it is to run.
+  [[nodiscard]] std::optional<NextStep> redeem(Operation& op) const;
+  // It has run, and has its reply and its receipt.
+  static void note_reply(const Operation& op);
+
+ private:
+  // The place of the one group that the write can change, or Groups::kNone.
+  [[nodiscard]] size_t group_of(const Operation& op, NodeIndex leader) const;
+
+  const uint16_t lane_;
+  const ReplicaSelector& replicas_;
+};
+
+}  // namespace dyno

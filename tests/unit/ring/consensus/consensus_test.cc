@@ -1,0 +1,189 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Stories of a group of three, in which node 0 is preferred as the leader.
+#include "ring/consensus/consensus.h"
+
+#include <doctest/doctest.h>
+
+#include "tests/support/small_ring.h"
+
+namespace dyno::consensus_test {
+namespace {
+
+using Answers = std::vector<std::string>;
+
+struct Story : SmallRing {
+  explicit Story(bool is_durable = false) : SmallRing({}, {}, is_durable) {
+    timeout_ms = 10'000;
+    REQUIRE(command(0, "a=old") == "0 OK");
+  }
+
+  // The only node that serves; kNoNode: none does, or several.
+  [[nodiscard]] NodeIndex leader() const {
+    std::vector<NodeIndex> nodes;
+    for (NodeIndex node = 0; node < kNodes; ++node) {
+      if (!stewards[node]->view()->leaders->serving->all.empty()) nodes.push_back(node);
+    }
+    return nodes.size() == 1 ? nodes.front() : kNoNode;
+  }
+  bool pass_until(const std::function<bool()>& holds, int64_t limit_ms = 15'000) {
+    for (int64_t spent = 0; spent < limit_ms && !holds(); spent += 10) pass(10);
+    return holds();
+  }
+  bool comes_to_lead(NodeIndex node, int64_t limit_ms = 15'000) {
+    return pass_until([&] { return leader() == node; }, limit_ms);
+  }
+  std::string command(NodeIndex node, const std::string& line) {
+    begin(node, line, Level::kDcQuorum);
+    return pass_until([&] { return !answers.empty(); }) ? answers.front() : "nothing";
+  }
+  void isolate(NodeIndex node) {
+    for (const int step : {1, 2}) cut(node, static_cast<NodeIndex>((node + step) % kNodes));
+    drop_held();
+  }
+  void heal() {
+    for (NodeIndex node = 0; node < kNodes; ++node)
+      join(node, static_cast<NodeIndex>((node + 1) % kNodes));
+  }
+  void restart_empty(NodeIndex node) {
+    isolate(node);
+    stores[node]->registers.clear();
+    start(node, 2);
+  }
+  bool all_get(const std::string& key, const std::string& value) {
+    return pass_until([&] {
+      return std::ranges::all_of(
+          stores, [&](const auto& store) { return store->registers[key].value == value; });
+    });
+  }
+};
+
+TEST_CASE_FIXTURE(Story, "the preferred node leads, and stays while nothing fails") {
+  pass(3000);
+  CHECK(leader() == 0);
+  for (const auto& steward : stewards) {
+    CHECK(steward->view()->leaders->of(0, 0) == 0);
+    CHECK(steward->view()->leaders->log_bytes == 0);
+    CHECK(steward->consensus().is_sound());
+  }
+  CHECK(stewards[0]->view()->leaders->elections == 1);
+}
+
+TEST_CASE_FIXTURE(Story, "the next leader has a write that only one follower had stored") {
+  hold(0, 1);
+  CHECK(command(0, "a=new") == "0 OK");
+  isolate(0);
+  CHECK(command(1, "a?") == "0 new");
+  heal();
+  CHECK(comes_to_lead(0));
+  CHECK(all_get("a", "new"));
+}
+
+TEST_CASE_FIXTURE(Story, "a leader that nobody hears answers no read with what has been replaced") {
+  for (const NodeIndex node : {1, 2}) {
+    hold(0, node);
+    hold(node, 0);
+  }
+  REQUIRE(pass_until([&] { return !lanes[1]->replicas().tenures()->all.empty(); }));
+  CHECK(ask(1, "a=new", Level::kDcQuorum) == "0 OK");
+  REQUIRE(stores[0]->registers["a"].value == "old");
+  CHECK(ask(0, "a?", Level::kDcQuorum) != "0 old");
+}
+
+TEST_CASE_FIXTURE(Story, "the writes of a deposed leader are undone, and reach nobody") {
+  timeout_ms = 200;
+  for (const NodeIndex node : {1, 2}) hold(0, node);
+  begin(0, "a=lost", Level::kDcQuorum);
+  begin(0, "b=lost", Level::kDcQuorum);
+  isolate(0);
+  REQUIRE(comes_to_lead(1));
+  for (const auto& steward : stewards) steward->repair();
+  heal();
+  CHECK(comes_to_lead(0));
+  pass(3000);
+  CHECK((all_get("a", "old") && all_get("b", "")));
+  CHECK(stewards[0]->view()->leaders->undone > 0);
+}
+
+TEST_CASE_FIXTURE(Story, "a write that is undone in time has a known outcome") {
+  for (const NodeIndex node : {1, 2}) hold(0, node);
+  begin(0, "a=new", Level::kDcQuorum);
+  isolate(0);
+  REQUIRE(comes_to_lead(1));
+  heal();
+  REQUIRE(pass_until([&] { return !answers.empty(); }));
+  // It runs again if its node has found a majority by then.
+  const bool has_run = answers.front() == "0 OK";
+  CHECK((has_run || answers.front().starts_with("1 -")));
+  CHECK(all_get("a", has_run ? "new" : "old"));
+}
+
+TEST_CASE_FIXTURE(Story, "a member that has forgotten a write elects nobody who lacks it") {
+  isolate(2);
+  CHECK(command(0, "a=new") == "0 OK");
+  isolate(0);
+  restart_empty(1);
+  join(1, 2);
+  pass(5000);
+  CHECK(leader() == kNoNode);
+  CHECK(!command(2, "a?").starts_with("0"));
+  heal();
+  CHECK(comes_to_lead(0));
+  CHECK(command(2, "a?") == "0 new");
+}
+
+TEST_CASE_FIXTURE(Story, "once it has caught up, the group can do without another") {
+  restart_empty(1);
+  heal();
+  REQUIRE(pass_until([&] { return stewards[1]->consensus().is_sound(); }));
+  isolate(0);
+  CHECK(comes_to_lead(1));
+  CHECK(command(2, "a?") == "0 old");
+}
+
+TEST_CASE_FIXTURE(Story, "a follower that is cut off disturbs no leader when it returns") {
+  isolate(2);
+  pass(3000);
+  CHECK(command(1, "a=new") == "0 OK");
+  heal();
+  CHECK(all_get("a", "new"));
+  CHECK((leader() == 0 && stewards[0]->view()->leaders->elections == 1));
+}
+
+TEST_CASE_FIXTURE(Story, "a leader hands over without waiting for its lease, and gets it back") {
+  pass(200);
+  stewards[0]->wish(NodeState::kLeaving);
+  begin(2, "a=new", Level::kDcQuorum);
+  CHECK(comes_to_lead(1, Election::kPromiseUs / kMicrosPerMs / 5));
+  CHECK(all_get("a", "new"));
+  CHECK(answers == Answers{"0 OK"});
+  stewards[0]->wish(NodeState::kNormal);
+  CHECK(comes_to_lead(0));
+}
+
+TEST_CASE("durable nodes that all restart have a write that no follower had merged") {
+  Story story(/*is_durable=*/true);
+  story.hold(0, 1);
+  story.hold(0, 2);
+  story.begin(0, "a=new", Level::kDcQuorum);
+  story.deliver(0, 2);
+  REQUIRE(story.answers == Answers{"0 OK"});
+  REQUIRE(story.stores[2]->registers["a"].value != "new");
+  for (const NodeIndex node : {0, 1}) story.isolate(node);
+  for (const NodeIndex node : {0, 1, 2}) story.start(node, 2);
+  story.join(1, 2);
+  REQUIRE(story.comes_to_lead(1, 60'000));
+  CHECK(story.command(1, "a?") == "0 new");
+}
+
+TEST_CASE_FIXTURE(Story, "nodes without disks that all restart begin anew") {
+  for (const NodeIndex node : {0, 1, 2}) isolate(node);
+  for (const NodeIndex node : {0, 1, 2}) restart_empty(node);
+  heal();
+  REQUIRE(comes_to_lead(0));
+  CHECK(command(1, "a?") == "0 ");
+  CHECK(command(2, "a=new") == "0 OK");
+}
+
+}  // namespace
+}  // namespace dyno::consensus_test

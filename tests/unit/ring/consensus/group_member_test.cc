@@ -1,0 +1,150 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// What a durable member commits, undoes and says, as the test plays the others.
+#include "ring/consensus/group_member.h"
+
+#include <doctest/doctest.h>
+
+#include "tests/support/log_parts.h"
+#include "tests/support/model_record_disk.h"
+#include "tests/support/small_ring.h"
+
+namespace dyno::group_member_test {
+namespace {
+
+constexpr LinkId kLink = 7;
+
+// As the leader of term 2 it has written a key, and has restarted before anybody else had that.
+struct Restarted : LogParts {
+  Restarted() {
+    append_entry(log, 1);
+    append_entry(log, 2, "a=1@256;", /*is_own=*/true);
+    (void)store.apply_state(log.at(2)->frames);
+    KeptLog kept{{.election = {2, 0, false},
+                  .survival = disk.mark,
+                  .applied = 1,
+                  .last = 2,
+                  .history = log.history(),
+                  .is_whole = true,
+                  .has_lost = false},
+                 {log.at(2)}};
+    member = std::make_unique<GroupMember>(now, group, context, &kept, /*is_new=*/false);
+    advance();
+  }
+
+  void advance() {
+    member->advance(now, {.is_filled = true, .is_idle = true}, &committed);
+    SharedLogs::Summary summary;
+    member->summarize(&summary);
+    shared.publish(std::move(summary));
+  }
+  void grant() {
+    const auto ballot = take_one(outbox.to_nodes[1], MessageKind::kBallot).as<Ballot>();
+    member->handle_vote(now, 1, {ballot.term, ballot.is_trial, 2, true, false});
+    advance();
+  }
+  // Node 1 answers the last message.
+  void acknowledge(uint64_t stored) {
+    pass(Followers::kHeartbeatUs);
+    advance();
+    const Message last = take(outbox.to_nodes[1]).back();
+    const auto append = last.as<Append>();
+    member->handle_appended(now, 1, {append.term, append.sent_us, append.serial, true, stored});
+    advance();
+  }
+  void win() {
+    pass(Election::kPromiseUs);
+    advance();
+    grant();
+    grant();
+  }
+  [[nodiscard]] Receipt::Fate fate_of_export() const {
+    return shared.receipt_for(group.ranges).fate();
+  }
+
+  RegisterStore store{1};
+  AntiEntropy repair{topology, 0, {}, store, outbox};
+  SharedLogs shared{1, /*is_durable=*/false};
+  ModelRecordDisk disk;
+  const MemberContext context{links, store, repair, shared, &disk, 100, 1 << 20};
+  std::unique_ptr<GroupMember> member;
+  std::vector<SharedEntry> committed;
+};
+
+// Figure 8 of the paper on Raft: a member with an entry of term 3 could still replace it.
+TEST_CASE_FIXTURE(Restarted,
+                  "an entry of an earlier term is committed only with one of the leader's") {
+  win();
+  acknowledge(2);
+  CHECK((committed.empty() && member->serving() == nullptr));
+  CHECK(fate_of_export() == Receipt::Fate::kPending);
+  CHECK(shared.limit_watermark(1, 1000) == 0);
+  acknowledge(3);
+  CHECK((committed.size() == 1 && member->serving() != nullptr));
+  CHECK(fate_of_export() == Receipt::Fate::kConfirmed);
+}
+
+TEST_CASE_FIXTURE(Restarted, "an entry that another leader replaces is undone") {
+  member->handle_append(
+      now, kLink, 1,
+      {.term = 3, .before = 1, .before_term = 1, .commit = 2, .pieces = {{.term = 3}}});
+  advance();
+  CHECK((store.registers.empty() && committed.empty() && member->undone() == 1));
+  const auto answer = take_one(outbox.to_links[kLink], MessageKind::kAppended).as<Appended>();
+  CHECK((answer.is_accepted && answer.stored == 2 && !answer.is_whole));
+  CHECK(!read_logs(disk.records()).at(group.id).state.is_whole);
+}
+
+TEST_CASE_FIXTURE(
+    Restarted,
+    "it votes when the promise of its former process has ended, and the disk has the vote") {
+  const Ballot ballot{.term = 3, .last = 2, .last_term = 2};
+  member->handle_ballot(now, kLink, 1, ballot);
+  CHECK(!take_one(outbox.to_links[kLink], MessageKind::kVote).as<Vote>().is_granted);
+  pass(Election::kPromiseUs);
+  disk.synced = disk.end();
+  member->handle_ballot(now, kLink, 1, ballot);
+  advance();
+  CHECK(outbox.to_links[kLink].empty());
+  disk.synced = disk.end();
+  advance();
+  CHECK(take_one(outbox.to_links[kLink], MessageKind::kVote).as<Vote>().is_granted);
+}
+
+TEST_CASE_FIXTURE(Restarted, "a leader of an earlier term is told of the later one") {
+  member->handle_append(now, kLink, 1, {.term = 1, .before = 1, .before_term = 1});
+  const auto answer = take_one(outbox.to_links[kLink], MessageKind::kAppended).as<Appended>();
+  CHECK((!answer.is_accepted && answer.term == 2));
+}
+
+TEST_CASE_FIXTURE(Restarted, "a leader that hears from no majority steps down") {
+  win();
+  acknowledge(3);
+  const SharedTenure tenure = member->serving();
+  REQUIRE((tenure != nullptr && tenure->has_lease_at(now.mono_us)));
+  pass(4 * Election::kPromiseUs);
+  advance();
+  CHECK((member->serving() == nullptr && !tenure->is_leading()));
+}
+
+TEST_CASE_FIXTURE(Restarted, "keys do not expire past an entry that is not merged") {
+  const int64_t written_ms = now.unix_ms - 1000;
+  const EntryPiece piece{.term = 3, .stamp = first_stamp_of(written_ms), .frames = "b=1@512;"};
+  Append append{.term = 3,
+                .before = 2,
+                .before_term = 2,
+                .commit = 2,
+                .last = 3,
+                .unix_ms = now.unix_ms,
+                .pieces = {piece}};
+  member->handle_append(now, kLink, 1, append);
+  advance();
+  CHECK(member->expiry_limit_ms(now) < written_ms);
+  append.commit = 3;
+  member->handle_append(now, kLink, 1, append);
+  advance();
+  CHECK(member->expiry_limit_ms(now) > written_ms);
+}
+
+}  // namespace
+}  // namespace dyno::group_member_test

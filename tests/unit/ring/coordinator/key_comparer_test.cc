@@ -1,0 +1,54 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// What a pull asks, and which answers it merges.
+#include "ring/coordinator/key_comparer.h"
+
+#include <doctest/doctest.h>
+
+#include "tests/support/coordinator_parts.h"
+
+namespace dyno::key_comparer_test {
+namespace {
+
+struct Pulling : CoordinatorParts {
+  Pulling() {
+    store.registers["a"] = {400, "old"};
+    op.become_pull();
+    op.pull.source = 1;
+    op.asked_us = now.mono_us;
+    comparer.ask(op);
+    question = take_one(outbox.to_nodes[1], MessageKind::kCompare);
+  }
+
+  KeyComparer comparer{replicas, operations, store, outbox, counts};
+  Operation& op = add("a?");
+  Message question;
+  const CompareAnswer newer{{{500, 0, "a=new@500;"}}};
+};
+
+TEST_CASE_FIXTURE(Pulling, "it tells its source the versions here, and takes only its answer") {
+  CHECK(question.as<Compare>().keys.at(0).low == 400);
+  CHECK(comparer.asker_of(1, question.id) == &op);
+  CHECK(comparer.asker_of(2, question.id) == nullptr);
+  op.compare.has_asked_all = true;
+  CHECK(comparer.asker_of(1, question.id) == nullptr);
+}
+
+TEST_CASE_FIXTURE(Pulling, "a state that differs is merged, once its value is in memory") {
+  store.away = {"a"};
+  CHECK(comparer.merge(now, op, newer) == Handled::kNotYet);
+  store.away = {};
+  CHECK(comparer.merge(now, op, newer) == Handled::kDone);
+  CHECK(store.registers["a"].value == "new");
+  CHECK(counts.states_merged == 1);
+}
+
+TEST_CASE_FIXTURE(Pulling, "answers that are late, or lack keys, are of no use") {
+  CHECK(comparer.merge(now, op, {}) == Handled::kBroken);
+  now.mono_us += options.age.answer_max_us + 1;
+  CHECK(comparer.merge(now, op, newer) == Handled::kBroken);
+  CHECK(store.registers["a"].value == "old");
+}
+
+}  // namespace
+}  // namespace dyno::key_comparer_test
