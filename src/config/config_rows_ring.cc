@@ -381,7 +381,7 @@ void add_storage_rows(std::vector<ConfigRow>& rows, Config& config) {
         .change = ConfigChange::kLive,
         .number = bind(storage.salvage),
         .is_temporary = true,
-        .doc = "Accept data loss, as docs/operating/disk-failures.md describes: of values in "
+        .doc = "Accept data loss, as docs/operating/troubleshooting.md describes: of values in "
                "corrupt files, and at startup also of writes after corruption in the log, of "
                "writes that only down racks have, and of data removed by a flush that ran outside "
                "the ring. CONFIG REWRITE does not store it."},

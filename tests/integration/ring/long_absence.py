@@ -4,6 +4,21 @@
 removed meanwhile comes back with them.
 """
 
+# Known limits:
+# - If the other replicas all began empty, a stale node hands its data over, with the keys that were
+#   deleted while it was away. It judges by their start times, so one with a clock far behind makes
+#   it drop the only copy. So does a rack on an older disk, or RING FORGET.
+# - Its writes during a partition outlast later deletions and expiry on the other side, and its LSET
+#   restores a popped element. Its PERSIST or EXPIRE is lost if the old time passes first.
+# - What was written just before it left can return: after a pause also what waits in its sockets,
+#   and if another node was down, all since that one left. So can earlier increments of a counter
+#   that it kept incrementing.
+# - If it is forgotten again before all have seen its return, its tombstones can be purged too
+#   early. If a datacenter is given up twice, a node that was down in between can restore data.
+# - Where racks have different tokens, an empty node can copy deleted keys from a stale one that
+#   does not know it yet. Snapshots of different times can restore keys in a slot that a token
+#   divides; multiples of 262,144 divide none.
+
 import contextlib
 import shutil
 import time

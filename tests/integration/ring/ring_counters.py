@@ -2,6 +2,18 @@
 # SPDX-License-Identifier: Apache-2.0
 """Counters over the lives of many processes: they stay exact, and do not grow."""
 
+# Known limits:
+# - Increments that a partitioned process never replicated are lost if its successor has incremented
+#   the same counter. That needs a process that returns after all nodes have forgotten its
+#   successor, or a copied directory that ran in its place.
+# - A counter gains a subtotal for each process that increments it before reaching all replicas, and
+#   when it is reset and incremented without pause. Deleting it for a minute clears them.
+# - Counters can survive a quorum flush through a rack that has just returned, if the others
+#   restarted during its partition. Those that a partly replicated deletion leaves can lose their
+#   TTL.
+# - Deleting a key records the subtotals of all its counters, and tombstone GC visits them all. With
+#   over 250,000 counters and tombstones, a demanded repair copies the key even if it is equal.
+
 import shutil
 import unittest
 

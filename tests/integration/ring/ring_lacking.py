@@ -5,6 +5,12 @@
 Clients read at dc_one here, and so see what the rack of their node has.
 """
 
+# Known limits:
+# - The rack counts without the key if its node restarts first, or if a thread already lacks about
+#   100,000 keys of the writer. For WAIT it also counts while the writer is down, and just after a
+#   link returns. Only repair then delivers the key.
+# - KEYS, SCAN and DBSIZE do not wait for such a key.
+
 import contextlib
 import time
 import unittest

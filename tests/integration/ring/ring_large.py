@@ -4,6 +4,13 @@
 between replicas, not on its size.
 """
 
+# Known limits:
+# - After a restart, a large key under writes is copied up to three times from each replica. It
+#   arrives in parts, of which a read at dc_one can see some.
+# - Between datacenters, one collection is copied at about 256 KB per round trip.
+# - The copy of a long string that keeps changing restarts if sending the difference takes over 5 s.
+# - Each late write of another type visits all elements of the collection that won.
+
 import concurrent.futures
 import functools
 import random

@@ -7,6 +7,12 @@ reply is the same as if all values were in memory. Writes of other nodes are mer
 disk, and repair and the filling of an empty node read them.
 """
 
+# Known limits:
+# - If the values of one hash tag that a command changes do not fit in a replica's memory together,
+#   it applies the command key by key, and readers can see a part.
+# - A late flush loads the collections that were written both before and after it, for 1/256 of the
+#   tokens at a time.
+
 import concurrent.futures
 import os
 import random

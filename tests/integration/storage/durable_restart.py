@@ -3,6 +3,11 @@
 wait until all data is there, pipelines keep their order, and blocking commands and transactions
 work."""
 
+# Known limits:
+# - Keys that are read from disk count as changed, for BCAST and in rdb_changes_since_last_save.
+# - The node evicts while it reads, even under CLIENT PAUSE, and a shutdown waits until the current
+#   hash tag is read.
+
 import contextlib
 import os
 import pathlib

@@ -2,6 +2,11 @@
 # SPDX-License-Identifier: Apache-2.0
 """A durable node finds damage in its files, and mends it while memory still has the data."""
 
+# Known limits:
+# - During a rewrite, shutdown and the writes in flight wait, a large collection stays locked while
+#   it is copied, and memory can exceed maxmemory by tens of megabytes.
+# - Logs and the manifest are read through the page cache, which can hide damage.
+
 import contextlib
 import glob
 import os

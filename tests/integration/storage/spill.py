@@ -7,6 +7,13 @@ Commands whose values are on disk wait for them, in order; memory stays within m
 that asks for an unreadable value gets an error; and nothing on disk outlives the process.
 """
 
+# Known limits:
+# - The mover samples about a million keys at once. Among ten million small values, it can miss the
+#   only large one for seconds, while writes get OOM.
+# - Lowering maxmemory at run time shrinks the buffers of durable mode, but not those of spill mode
+#   or of pages.
+# - While the disk hangs, a read that triggers an eviction waits for it, unless fsync is everysec.
+
 import contextlib
 import glob
 import os

@@ -267,7 +267,7 @@ TEST_CASE("counts that the bytes cannot hold are refused") {
   CHECK(compare.keys.empty());
 }
 
-// `size` follows from the fields in docs/internals/peer-protocol.md.
+// `size` follows from the fields in protocol/*_messages.h.
 template <class Body>
 void check_body(Body body, size_t size) {
   const std::string bytes = body_bytes(body);
