@@ -9,8 +9,8 @@
 #include "engine/types/hash.h"
 #include "engine/types/rdb_load.h"
 #include "engine/types/rdb_save.h"
-#include "engine/types/rdb_stream.h"
-#include "engine/types/stream.h"
+#include "engine/types/stream/rdb_stream.h"
+#include "engine/types/stream/stream.h"
 
 namespace dyno {
 namespace {

@@ -80,7 +80,7 @@ enum class EffectKind : uint8_t {
   kListSet,    // After: element replaced the one at `position`.
   kListErase,  // Before: the `count` elements from `position` on.
 
-  // --- Streams. element = the name of a part (types/stream_part.h). All are recorded after the
+  // --- Streams. element = the name of a part (types/stream/stream_part.h). All are recorded after the
   // change, or while the part is being removed.
   // value: the part's, which creates the key if it is missing. is_new, for a group's position: the
   // group begins anew there. Otherwise it has been given all entries up to that ID.

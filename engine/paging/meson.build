@@ -2,5 +2,5 @@ engine_sources += files(
   'draws.cc',
   'page_elements.cc',
   'pager.cc',
-  'pager_sweep.cc', 'stream_pages.cc',
+  'pager_sweep.cc',
 )

@@ -10,13 +10,13 @@
 #include <utility>
 #include <vector>
 
-#include "engine/paging/stream_pages.h"
 #include "engine/types/hash_fields.h"
 #include "engine/types/list_nodes.h"
 #include "engine/types/paged_zset.h"
 #include "engine/types/reach.h"
 #include "engine/types/set_members.h"
-#include "engine/types/stream.h"
+#include "engine/types/stream/stream.h"
+#include "engine/types/stream/stream_pages.h"
 #include "protocol/check.h"
 
 namespace dyno {

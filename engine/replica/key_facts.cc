@@ -11,7 +11,7 @@
 #include "engine/replica/replica_sketch.h"
 #include "engine/types/list.h"
 #include "engine/types/set.h"
-#include "engine/types/stream_data.h"
+#include "engine/types/stream/stream_data.h"
 #include "engine/types/string.h"
 #include "engine/types/zset.h"
 #include "protocol/check.h"

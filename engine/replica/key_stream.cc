@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // The parts of KeyState, KeyMerge and KeyFacts that concern streams. For all three, a part of a
-// stream (types/stream_part.h) is an element like a field of a hash: the later of writing and
+// stream (types/stream/stream_part.h) is an element like a field of a hash: the later of writing and
 // removing it wins, and a removal leaves a tombstone.
 #include <algorithm>
 #include <array>
@@ -12,8 +12,8 @@
 #include "engine/replica/key_facts.h"
 #include "engine/replica/key_merge.h"
 #include "engine/replica/key_state.h"
-#include "engine/replica/stream_merge.h"
-#include "engine/types/stream.h"
+#include "engine/types/stream/stream.h"
+#include "engine/types/stream/stream_merge.h"
 
 namespace dyno {
 

@@ -10,9 +10,9 @@
 #include "engine/keyspace/value.h"
 #include "engine/replica/key_state.h"
 #include "engine/replica/record/element_stamps.h"
-#include "engine/replica/record/stream_record.h"
 #include "engine/replica/replica_sketch.h"
 #include "engine/types/element_walk.h"
+#include "engine/types/stream/stream_record.h"
 #include "engine/types/string.h"
 #include "protocol/check.h"
 

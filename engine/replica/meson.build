@@ -27,8 +27,6 @@ engine_sources += files(
   'replica_sketch.cc',
   'slot_drop.cc',
   'slot_walk.cc',
-  'stream_merge.cc',
-  'stream_write.cc',
   'tombstone_digest.cc',
   'waiting_frames.cc',
 )

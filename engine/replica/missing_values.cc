@@ -11,7 +11,7 @@
 #include "engine/replica/key_export.h"
 #include "engine/replica/key_state.h"
 #include "engine/replica/record/gone_items.h"
-#include "engine/replica/record/stream_record.h"
+#include "engine/types/stream/stream_record.h"
 
 namespace dyno {
 namespace {

@@ -15,9 +15,9 @@
 #include "engine/replica/key_state.h"
 #include "engine/replica/merge.h"
 #include "engine/replica/record/inline_counter.h"
-#include "engine/replica/stream_write.h"
 #include "engine/types/element_walk.h"
-#include "engine/types/stream.h"
+#include "engine/types/stream/stream.h"
+#include "engine/types/stream/stream_write.h"
 
 namespace dyno {
 namespace {

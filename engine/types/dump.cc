@@ -20,7 +20,7 @@
 #include "engine/types/rdb_load.h"
 #include "engine/types/rdb_save.h"
 #include "engine/types/set.h"
-#include "engine/types/stream.h"
+#include "engine/types/stream/stream.h"
 #include "engine/types/string.h"
 #include "engine/types/zset.h"
 #include "protocol/words.h"

@@ -11,7 +11,7 @@
 #include "engine/keyspace/name_hash.h"
 #include "engine/types/lzf.h"
 #include "engine/types/rdb_blob.h"
-#include "engine/types/rdb_stream.h"
+#include "engine/types/stream/rdb_stream.h"
 #include "protocol/number.h"
 
 namespace dyno {

@@ -35,7 +35,7 @@
 #include <vector>
 
 #include "engine/keyspace/entry.h"
-#include "engine/types/stream_data.h"
+#include "engine/types/stream/stream_data.h"
 
 namespace dyno {
 

@@ -8,7 +8,7 @@
 #include "engine/types/list_nodes.h"
 #include "engine/types/paged_zset.h"
 #include "engine/types/set_members.h"
-#include "engine/types/stream_part.h"
+#include "engine/types/stream/stream_part.h"
 #include "protocol/check.h"
 
 namespace dyno {

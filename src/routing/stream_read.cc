@@ -4,7 +4,7 @@
 #include <algorithm>
 #include <optional>
 
-#include "engine/commands/stream_arguments.h"
+#include "engine/types/stream/stream_arguments.h"
 #include "protocol/check.h"
 #include "protocol/words.h"
 #include "src/peers/request_text.h"

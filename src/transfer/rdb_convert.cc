@@ -6,7 +6,7 @@
 #include "engine/types/dump.h"
 #include "engine/types/rdb_load.h"
 #include "engine/types/rdb_save.h"
-#include "engine/types/rdb_stream.h"
+#include "engine/types/stream/rdb_stream.h"
 #include "src/transfer/rdb_reader.h"
 
 namespace dyno {

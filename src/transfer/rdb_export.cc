@@ -10,7 +10,7 @@
 #include "engine/types/crc64.h"
 #include "engine/types/dump.h"
 #include "engine/types/rdb_save.h"
-#include "engine/types/rdb_stream.h"
+#include "engine/types/stream/rdb_stream.h"
 #include "src/peers/request_text.h"
 #include "src/transfer/node_requests.h"
 #include "src/transfer/rdb_convert.h"

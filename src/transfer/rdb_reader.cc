@@ -8,7 +8,7 @@
 #include "engine/types/crc64.h"
 #include "engine/types/dump.h"
 #include "engine/types/rdb_load.h"
-#include "engine/types/rdb_stream.h"
+#include "engine/types/stream/rdb_stream.h"
 #include "protocol/number.h"
 #include "protocol/quote.h"
 
@@ -262,7 +262,7 @@ void RdbReader::skip_scored_members(bool is_binary) {
   });
 }
 
-// engine/types/rdb_stream.h has the grammar.
+// engine/types/stream/rdb_stream.h has the grammar.
 void RdbReader::skip_stream(uint8_t type) {
   repeat([this] { skip_string(), skip_string(); });
   skip_lengths(type >= kRdbStreamCounted ? 8 : 3);

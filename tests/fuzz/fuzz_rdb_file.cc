@@ -8,7 +8,7 @@
 
 #include "engine/base/held_deadline.h"
 #include "engine/types/rdb_load.h"
-#include "engine/types/rdb_stream.h"
+#include "engine/types/stream/rdb_stream.h"
 #include "src/transfer/rdb_convert.h"
 #include "src/transfer/rdb_reader.h"
 #include "tests/support/piecewise_source.h"

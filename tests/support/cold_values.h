@@ -25,7 +25,7 @@
 #include "engine/replica/replica.h"
 #include "engine/types/hash.h"
 #include "engine/types/rdb_save.h"
-#include "engine/types/stream.h"
+#include "engine/types/stream/stream.h"
 #include "protocol/check.h"
 #include "tests/support/engine_client.h"
 #include "tests/support/map_page_disk.h"

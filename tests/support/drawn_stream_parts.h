@@ -9,8 +9,8 @@
 #include <string_view>
 #include <vector>
 
-#include "engine/replica/delta/rack_position.h"
-#include "engine/types/stream_part.h"
+#include "engine/types/stream/rack_position.h"
+#include "engine/types/stream/stream_part.h"
 
 namespace dyno {
 

@@ -32,7 +32,7 @@
 //   kind 17 type            type:u8
 //   kind 18 other type      -
 //   kind 19 flush           -                   the delta's key names tokens (flush_map.h)
-//   kind 20 part            prev element:bytes value:bytes      of a stream (types/stream_part.h)
+//   kind 20 part            prev element:bytes value:bytes      of a stream (types/stream/stream_part.h)
 //   kind 21 part gone       element:bytes
 //   prev     := 0:u8 | 1:u8 age:svarint         none, or the delta's stamp minus the previous one
 //   sum      := actor:u32 generation:u64 whole:i128 part:long_double       the fact's stamp is the

@@ -10,8 +10,8 @@
 #include "engine/replica/delta/delta.h"
 #include "engine/replica/delta/delta_kinds.h"
 #include "engine/replica/delta/flush_map.h"
-#include "engine/replica/delta/rack_position.h"
 #include "engine/types/raised_registers.h"
+#include "engine/types/stream/rack_position.h"
 #include "protocol/extended.h"
 
 namespace dyno {

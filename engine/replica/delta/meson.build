@@ -7,7 +7,5 @@ engine_sources += files(
   'flush_map.cc',
   'fold_slices.cc',
   'frame_cut.cc',
-  'rack_position.cc',
   'stamp.cc',
-  'stamp_set.cc',
 )

@@ -9,7 +9,6 @@ engine_sources += files(
   'few_stamps.cc',
   'gone_elements.cc',
   'gone_items.cc',
-  'group_record.cc',
   'inline_counter.cc',
   'inline_record.cc',
   'item_ids.cc',
@@ -20,5 +19,4 @@ engine_sources += files(
   'shelved_deadlines.cc',
   'slot_digest.cc',
   'stamp_map.cc',
-  'stream_record.cc',
 )

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // The log of a stream holds what an ordered map would.
-#include "engine/types/id_log.h"
+#include "engine/types/stream/id_log.h"
 
 #include <doctest/doctest.h>
 

@@ -1,0 +1,260 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Streams: a log of entries by ID, and groups of consumers that read it. stream_data.h has the
+// layout.
+//
+// Concurrent writers on replicas: for each part, the later of writing and removing it wins. So a
+// trim removes only the entries that its node had. types/stream/stream_merge.h has the rest.
+#include "engine/types/stream/stream.h"
+
+#include <algorithm>
+#include <string>
+#include <utility>
+
+#include "engine/base/stats.h"
+#include "engine/execution/blocking.h"
+#include "engine/keyspace/value.h"
+#include "engine/types/stream/stream_part.h"
+#include "protocol/check.h"
+
+namespace dyno {
+namespace {
+
+using PartKind = StreamPart::Kind;
+
+constexpr KeyEvent kConsumerCreated{"xgroup-createconsumer", kStreamEvent};
+
+Entry* make_entry(int db, std::string_view name, bool has_deadline, StreamData* data) {
+  Entry* entry =
+      Entry::make(Type::kStream, Encoding::kLarge, db, name, has_deadline, sizeof(StreamData*));
+  entry->set_large(data);
+  return entry;
+}
+
+size_t length(const Entry* entry) {
+  return stream_of(entry).entries().size();
+}
+
+size_t value_bytes(const Entry*) {
+  return sizeof(StreamData*);
+}
+
+void destroy(Entry* entry) {
+  delete &stream_of(entry);
+}
+
+bool destroy_some(Entry* entry, size_t budget) {
+  if (!stream_of(entry).destroy_some(budget)) return false;
+  destroy(entry);
+  return true;
+}
+
+Entry* copy(const Entry* entry, int db, std::string_view name) {
+  Entry* copied = make_entry(db, name, entry->has_deadline(), new StreamData(stream_of(entry)));
+  if (entry->has_deadline()) copied->set_deadline(entry->deadline());
+  return copied;
+}
+
+std::string_view encoding_name(const Entry*) {
+  return "stream";
+}
+
+size_t memory_bytes(const Entry* entry, size_t /*samples*/) {
+  return memory::usable_bytes(entry) + stream_of(entry).memory_bytes();
+}
+
+uint64_t compact(Entry* entry, uint64_t cursor) {
+  return stream_of(entry).entries_to_move().leave_thin_spans(cursor, kCompactedAtOnce);
+}
+
+void record_whole(Key& key) {
+  for_each_effect(stream_of(key.entry()), [&](const Effect& effect) { key.record(effect); });
+  if (key.entry()->has_deadline()) {
+    key.record(EffectKind::kDeadline, {}, {}, key.entry()->deadline());
+  }
+}
+
+}  // namespace
+
+const ValueOps kStreamOps = {
+    length,        value_bytes,  destroy,      destroy_some,         copy,
+    encoding_name, memory_bytes, record_whole, /*prefetch=*/nullptr, compact,
+};
+
+void for_each_effect(StreamData& data, const std::function<void(const Effect&)>& visit) {
+  const auto put = [&](const StreamPart& part, const auto& value) {
+    const std::string name = part.name();
+    const std::string bytes = part_value(value);
+    visit({.kind = EffectKind::kStreamPart, .element = name, .value = bytes, .is_new = true});
+    return true;
+  };
+  data.entries().for_each({}, [&](const IdLog::Item& entry) {
+    return put({.kind = PartKind::kEntry, .id = entry.id}, entry);
+  });
+  put({}, data.head);
+  for (auto& [name, group] : data.groups()) {
+    group.position = group.position_before_late();
+    group.late.clear();
+    group.is_implied = false;
+    put({PartKind::kPosition, name}, group.position);
+    for (const auto& [consumer_name, consumer] : group.consumers()) {
+      group.find_consumer(consumer_name)->is_implied = false;
+      put({PartKind::kConsumer, name, consumer_name}, consumer);
+    }
+    for (const auto& [id, entry] : group.pending()) put({PartKind::kPending, name, {}, id}, entry);
+  }
+}
+
+bool may_create_stream(Context& context) {
+  const std::string refusal = context.records() ? context.effects->stream_refusal() : "";
+  if (!refusal.empty()) context.error(refusal);
+  return refusal.empty();
+}
+
+template <class Value>
+void Stream::record(const StreamPart& part, const Value& value) {
+  if (key_.records()) key_.record(EffectKind::kStreamPart, part.name(), part_value(value));
+}
+
+void Stream::record_erase(const StreamPart& part) {
+  if (key_.records()) key_.record(EffectKind::kStreamPartErase, part.name());
+}
+
+void Stream::put(StreamData&& whole) {
+  key_.put(make_entry(key_.db(), key_.name(), false, new StreamData(std::move(whole))));
+}
+
+void Stream::assign(StreamData&& whole) {
+  put(std::move(whole));
+  if (key_.records()) record_whole(key_);
+}
+
+// --- Entries ------------------------------------------------------------------------------------
+
+void Stream::add(StreamId id, Args fields) {
+  static thread_local FieldsBuilder builder;
+  for (size_t i = 0; i < fields.size(); i += 2) builder.add(fields[i], fields[i + 1]);
+  data().put(builder.item(id));
+  record({.kind = PartKind::kEntry, .id = id}, builder.item(id));
+  builder.clear();
+  const StreamHead& head = data().head;
+  set_head({id, one_more(head.entries_added), head.max_deleted_id});
+}
+
+bool Stream::erase(StreamId id) {
+  if (!data().erase(id)) return false;
+  const StreamHead& head = data().head;
+  set_head({head.last_id, head.entries_added, std::max(head.max_deleted_id, id)});
+  record_erase({.kind = PartKind::kEntry, .id = id});
+  return true;
+}
+
+uint64_t Stream::trim(const TrimRule& rule) {
+  const TrimPlan plan = data().plan_trim(rule);
+  DYNO_CHECK(!plan.lacking);
+  if (plan.count == 0) return 0;
+  data().erase_through(plan.last);
+  if (key_.records()) {
+    // A replica's last ID may be known only from the entries that go.
+    record({}, data().head);
+    key_.record(EffectKind::kStreamTrim,
+                StreamPart{.kind = PartKind::kEntry, .id = plan.last}.name());
+  }
+  return plan.count;
+}
+
+void Stream::set_head(const StreamHead& head) {
+  data().head = head;
+  record({}, head);
+}
+
+// --- Groups -------------------------------------------------------------------------------------
+
+void Stream::record_position(StreamGroup& group, const GroupPosition& position, bool is_new) {
+  group.is_implied = false;
+  if (!key_.records()) return;
+  const std::string name = StreamPart{PartKind::kPosition, group.name}.name();
+  const std::string value = part_value(position);
+  key_.record({.kind = EffectKind::kStreamPart, .element = name, .value = value, .is_new = is_new});
+}
+
+void Stream::set_position(StreamGroup& group, const GroupPosition& position) {
+  group.position = position;
+  group.late.clear();
+  record({}, data().head);
+  record_position(group, position, /*is_new=*/true);
+}
+
+void Stream::advance(StreamGroup& group, StreamId through, const GroupPosition& position) {
+  group.position = position;
+  if (!group.late.empty()) group.late.erase(group.late.begin(), group.late.upper_bound(through));
+  record_position(group, {through, position.entries_read}, /*is_new=*/false);
+}
+
+void Stream::erase_group(StreamGroup& group) {
+  if (key_.records()) {
+    // On a replica the group may be all that is left of the stream.
+    record({}, data().head);
+    for (const auto& [id, _] : group.pending())
+      record_erase({PartKind::kPending, group.name, {}, id});
+    for (const auto& [name, _] : group.consumers()) {
+      record_erase({PartKind::kConsumer, group.name, name});
+    }
+    record_erase({PartKind::kPosition, group.name});
+  }
+  data().erase_group(group);
+}
+
+void Stream::record_consumer(const StreamGroup& group, StreamConsumer& consumer) {
+  consumer.is_implied = false;
+  record({PartKind::kConsumer, group.name, consumer.name}, consumer);
+}
+
+StreamConsumer& Stream::see_consumer(StreamGroup& group, std::string_view name) {
+  const int64_t now_ms = key_.context().now_ms;
+  if (StreamConsumer* known = group.find_consumer(name)) {
+    known->seen_ms = now_ms;
+    return *known;
+  }
+  StreamConsumer& consumer = group.add_consumer(name, now_ms);
+  record_consumer(group, consumer);
+  key_.tell(kConsumerCreated);
+  return consumer;
+}
+
+void Stream::note_active(const StreamGroup& group, StreamConsumer& consumer) {
+  constexpr int64_t kMsPerSecond = 1000;
+  const int64_t now_ms = key_.context().now_ms;
+  const int64_t before_ms = std::exchange(consumer.active_ms, now_ms);
+  if (before_ms / kMsPerSecond != now_ms / kMsPerSecond) record_consumer(group, consumer);
+}
+
+void Stream::erase_consumer(StreamGroup& group, StreamConsumer& consumer) {
+  if (group.is_implied) record_position(group, group.position, /*is_new=*/false);
+  while (!consumer.pending.empty()) erase_pending(group, *consumer.pending.begin());
+  record_erase({PartKind::kConsumer, group.name, consumer.name});
+  group.erase_consumer(consumer);
+}
+
+void Stream::put_pending(StreamGroup& group, StreamId id, const PendingEntry& entry) {
+  StreamConsumer* const former = group.put_pending(id, entry);
+  if (former != nullptr && former->is_implied) record_consumer(group, *former);
+  record({PartKind::kPending, group.name, {}, id}, entry);
+}
+
+bool Stream::erase_pending(StreamGroup& group, StreamId id) {
+  StreamConsumer* const former = group.erase_pending(id);
+  if (former == nullptr) return false;
+  if (former->is_implied) record_consumer(group, *former);
+  record_erase({PartKind::kPending, group.name, {}, id});
+  return true;
+}
+
+void Stream::changed_groups(bool wakes) {
+  stats().changes.add();
+  Keyspace& keyspace = key_.context().keyspace;
+  if (keyspace.has_cold_keys()) keyspace.end_copy(key_.slot(), key_.word());
+  if (wakes && key_.slot().side != nullptr) key_.slot().side->changed(key_.db(), key_.name());
+}
+
+}  // namespace dyno

@@ -1,0 +1,85 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// A key as a stream. Commands change streams only through these mutators, which record the changes
+// as parts (stream_part.h). Unlike other collections, a stream exists even without entries.
+//
+// The key is missing or a stream. Guarded by the lock of the key's slot.
+#pragma once
+
+#include <functional>
+#include <string_view>
+
+#include "engine/execution/context.h"
+#include "engine/types/stream/stream_data.h"
+
+namespace dyno {
+
+struct StreamPart;
+
+[[nodiscard]] inline StreamData& stream_of(const Entry* entry) {
+  return *entry->large<StreamData>();
+}
+
+// Calls visit() with the effects that build the stream from nothing, without their key. Groups lose
+// their late entries: see StreamGroup::position_before_late().
+void for_each_effect(StreamData& data, const std::function<void(const Effect&)>& visit);
+
+// False, after an error has been answered, if this node may not create streams.
+[[nodiscard]] bool may_create_stream(Context& context);
+
+class Stream {
+ public:
+  explicit Stream(Key& key) : key_(key) {}
+
+  // REQUIRES, for all but the next two: the key exists.
+  [[nodiscard]] StreamData& data() const { return stream_of(key_.entry()); }
+
+  // REQUIRES, for both: the key is missing. After create() the caller adds an entry or a group.
+  void create() { put({}); }
+  void assign(StreamData&& whole);
+
+  // --- Entries ---
+
+  // REQUIRES: the ID is above the last. `fields` are names and values in turn.
+  void add(StreamId id, Args fields);
+  // Returns whether the entry existed.
+  bool erase(StreamId id);
+  // Returns how many entries went.
+  uint64_t trim(const TrimRule& rule);
+  void set_head(const StreamHead& head);
+
+  // --- Groups ---
+
+  // The group goes on behind this position, whatever it has read so far.
+  void set_position(StreamGroup& group, const GroupPosition& position);
+  // It has been given all entries up to `through`, and is now at `position`.
+  void advance(StreamGroup& group, StreamId through, const GroupPosition& position);
+  void erase_group(StreamGroup& group);
+
+  // The consumer, which is created if it is new, has asked for entries. That alone is not recorded:
+  // an idle poll must not write.
+  StreamConsumer& see_consumer(StreamGroup& group, std::string_view name);
+  // It has got some. That is recorded once a second.
+  void note_active(const StreamGroup& group, StreamConsumer& consumer);
+  void erase_consumer(StreamGroup& group, StreamConsumer& consumer);
+
+  void put_pending(StreamGroup& group, StreamId id, const PendingEntry& entry);
+  // Returns whether the entry was pending.
+  bool erase_pending(StreamGroup& group, StreamId id);
+
+  // In place of Key::changed() when only groups have changed: as in Redis, that does not concern
+  // clients that watch or track the key. With `wakes`, waiting clients are looked at.
+  void changed_groups(bool wakes = false);
+
+ private:
+  void put(StreamData&& whole);
+  template <class Value>
+  void record(const StreamPart& part, const Value& value);
+  void record_erase(const StreamPart& part);
+  void record_position(StreamGroup& group, const GroupPosition& position, bool is_new);
+  void record_consumer(const StreamGroup& group, StreamConsumer& consumer);
+
+  Key& key_;
+};
+
+}  // namespace dyno
