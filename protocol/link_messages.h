@@ -39,6 +39,10 @@ enum Feature : uint64_t {
   kHasFurtherDatabases = 1 << 25,    // Has had keys there, or has learnt that all nodes know them.
 
   kKeepsLogs = uint64_t{1} << 32,  // Exchanges the messages of log_messages.h.
+
+  // As for streams, these and the eleven bits above each are for the types from number 8 on.
+  kKnowsFirstAddedType = uint64_t{1} << 40,
+  kHasFirstAddedType = uint64_t{1} << 52,
 };
 
 // The dialer's first message on a link. The acceptor answers with the same struct as a kWelcome, or

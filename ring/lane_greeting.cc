@@ -116,7 +116,7 @@ Hello Lane::own_hello(uint16_t lane, uint64_t next) const {
   hello.lanes = identity_.lanes;
   hello.topology = topology_.fingerprint();
   hello.features = kRelays | kSumsRanges | kRestores | kTellsAddresses | kDropsOld | kTellsDamage;
-  hello.features |= store_.may_have_streams() ? kKnowsStreams | kHasStreams : kKnowsStreams;
+  hello.features |= store_.type_features();
   hello.features |= kHasPrimaries | kLocksKeys | kTellsFigures;
   hello.features |= kChangesMembers | kTakesSparseLinks | kReusesNumbers | kKeepsLogs;
   hello.features |= kKnowsFurtherDatabases;

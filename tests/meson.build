@@ -52,6 +52,7 @@ without_replication = static_library(
 
 runner = find_program('run')
 
+subdir('toy')
 subdir('unit')
 subdir('linearizability')
 subdir('simulator')

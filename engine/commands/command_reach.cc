@@ -12,10 +12,10 @@
 #include "engine/commands/set_source.h"
 #include "engine/commands/zset_query.h"
 #include "engine/paging/draws.h"
+#include "engine/types/data_type.h"
 #include "engine/types/element_scan.h"
 #include "engine/types/hash.h"
 #include "engine/types/paged_zset.h"
-#include "engine/types/stream/stream_reach.h"
 #include "protocol/contains.h"
 #include "protocol/number.h"
 #include "protocol/words.h"
@@ -54,7 +54,7 @@ bool may_read(const CommandSpec& spec, Type type) {
     case CommandGroup::kStream:
       return type == Type::kStream;
     default:
-      return true;
+      return type_of_group(spec.group) == nullptr || spec.group == command_group(type);
   }
 }
 
@@ -377,7 +377,9 @@ void add_command(const CommandKey& key, Reach* reach) {
   // The commands of a script come here one by one.
   if ((key.spec.flags & kRunsScript) != 0) return;
   if (!may_read(key.spec, reach->entry()->type())) return;
-  if (key.spec.group == CommandGroup::kStream) return add_stream_command(key, reach);
+  if (key.spec.group == CommandGroup::kStream || type_of_group(key.spec.group) != nullptr) {
+    return paging_of(reach->entry()).add_command(key, reach);
+  }
   const auto rule = kRules.find(key.spec.name);
   rule == kRules.end() ? reach->add_all() : rule->second(key, reach);
 }

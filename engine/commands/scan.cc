@@ -22,6 +22,7 @@
 #include "engine/keyspace/reclaimer.h"
 #include "engine/keyspace/shown_keys.h"
 #include "engine/keyspace/slot_draw.h"
+#include "engine/types/data_type.h"
 #include "engine/types/scan_cursor.h"
 #include "protocol/glob.h"
 #include "protocol/number.h"
@@ -110,8 +111,8 @@ struct ScanOptions {
 };
 
 std::optional<Type> read_type(std::string_view name) {
-  for (const Type type : kEntryTypes) {
-    if (is_word(name, type_name(type))) return type;
+  for (const DataType* type : all_types()) {
+    if (is_word(name, type->name)) return type->type;
   }
   return std::nullopt;
 }

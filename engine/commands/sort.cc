@@ -324,7 +324,7 @@ void sort_with(Context& c, bool may_store) {
   Options options;
   if (!read_options(c, may_store, &options)) return;
   Key key(c, c.args[1], Key::Use::kRead);
-  if (key.exists() && (key.is(Type::kString) || key.is(Type::kHash) || key.is(Type::kStream))) {
+  if (key.exists() && (key.is(Type::kString) || key.is(Type::kHash) || has_parts(key.type()))) {
     return c.error(errors::kWrongType);
   }
   if (options.keeps_order && key.is(Type::kSet) && (options.has_destination || c.in_script)) {

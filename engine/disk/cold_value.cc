@@ -5,12 +5,13 @@
 #include <optional>
 
 #include "engine/keyspace/value.h"
+#include "engine/types/data_type.h"
 #include "engine/types/dump.h"
 #include "engine/types/hash.h"
+#include "engine/types/paging_ops.h"
 #include "engine/types/rdb_load.h"
+#include "engine/types/rdb_ops.h"
 #include "engine/types/rdb_save.h"
-#include "engine/types/stream/rdb_stream.h"
-#include "engine/types/stream/stream.h"
 
 namespace dyno {
 namespace {
@@ -26,11 +27,17 @@ constexpr size_t kCopiedBytesMax = size_t{1} << 20;
 constexpr size_t kCopiedElementsMax = 4096;
 constexpr size_t kColdSamples = 5;
 
-// Only entries are paged, and only plain groups can be saved.
-DiskForm form_of_short(const StreamData& stream, size_t memory_bytes) {
-  if (stream.entries().memory_bytes() > kCopiedBytesMax) return DiskForm::kPages;
-  return memory_bytes <= 2 * kCopiedBytesMax && stream.is_plain() ? DiskForm::kWhole
-                                                                  : DiskForm::kNone;
+DiskForm form_of_parts(const Entry* entry, size_t memory_bytes) {
+  const DataType& type = data_type(entry->type());
+  const PagingOps* paging = type.paging;
+  if (paging == nullptr)
+    return memory_bytes <= kCopiedBytesMax ? DiskForm::kWhole : DiskForm::kNone;
+  if (type.values->length(entry) > kCopiedElementsMax ||
+      paging->pageable_bytes(entry) > kCopiedBytesMax) {
+    return DiskForm::kPages;
+  }
+  const bool is_short = memory_bytes <= 2 * kCopiedBytesMax;
+  return is_short && paging->can_leave_whole(entry) ? DiskForm::kWhole : DiskForm::kNone;
 }
 
 bool restore_as_it_lies(Key& key, std::string_view bytes) {
@@ -71,13 +78,13 @@ DiskForm disk_form(const Entry* entry, size_t* memory_bytes, Scrutiny scrutiny) 
     *memory_bytes = bytes;
     if (bytes < kWorthBytes) return DiskForm::kNone;
     if (bytes <= kCopiedBytesMax) return DiskForm::kWhole;
-    const bool has_parts = entry->type() == Type::kString && bytes <= kColdBytesMax;
-    return has_parts ? DiskForm::kParts : DiskForm::kNone;
+    const bool is_divisible = entry->type() == Type::kString && bytes <= kColdBytesMax;
+    return is_divisible ? DiskForm::kParts : DiskForm::kNone;
   }
   const size_t length = ops.length(entry);
   *memory_bytes = ops.memory_bytes(entry, kColdSamples);
+  if (has_parts(entry->type())) return form_of_parts(entry, *memory_bytes);
   if (length > kCopiedElementsMax) return DiskForm::kPages;
-  if (entry->type() == Type::kStream) return form_of_short(stream_of(entry), *memory_bytes);
   // One long element may mislead the estimate, and the pager would bring a small value back.
   if (scrutiny == Scrutiny::kExact || *memory_bytes > kCopiedBytesMax) {
     *memory_bytes = ops.memory_bytes(entry, /*samples=*/0);
@@ -91,8 +98,9 @@ bool save_cold_value(Key& key, std::string* out) {
   if (disk_form(entry, &unused) != DiskForm::kWhole) return false;
   if (entry->encoding() == Encoding::kLarge) {
     out->push_back(kAsObject);
-    if (key.is(Type::kStream)) {
-      save_rdb_stream(stream_of(entry), kRdbStreamActive, out);
+    const RdbOps* rdb = data_type(key.type()).rdb;
+    if (rdb != nullptr && rdb->save_exactly != nullptr) {
+      rdb->save_exactly(entry, out);
     } else {
       (void)save_rdb_value(key, out);
     }

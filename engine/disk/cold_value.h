@@ -51,11 +51,8 @@ enum class Scrutiny : uint8_t { kExact, kGlance };
 
 // A value that was built without locking any slot of the node, and does not belong to a key yet.
 struct LooseValue {
-  struct Delete {
-    void operator()(Entry* owned) const { destroy_entry(owned); }
-  };
-  std::unique_ptr<Entry, Delete> entry;  // With the name of its key.
-  Digest state;                          // Of the key's replicated state, if it has any.
+  OwnedEntry entry;  // With the name of its key.
+  Digest state;      // Of the key's replicated state, if it has any.
 };
 
 // The same with a complete value, in a time that does not depend on its size. A refused value stays

@@ -63,6 +63,7 @@ enum class CommandGroup : uint8_t {
   kServer,
   kStream,
 };
+// Not for the groups of added types (types/data_type.h).
 [[nodiscard]] std::string_view group_name(CommandGroup group);
 
 // Keys at first, first + step, ... last; last may be negative, counted from the end (-1: the last

@@ -204,6 +204,7 @@ void Key::set_deadline(int64_t at_ms) {
 void Key::record(Effect effect) {
   effect.db = db_;
   effect.key = name_;
+  if (effect.kind >= EffectKind::kPart) effect.type = type();
   context_.effects->record(effect);
 }
 

@@ -30,7 +30,7 @@ enum KeyEventClass : uint32_t {
   kExpiredEvent = 1u << 6,
   kEvictedEvent = 1u << 7,
   kStreamEvent = 1u << 8,
-  kModuleEvent = 1u << 9,  // Never happens.
+  kModuleEvent = 1u << 9,  // Of types that Redis has in modules.
   kNewEvent = 1u << 10,
   kByKey = 1u << 11,
   kByEvent = 1u << 12,

@@ -19,6 +19,7 @@
 #include <string_view>
 
 #include "engine/base/amount.h"
+#include "engine/keyspace/entry.h"
 
 namespace dyno {
 
@@ -80,13 +81,11 @@ enum class EffectKind : uint8_t {
   kListSet,    // After: element replaced the one at `position`.
   kListErase,  // Before: the `count` elements from `position` on.
 
-  // --- Streams. element = the name of a part (types/stream/stream_part.h). All are recorded after the
-  // change, or while the part is being removed.
-  // value: the part's, which creates the key if it is missing. is_new, for a group's position: the
-  // group begins anew there. Otherwise it has been given all entries up to that ID.
-  kStreamPart,
-  kStreamPartErase,
-  kStreamTrim,  // That entry and all before it are removed.
+  // --- Streams and later types (replica/part_ops.h). They are recorded while the key exists, and
+  // only its type reads them: it says what their fields mean.
+  kPart,
+  kPartErase,
+  kPartTrim,  // Many parts are removed.
 };
 
 struct Effect {
@@ -105,6 +104,7 @@ struct Effect {
   // The value before a floating-point increment, unless is_new.
   std::string_view before;
   double score_before = 0;
+  Type type{};  // The key's, from kPart on. Key::record() fills it in.
 };
 
 // Receives effects in the order in which they happen, under the lock of their slot. Views are valid
@@ -134,8 +134,8 @@ class EffectRecorder {
 
   // True when SWAPDB is refused: it records no effects, so replicas would not learn of it.
   [[nodiscard]] virtual bool refuses_swap() const { return false; }
-  // The error for a command that would create a stream; empty if it may.
-  [[nodiscard]] virtual std::string stream_refusal() const { return {}; }
+  // The error for a command that would create a key that has parts; empty if it may.
+  [[nodiscard]] virtual std::string type_refusal(Type /*type*/) const { return {}; }
   // The number of this node's rack if other racks may write the same keys, else 0.
   [[nodiscard]] virtual uint8_t ring_rack() const { return 0; }
 };

@@ -7,23 +7,19 @@
 
 namespace dyno {
 
-std::string_view type_name(Type type) {
-  static constexpr std::string_view kNames[kTypeLimit] = {"string", "list", "set",   "zset",
-                                                          "hash",   "",     "stream"};
-  return kNames[static_cast<int>(type)];
-}
-
 Entry* Entry::make(Type type, Encoding encoding, int db, std::string_view key, bool has_deadline,
                    size_t value_bytes) {
   const auto db_bits = static_cast<uint32_t>(db);
   const uint64_t sizes = key.size() | uint64_t{db_bits >> kDbBits} << kKeySizeBits;
-  size_t bytes =
-      sizeof(meta_) + varint_bytes(sizes) + key.size() + (has_deadline ? 8 : 0) + value_bytes;
+  size_t bytes = sizeof(meta_) + varint_bytes(sizes) + key.size() + (is_added(type) ? 1 : 0) +
+                 (has_deadline ? 8 : 0) + value_bytes;
   Entry* entry = new (memory::allocate_tight(bytes)) Entry;
-  entry->meta_ = static_cast<uint32_t>(type) | (static_cast<uint32_t>(encoding) << 3) |
+  const uint32_t type_bits = is_added(type) ? kTypeLimit : static_cast<uint32_t>(type);
+  entry->meta_ = type_bits | (static_cast<uint32_t>(encoding) << 3) |
                  (static_cast<uint32_t>(has_deadline) << 6) | ((db_bits & kDbMask) << 8);
   uint8_t* at = write_varint(entry->bytes(), sizes);
   if (!key.empty()) std::memcpy(at, key.data(), key.size());
+  if (is_added(type)) at[key.size()] = static_cast<uint8_t>(type);
   return entry;
 }
 

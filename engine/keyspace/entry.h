@@ -2,7 +2,7 @@
 //
 // One key with its value, in one allocation.
 //
-//   entry    := meta:u32 sizes:varint key deadline:i64? value
+//   entry    := meta:u32 sizes:varint key added_type:u8? deadline:i64? value
 //   meta     := type:3 encoding:3 has_deadline:1 has_copy:1 db:4 clock:20      low bits first
 //   sizes    := key_size:32 db                          meta has the low bits of db, this the rest
 //   value    := text | number | packed | integers | large | nothing
@@ -30,12 +30,22 @@ namespace dyno {
 
 // The numbers are stored and replicated. There, 5 stands for a HyperLogLog (kSketchType).
 enum class Type : uint8_t { kString = 0, kList = 1, kSet = 2, kZSet = 3, kHash = 4, kStream = 6 };
-inline constexpr Type kEntryTypes[] = {Type::kString, Type::kList, Type::kSet,
-                                       Type::kZSet,   Type::kHash, Type::kStream};
-// The numbers of all types are below this one.
+// The numbers that fit into three bits are below this one. In an entry, it means that a further
+// byte names the type.
 inline constexpr int kTypeLimit = 7;
+// Such types have their numbers from here up to kTypeEnd (types/data_type.h).
+inline constexpr int kFirstAddedType = 8;
+inline constexpr int kTypeEnd = 20;
 
-// What TYPE answers.
+[[nodiscard]] constexpr bool is_added(Type type) {
+  return static_cast<int>(type) >= kFirstAddedType;
+}
+// Whether replicas and the disk know its values as parts (replica/delta/part.h).
+[[nodiscard]] constexpr bool has_parts(Type type) {
+  return type >= Type::kStream;
+}
+
+// What TYPE answers. REQUIRES: a type has that number.
 [[nodiscard]] std::string_view type_name(Type type);
 
 enum class Encoding : uint8_t {
@@ -101,7 +111,14 @@ class Entry {
   // stands. Returns where the entry now is, as resize_value() does.
   [[nodiscard]] static Entry* with_deadline(Entry* entry, bool has_deadline, size_t value_bytes);
 
-  [[nodiscard]] Type type() const { return static_cast<Type>(meta_ & 7); }
+  [[nodiscard]] Type type() const {
+    if (!has_added_type()) [[likely]]
+      return static_cast<Type>(meta_ & 7);
+    const uint8_t number = after_key()[-1];
+    // So that a comparison with one of the first types looks only at the three bits.
+    if (number < kFirstAddedType) __builtin_unreachable();
+    return static_cast<Type>(number);
+  }
   [[nodiscard]] Encoding encoding() const { return static_cast<Encoding>((meta_ >> 3) & 7); }
   void set_encoding(Encoding encoding) {
     meta_ = (meta_ & ~(7u << 3)) | (static_cast<uint32_t>(encoding) << 3);
@@ -176,10 +193,11 @@ class Entry {
   [[nodiscard]] const uint8_t* bytes() const {
     return reinterpret_cast<const uint8_t*>(this) + sizeof(meta_);
   }
+  [[nodiscard]] bool has_added_type() const { return (meta_ & 7) == kTypeLimit; }
   [[nodiscard]] uint8_t* after_key() const {
     uint64_t sizes;
     const uint8_t* at = read_varint(bytes(), &sizes);
-    return const_cast<uint8_t*>(at) + static_cast<uint32_t>(sizes);
+    return const_cast<uint8_t*>(at) + static_cast<uint32_t>(sizes) + (has_added_type() ? 1 : 0);
   }
 
   uint32_t meta_;

@@ -1,8 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "engine/keyspace/value.h"
 
-#include "protocol/check.h"
-
 namespace dyno {
 
 const ValueOps& value_ops(Type type) {
@@ -17,11 +15,9 @@ const ValueOps& value_ops(Type type) {
       return kZSetOps;
     case Type::kHash:
       return kHashOps;
-    case Type::kStream:
-      return kStreamOps;
+    default:
+      return registered_value_ops(type);
   }
-  DYNO_CHECK(!"an entry has one of the six types");
-  __builtin_unreachable();
 }
 
 void destroy_entry(Entry* entry) {

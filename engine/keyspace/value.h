@@ -6,6 +6,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <memory>
 #include <span>
 #include <string_view>
 
@@ -58,7 +59,8 @@ extern const ValueOps kListOps;
 extern const ValueOps kSetOps;
 extern const ValueOps kZSetOps;
 extern const ValueOps kHashOps;
-extern const ValueOps kStreamOps;
+// For all others (types/all_types.cc).
+[[nodiscard]] const ValueOps& registered_value_ops(Type type);
 
 [[nodiscard]] inline const ValueOps& value_ops(const Entry* entry) {
   return value_ops(entry->type());
@@ -66,5 +68,10 @@ extern const ValueOps kStreamOps;
 
 // Frees an entry that is in no table.
 void destroy_entry(Entry* entry);
+
+struct EntryDelete {
+  void operator()(Entry* entry) const { destroy_entry(entry); }
+};
+using OwnedEntry = std::unique_ptr<Entry, EntryDelete>;
 
 }  // namespace dyno

@@ -15,8 +15,6 @@
 #include "engine/types/paged_zset.h"
 #include "engine/types/reach.h"
 #include "engine/types/set_members.h"
-#include "engine/types/stream/stream.h"
-#include "engine/types/stream/stream_pages.h"
 #include "protocol/check.h"
 
 namespace dyno {
@@ -184,7 +182,7 @@ uint64_t index_of(const Pages& pages, const Page& page) {
 }  // namespace
 
 CutPage cut_page(Entry* entry, const Boundary& from, const Boundary& to, PageSize size) {
-  if (entry->type() == Type::kStream) return cut_stream_page(stream_of(entry), from, to, size);
+  if (has_parts(entry->type())) return paging_of(entry).cut_page(entry, from, to, size);
   const Stretch stretch(entry, from, to, {2 * size.elements, 2 * size.bytes});
   const std::vector<Element>& elements = stretch.elements();
   CutPage cut;
@@ -239,7 +237,7 @@ std::string_view draw_in_memory(Entry* entry, const std::function<uint64_t()>& r
 }
 
 void send_away(Entry* entry, PageDirectory::Place place) {
-  if (entry->type() == Type::kStream) return send_entries_away(stream_of(entry), place);
+  if (has_parts(entry->type())) return paging_of(entry).send_away(entry, place);
   Pages& pages = *pages_of(entry);
   Page& page = pages.directory()[place];
   if (entry->type() == Type::kList) {
@@ -268,7 +266,7 @@ bool has_strays(Entry* entry, const Page& page) {
 
 bool bring_back(Entry* entry, PageDirectory::Place place, std::string_view record,
                 const Limits& limits) {
-  if (entry->type() == Type::kStream) return bring_entries_back(stream_of(entry), place, record);
+  if (has_parts(entry->type())) return paging_of(entry).bring_back(entry, place, record);
   Pages& pages = *pages_of(entry);
   const Page& page = pages.directory()[place];
   const std::vector<Element> elements = read_record(record, entry->type());

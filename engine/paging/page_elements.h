@@ -8,7 +8,7 @@
 //                                          list's item, which has no name
 //   bytes   := size:varint byte[size]
 //
-// Streams have records of their own (stream_pages.h).
+// Types with parts have records of their own (types/paging_ops.h).
 //
 // All functions take the entry of a paged value, whose slot is locked.
 #pragma once

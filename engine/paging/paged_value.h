@@ -21,7 +21,7 @@ struct Pager::Value final : Pages {
   }
   // About the memory that the elements of records take.
   [[nodiscard]] static uint64_t bytes_of(Type type, uint64_t count, uint64_t record_bytes) {
-    constexpr uint64_t kOverheadBytes[kTypeLimit] = {0, 0, 12, 24, 14, 0, 0};
+    constexpr uint64_t kOverheadBytes[kTypeEnd] = {0, 0, 12, 24, 14};
     return record_bytes + count * kOverheadBytes[static_cast<size_t>(type)];
   }
   [[nodiscard]] uint64_t away_bytes(Type type) {

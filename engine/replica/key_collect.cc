@@ -302,11 +302,15 @@ void KeyState::collect(Stamp horizon, Stamp early, Stamp now, Collected* collect
   // Kept while there are counters, whose bases may be older.
   if (record.other_stamp <= horizon && record.counters == nullptr) record.other_stamp = 0;
   if (record.sketch != nullptr) collect_sketch(horizon);
-  bool waits = awaits_more(horizon);
+  const bool parts_wait = record.parts != nullptr && collect_parts(horizon, collected);
+  bool waits = parts_wait || awaits_more(horizon);
   if (!record.is_live && record.counters == nullptr) {
     // All that is left is a deadline, a clear or a type. They go once no older write is on its way.
     if (record.latest > horizon) waits = true;
-    if (!waits) record.latest = 0;
+    if (!waits) {
+      record.latest = 0;
+      record.parts.reset();
+    }
   } else if (!waits && record.type == Type::kString && record.base != 0 &&
              record.latest <= horizon && record.deadline_ms < 0 && record.sketch == nullptr &&
              record.counters == nullptr) {

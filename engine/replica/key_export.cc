@@ -9,6 +9,7 @@
 #include "engine/keyspace/value.h"
 #include "engine/replica/key_facts.h"
 #include "engine/replica/key_state.h"
+#include "engine/replica/part_ops.h"
 #include "engine/replica/plain_string.h"
 #include "engine/replica/tombstone_digest.h"
 #include "engine/types/sketch.h"
@@ -79,6 +80,7 @@ size_t room_for_removals(const KeyState& state, const HistoryLimits& limits) {
 
 void use_history(Replica& replica, const KeyState& state, KeyHash hash) {
   const KeyRecord& record = state.record();
+  if (has_parts(record.type) && part_ops(record.type).tell_one == nullptr) return;
   const HistoryLimits& limits = replica.history_limits;
   const ValueSize size =
       record.is_live ? size_of(replica, record.db, state.name(), hash) : ValueSize{};

@@ -11,7 +11,6 @@
 #include "engine/replica/replica_sketch.h"
 #include "engine/types/list.h"
 #include "engine/types/set.h"
-#include "engine/types/stream/stream_data.h"
 #include "engine/types/string.h"
 #include "engine/types/zset.h"
 #include "protocol/check.h"
@@ -95,7 +94,11 @@ void KeyFacts::write_part(int64_t now_ms, size_t bytes_max, StatePlace* place, s
 void KeyFacts::write_steps(int64_t now_ms, size_t bytes_max, Written written, StatePlace* place,
                            std::string* name) {
   if (place->step == StatePlace::kElements) {
-    if (shows_value(now_ms) && !elements(bytes_max, place, name)) return;
+    if (state_->parts != nullptr) {
+      if (!is_expired(now_ms) && !parts(bytes_max, place, name)) return;
+    } else if (shows_value(now_ms) && !elements(bytes_max, place, name)) {
+      return;
+    }
     *place = {.step = StatePlace::kGone};
   }
   if (place->step == StatePlace::kGone) {
@@ -115,10 +118,7 @@ void KeyFacts::write_steps(int64_t now_ms, size_t bytes_max, Written written, St
 
 void KeyFacts::add_part(const StatePlace& place, Reach* reach) {
   if (place.step != StatePlace::kElements) return;
-  if (key().is(Type::kStream)) {
-    if (!place.is_head) reach->add_pages(StreamData::boundary_at({place.stamp, place.inserted}));
-    return;
-  }
+  if (state_->parts != nullptr) return add_parts(place, reach);
   const std::optional<Boundary> from = boundary_of(place);
   from ? reach->add_pages(*from) : reach->add_all();
 }
@@ -156,7 +156,6 @@ bool KeyFacts::elements(size_t bytes_max, StatePlace* place, std::string* name) 
     return true;
   }
   if (key().is(Type::kList)) return items(bytes_max, place);
-  if (key().is(Type::kStream)) return stream_parts(bytes_max, place);
   const bool is_by_score = key().is(Type::kZSet) && ZSetView(key()).is_large() && place->is_head;
   if (key().is_cold() || is_by_score) return paged_elements(bytes_max, place, name);
   // Position 0 is the beginning; when scan() returns it, it is the end.
@@ -316,18 +315,23 @@ void KeyFacts::live_element(std::string_view name) {
   } else if (key().is(Type::kZSet)) {
     const ZSetView::Place place = ZSetView(key()).find(name);
     if (place.found) scored(name, place.score);
-  } else if (key().is(Type::kStream)) {
-    stream_part(name);
+  } else if (state_->parts != nullptr) {
+    part(name);
   }
 }
 
 // Covers all types, since the key's type may have changed after the element was written.
 void KeyFacts::element(std::string_view name) {
   live_element(name);
-  for (Type type : {Type::kString, Type::kHash, Type::kSet, Type::kZSet, Type::kStream}) {
+  for (Type type : {Type::kString, Type::kHash, Type::kSet, Type::kZSet}) {
     if (const Stamp stamp = state_->gone_stamp(type, name); stamp != 0) gone(type, name, stamp);
     const auto counted = counter_of(type, name);
     if (counted && !is_live(type, name)) counter(name, *counted);
+  }
+  for (int number = static_cast<int>(Type::kStream); number < kTypeEnd; ++number) {
+    const auto type = static_cast<Type>(number);
+    const Stamp stamp = replica_.has_had(type) ? state_->gone_stamp(type, name) : 0;
+    if (stamp != 0) gone(type, name, stamp);
   }
   const auto shelved = state_.shelved_deadline(name);
   if (shelved) shelved_deadline(name, *shelved);
@@ -383,10 +387,10 @@ void KeyFacts::field_deadline(std::string_view name, int64_t deadline_ms) {
 // --- What is gone -------------------------------------------------------------------------------
 
 void KeyFacts::gone(Type type, std::string_view name, Stamp stamp) {
-  const FactKind kind = type == Type::kHash   ? FactKind::kFieldGone
-                        : type == Type::kSet  ? FactKind::kMemberGone
-                        : type == Type::kZSet ? FactKind::kScoreGone
-                                              : FactKind::kStreamPartGone;
+  if (has_parts(type)) return add(as_fact(type, {.name = name, .stamp = stamp, .is_gone = true}));
+  const FactKind kind = type == Type::kHash  ? FactKind::kFieldGone
+                        : type == Type::kSet ? FactKind::kMemberGone
+                                             : FactKind::kScoreGone;
   add({.kind = kind, .stamp = stamp, .element = name});
 }
 

@@ -40,8 +40,7 @@ struct StatePlace {
   uint64_t stamp = 0;
   int64_t offset = 0;
   uint64_t inserted = 0;
-  // A stream goes on at the entry {stamp, inserted}, or with is_head at `position` of its other
-  // parts.
+  // The PartCursor of a type with parts is {index, stamp, inserted, name}.
   // A paged table is written in the order of its pages: up to {position, name}, or for a sorted set
   // {stamp, name}. The position of a sorted set is then 1, and is_head is set.
   std::string_view name;
@@ -57,7 +56,8 @@ struct StatePlace {
 class KeyFacts {
  public:
   KeyFacts(Replica& replica, int db, std::string_view name, FrameWriter* frame)
-      : state_(replica, replica.keyspace().hash(name).slot(), db, name),
+      : replica_(replica),
+        state_(replica, replica.keyspace().hash(name).slot(), db, name),
         live_(replica.executor(), db, name, INT64_MIN),
         frame_(frame) {}
 
@@ -102,10 +102,11 @@ class KeyFacts {
   [[nodiscard]] std::optional<Boundary> boundary_of(const StatePlace& place);
   [[nodiscard]] size_t index_of(const StatePlace& place) const;
   [[nodiscard]] bool items(size_t bytes_max, StatePlace* place);
-  // Streams (key_stream.cc): first their entries, then the other parts.
-  [[nodiscard]] bool stream_parts(size_t bytes_max, StatePlace* place);
-  [[nodiscard]] bool stream_entries(size_t bytes_max, StatePlace* place);
-  void stream_part(std::string_view name);
+  // Parts (key_parts.cc).
+  class OfParts;
+  [[nodiscard]] bool parts(size_t bytes_max, StatePlace* place, std::string* name);
+  void add_parts(const StatePlace& place, Reach* reach);
+  void part(std::string_view name);
   void field(const FieldView& view);
   void member(std::string_view name);
   void scored(std::string_view name, double score);
@@ -140,6 +141,7 @@ class KeyFacts {
   void field_deadline(std::string_view name, int64_t deadline_ms);
   void shelved_deadline(std::string_view name, const KeyRecord::FieldDeadline& deadline);
 
+  Replica& replica_;
   KeyState state_;
   LiveKey live_;
   FrameWriter* frame_;

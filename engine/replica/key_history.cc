@@ -6,6 +6,7 @@
 #include <algorithm>
 
 #include "engine/replica/delta/delta_kinds.h"
+#include "engine/replica/part_ops.h"
 #include "protocol/contains.h"
 
 namespace dyno {
@@ -93,6 +94,7 @@ void KeyHistory::add(const Fact& fact) {
   if (fact.kind == FactKind::kValue) return begin_anew(fact.stamp);
   // There is no way to tell whether registers are news.
   if (fact.kind == FactKind::kRegisters) return forget_all();
+  if (is_part(fact) && part_ops(type_of_part(fact)).tell_one == nullptr) return forget_all();
   Touched touched;
   if (is_of_item(fact)) {
     touched.kind = Element::Kind::kItem;

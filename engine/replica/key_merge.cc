@@ -83,6 +83,7 @@ void KeyMerge::count_conflict(const Fact& fact, Stamp old) {
 }
 
 void KeyMerge::claim(Type type, Stamp stamp) {
+  if (has_parts(type)) replica_.note_type(type);
   bool is_other = state_->type_stamp != 0 && state_->type != type;
   if (is_other && state_->is_live) {
     replica_.counts().type_conflicts.fetch_add(1, std::memory_order_relaxed);
@@ -260,8 +261,7 @@ bool KeyMerge::has_live(Type type, std::string_view element, SharedCounter::Base
     }
     case Type::kSet:
       return Set(key()).contains(element);
-    case Type::kList:
-    case Type::kStream:
+    default:
       break;
   }
   return false;
@@ -362,7 +362,6 @@ void KeyMerge::apply(const std::vector<Fact>& facts) {
     claims.note(fact);
   }
   clear(latest_clear);
-  if (claims.of(Type::kStream) != 0) replica_.note_stream();
   if (latest_other != 0) {
     const bool rises = latest_other > state_->other_stamp;
     state_.set_other_stamp(latest_other);
@@ -425,9 +424,11 @@ void KeyMerge::apply(const Fact& fact) {
     case FactKind::kItem:
       return put_item(fact);
     case FactKind::kStreamPart:
-      return put_stream_part(fact);
+    case FactKind::kPart:
+      return put_part(fact);
     case FactKind::kStreamPartGone:
-      return erase_stream_part(fact);
+    case FactKind::kPartGone:
+      return erase_part(fact);
     case FactKind::kFlush:
       break;
   }

@@ -100,10 +100,11 @@ class KeyMerge {
   [[nodiscard]] bool removes_items(const Fact& fact);
   void erase_items(const std::vector<Fact>& facts);
 
-  // Streams (key_stream.cc).
-  void put_stream_part(const Fact& fact);
-  void erase_stream_part(const Fact& fact);
-  void purge_stream(Stamp floor);
+  // Parts (key_parts.cc).
+  class OfParts;
+  void put_part(const Fact& fact);
+  void erase_part(const Fact& fact);
+  void purge_parts(Stamp floor);
 
   struct CounterFact {
     Type type;

@@ -92,7 +92,7 @@ std::string_view first_element(std::string_view rest) {
   const uint64_t kind = take_varint(&rest);
   if (kind == 0 || kind > kFactKindLast) return {};
   const uint16_t parts = row_of(static_cast<FactKind>(kind)).parts;
-  if ((parts & kPartElement) == 0) return {};
+  if ((parts & kPartElement) == 0 || (parts & kPartBorn) != 0) return {};
   take_varint(&rest);  // The age.
   if ((parts & kPartType) != 0) take_varint(&rest);
   if ((parts & kPartPrev) != 0 && take_varint(&rest) != 0) take_varint(&rest);

@@ -44,8 +44,8 @@ bool KeyMerge::goes_as_a_whole(Stamp floor) {
 }
 
 void KeyMerge::purge() {
-  if (!key().exists()) return;
   Stamp floor = this->floor();
+  if (!key().exists()) return state_->parts == nullptr ? void() : purge_parts(floor);
   if (goes_as_a_whole(floor)) {
     drop_value();
     return state_.drop_all();
@@ -62,8 +62,8 @@ void KeyMerge::purge() {
       return purge_zset(floor);
     case Type::kList:
       return purge_list(floor);
-    case Type::kStream:
-      return purge_stream(floor);
+    default:
+      return purge_parts(floor);
   }
 }
 

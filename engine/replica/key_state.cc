@@ -241,7 +241,7 @@ void KeyState::drop_all() {
   ElementStamps(record).clear();
   record.field_deadlines.reset();
   record.sketch.reset();
-  record.stream.reset();
+  record.parts.reset();
   if (record.list != nullptr) {
     record.list->ids.clear();
     record.list->changed = StampMap();

@@ -33,8 +33,6 @@ struct Collected {
   FrameWriter gone_fields;         // The removals of fields whose deadlines are forgotten.
 };
 
-struct StreamPart;
-
 struct ElementHash {
   uint64_t local;   // Finds the element's stamp: Replica::element_hash().
   uint64_t shared;  // Stands for the element in digests: DigestHash::element().
@@ -159,13 +157,16 @@ class KeyState {
   // Keeps tombstones of `count` items of one command, with indexes from that of `first` on.
   void bury_items(const ItemId& first, uint32_t count, Stamp stamp);
 
-  // --- Streams (key_stream.cc). `name` is the part's, and `old` its former stamp or 0.
-  StreamRecord& make_stream();
-  void put_stream_part(const StreamPart& part, std::string_view name, std::string_view value,
-                       Stamp old, Stamp stamp);
-  void drop_stream_part(const StreamPart& part, std::string_view name, Stamp old);
-  // Changes only the digest: the caller takes the part out of the record.
-  void drop_stream_term(std::string_view name, Stamp old);
+  // --- Parts (part_ops.h).
+  [[nodiscard]] Digest part_term(std::string_view name, Stamp stamp, uint64_t detail) const {
+    return replica_.hash().term(shared_hash_, replica_.hash().element(name), stamp, detail);
+  }
+  void add_part_term(Digest term) { add(term); }
+  void drop_part_term(Digest term) { subtract(term); }
+  // Called after the type has changed its record.
+  void drop_empty_parts() {
+    if (record_->parts != nullptr && record_->parts->empty()) record_->parts.reset();
+  }
 
   // --- The key.
 
@@ -249,6 +250,8 @@ class KeyState {
   [[nodiscard]] bool collect_field_deadlines(Stamp horizon, Collected* collected);
   [[nodiscard]] bool collect_counters(Stamp horizon, Stamp now, const Tell& tell);
   void collect_list(Stamp horizon);
+  // Returns whether some wait.
+  [[nodiscard]] bool collect_parts(Stamp horizon, Collected* collected);
   // Whether the log has more counters that are gone than the key has elements and tombstones.
   [[nodiscard]] bool is_log_mostly_waste() const;
   void collect_deadline(Stamp horizon, Collected* collected);

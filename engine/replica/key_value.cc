@@ -9,10 +9,10 @@
 #include "engine/execution/live_key.h"
 #include "engine/keyspace/value.h"
 #include "engine/replica/key_state.h"
+#include "engine/replica/part_ops.h"
 #include "engine/replica/record/element_stamps.h"
 #include "engine/replica/replica_sketch.h"
 #include "engine/types/element_walk.h"
-#include "engine/types/stream/stream_record.h"
 #include "engine/types/string.h"
 #include "protocol/check.h"
 
@@ -52,7 +52,7 @@ void KeyState::settle_version() {
   const bool is_list = record.type == Type::kList && record.list != nullptr;
   const size_t count = is_list ? record.list->ids.size() : ElementStamps(*record_).count();
   const size_t counters = record.counters == nullptr ? 0 : record.counters->size();
-  const bool is_cheap = record.stream == nullptr &&
+  const bool is_cheap = !has_parts(record.type) &&
                         count + kElementsPerCounter * counters <= kFewElements &&
                         slot_.history(hash_) == nullptr;
   if (!is_cheap) keep_version();
@@ -88,9 +88,10 @@ Digest KeyState::recomputed_version() {
     }
     return sum;
   }
-  if (record.stream != nullptr) {
-    record.stream->for_each([&](std::string_view name, Stamp stamp) {
-      sum += element_term(replica_.hash().element(name), stamp);
+  if (record.parts != nullptr) {
+    PartState reading(replica_, *this, record.type, nullptr);
+    part_ops(record.type).for_each_term(reading, [&](auto name, Stamp stamp, uint64_t detail) {
+      sum += part_term(name, stamp, detail);
     });
     return sum;
   }

@@ -8,10 +8,10 @@
 #include "engine/execution/blocking.h"
 #include "engine/keyspace/cold_keys.h"
 #include "engine/paging/pager.h"
+#include "engine/replica/delta/delta_kinds.h"
 #include "engine/replica/key_export.h"
 #include "engine/replica/key_state.h"
 #include "engine/replica/record/gone_items.h"
-#include "engine/types/stream/stream_record.h"
 
 namespace dyno {
 namespace {
@@ -61,7 +61,9 @@ bool ask(Replica& replica, int db, std::string_view name, MergeOutcome* outcome,
   cold.unreadable().remove(slot, db, name);
   (void)cold.take_failure(slot, db, name);
   // Otherwise this node would count from nothing again, in place of the totals that others have.
-  if (replica.has_counters(slot, db, name)) replica.become_new_actor();
+  const Entry* entry = replica.keyspace().find_cold(replica.keyspace().hash(name), db, name);
+  const bool may_count = entry != nullptr && is_added(entry->type());
+  if (may_count || replica.has_counters(slot, db, name)) replica.become_new_actor();
   replica.forget_key(slot, db, name);
   // If the key is gone at the other replicas by now, nothing else tells of a change.
   replica.keyspace().touch(replica.keyspace().slot(slot), db, name);
@@ -124,7 +126,9 @@ void add_fact(const KeyState& state, const Fact& fact, int64_t now_ms, Reach* re
       return add_element(Type::kZSet);
     case FactKind::kStreamPart:
     case FactKind::kStreamPartGone:
-      return add_element(Type::kStream);
+    case FactKind::kPart:
+    case FactKind::kPartGone:
+      return add_element(type_of_part(fact));
     case FactKind::kItem:
     case FactKind::kItemGone:
       break;
@@ -212,11 +216,8 @@ bool waiters_lack_values(Replica& replica, const std::vector<SlotIndex>& held,
 }  // namespace
 
 bool is_whole_above(const KeyRecord& record, Stamp floor) {
+  if (record.parts != nullptr) return record.parts->births().oldest >= floor;
   bool is_whole = true;
-  if (record.stream != nullptr) {
-    record.stream->for_each([&](std::string_view, Stamp stamp) { is_whole &= stamp >= floor; });
-    return is_whole;
-  }
   if (record.type == Type::kList) {
     if (record.list == nullptr || record.list->ids.empty()) return false;
     const ItemIds& ids = record.list->ids;
@@ -230,10 +231,8 @@ bool is_whole_above(const KeyRecord& record, Stamp floor) {
 }
 
 bool is_whole_below(const KeyRecord& record, Stamp floor) {
+  if (record.parts != nullptr) return record.parts->births().latest < floor;
   bool is_whole = record.base < floor;
-  if (record.stream != nullptr) {
-    record.stream->for_each([&](std::string_view, Stamp stamp) { is_whole &= stamp < floor; });
-  }
   record.stamps.for_each([&](uint64_t, uint64_t stamp) { is_whole &= stamp < floor; });
   return is_whole;
 }

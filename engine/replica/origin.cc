@@ -37,8 +37,8 @@ bool comes_in_series(EffectKind kind) {
     case EffectKind::kScoreErase:
     case EffectKind::kListInsert:
     case EffectKind::kListErase:
-    case EffectKind::kStreamPart:
-    case EffectKind::kStreamPartErase:
+    case EffectKind::kPart:
+    case EffectKind::kPartErase:
       return true;
     default:
       return false;
@@ -323,10 +323,10 @@ void Origin::Write::translate() {
     case EffectKind::kListErase:
       return erase_items(static_cast<size_t>(effect_.position), static_cast<size_t>(effect_.count),
                          stamp_after(0), [this](const Fact& fact) { emit_apart(fact); });
-    case EffectKind::kStreamPart:
-    case EffectKind::kStreamPartErase:
-    case EffectKind::kStreamTrim:
-      return write_stream();
+    case EffectKind::kPart:
+    case EffectKind::kPartErase:
+    case EffectKind::kPartTrim:
+      return write_parts();
     case EffectKind::kFlush:
       break;
   }

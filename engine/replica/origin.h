@@ -39,8 +39,8 @@ class Origin final : public EffectRecorder {
   void begin_command(int64_t now_ms) override;
   void commit() override;
   [[nodiscard]] bool refuses_swap() const override { return true; }
-  [[nodiscard]] std::string stream_refusal() const override {
-    return replica_.stream_refusal ? replica_.stream_refusal() : std::string();
+  [[nodiscard]] std::string type_refusal(Type type) const override {
+    return replica_.type_refusal ? replica_.type_refusal(type) : std::string();
   }
   [[nodiscard]] uint8_t ring_rack() const override {
     return replica_.sink() == nullptr ? 0 : replica_.clock().rack();

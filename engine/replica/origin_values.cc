@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Translates writes to strings, elements, counters, lists and streams into facts. See origin.h.
+// Translates writes to strings, elements, counters and lists into facts. See origin.h.
 #include <algorithm>
 #include <cmath>
 #include <optional>
@@ -13,7 +13,6 @@
 #include "engine/replica/replica_sketch.h"
 #include "engine/types/hash.h"
 #include "engine/types/list.h"
-#include "engine/types/stream/stream_write.h"
 #include "engine/types/string.h"
 #include "engine/types/zset.h"
 #include "protocol/number.h"
@@ -384,19 +383,6 @@ void Origin::Write::set_item() {
   Fact fact{.kind = FactKind::kItem, .stamp = stamp, .value = effect_.element};
   fact.item = id;
   emit(fact);
-}
-
-// --- Streams ------------------------------------------------------------------------------------
-
-void Origin::Write::write_stream() {
-  StreamWrite write(
-      replica_, state_, [this](Stamp after) { return stamp_after(after); },
-      [this](const Fact& fact) { emit_apart(fact); });
-  if (effect_.kind != EffectKind::kStreamPart) return write.erase(effect_);
-  write.put(effect_, [this](Stamp stamp) {
-    claim(Type::kStream, stamp);
-    come_alive();
-  });
 }
 
 }  // namespace dyno

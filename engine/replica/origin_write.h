@@ -127,7 +127,9 @@ class Origin::Write {
   // Gives the fact for each run of the items to `tell`.
   void erase_items(size_t position, size_t count, Stamp stamp, const KeyState::Tell& tell);
   void set_item();
-  void write_stream();
+  // key_parts.cc
+  class OfParts;
+  void write_parts();
   void end_deadline();
   void come_alive();
   void revive();

@@ -12,12 +12,11 @@
 #include "engine/keyspace/value.h"
 #include "engine/replica/delta/frame_cut.h"
 #include "engine/replica/key_export.h"
+#include "engine/replica/key_parts.h"
 #include "engine/replica/key_state.h"
 #include "engine/replica/merge.h"
 #include "engine/replica/record/inline_counter.h"
 #include "engine/types/element_walk.h"
-#include "engine/types/stream/stream.h"
-#include "engine/types/stream/stream_write.h"
 
 namespace dyno {
 namespace {
@@ -46,12 +45,7 @@ void adopt_key(Replica& replica, SlotIndex index, const NamedKey& named, Stamp s
       state.put_item(id, stamp);
     }
   }
-  if (key.type() == Type::kStream) {
-    StreamWrite write(
-        replica, state, [stamp](Stamp) { return stamp; }, [](const Fact&) {});
-    for_each_effect(stream_of(key.entry()),
-                    [&](const Effect& effect) { write.put(effect, [](Stamp) {}); });
-  }
+  if (has_parts(key.type())) adopt_parts(replica, state, key, stamp);
   state.set_live(true);
   if (key.deadline() >= 0) state.set_deadline(stamp, key.deadline());
 }

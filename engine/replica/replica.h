@@ -95,7 +95,7 @@ struct PlantedFaults {
 class Replica {
  public:
   struct Counts {
-    std::array<std::atomic<int64_t>, kTypeLimit> conflicts{};  // By the type of the lost write.
+    std::array<std::atomic<int64_t>, kTypeEnd> conflicts{};  // By the type of the lost write.
     std::atomic<int64_t> type_conflicts{0};
     std::atomic<int64_t> element_tombstones{0};
     std::atomic<int64_t> gone_keys{0};     // Keys of which only a tombstone is left.
@@ -191,14 +191,19 @@ class Replica {
   void set_log(FrameLog* log) { log_ = log; }
   // Null if nothing is persisted.
   [[nodiscard]] FrameLog* log() { return log_; }
-  // The replica has, or has had, a stream: older releases cannot read its log. Any thread.
-  void note_stream() {
-    if (!has_had_stream()) has_had_stream_.store(true);
+  // The replica has, or has had, parts of that type: a release without it cannot read the log. Any
+  // thread.
+  void note_type(Type type) {
+    if (!has_had(type)) types_had_.fetch_or(1U << static_cast<int>(type));
   }
-  [[nodiscard]] bool has_had_stream() const { return has_had_stream_.load(); }
-  // Returns the error for a command that would create a stream, or nothing. It is called on any
-  // thread, with slots locked. Set before the first command.
-  std::function<std::string()> stream_refusal;
+  [[nodiscard]] bool has_had(Type type) const {
+    return (types_had() >> static_cast<int>(type) & 1) != 0;
+  }
+  // A bit for each, by its number.
+  [[nodiscard]] uint32_t types_had() const { return types_had_.load(); }
+  // Returns the error for a command that would create a key of such a type, or nothing. It is
+  // called on any thread, with slots locked. Set before the first command.
+  std::function<std::string(Type)> type_refusal;
   // The last that collect() was given: no write up to it is on its way. Any thread.
   [[nodiscard]] Stamp horizon() const { return sink_ == nullptr ? UINT64_MAX : horizon_.load(); }
   void set_conflict_log(ConflictLog log) { conflict_log_ = std::move(log); }
@@ -353,7 +358,7 @@ class Replica {
   std::atomic<uint32_t> losses_{0};
   std::atomic<Stamp> collected_{0};
   std::atomic<Stamp> horizon_{0};
-  std::atomic<bool> has_had_stream_{false};
+  std::atomic<uint32_t> types_had_{0};
   std::atomic<int64_t> lag_ms_{0};
   std::vector<TokenRange> ranges_ = {kAllTokens};
   FlushMap flushes_;

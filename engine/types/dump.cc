@@ -15,12 +15,12 @@
 #include "engine/execution/context.h"
 #include "engine/keyspace/access_clock.h"
 #include "engine/types/crc64.h"
+#include "engine/types/data_type.h"
 #include "engine/types/hash.h"
 #include "engine/types/list.h"
 #include "engine/types/rdb_load.h"
 #include "engine/types/rdb_save.h"
 #include "engine/types/set.h"
-#include "engine/types/stream/stream.h"
 #include "engine/types/string.h"
 #include "engine/types/zset.h"
 #include "protocol/words.h"
@@ -127,6 +127,17 @@ void build_hash(Key& key, const RdbValue& value) {
   }
 }
 
+void build_of_entry(Key& key, OwnedEntry nameless) {
+  const ValueOps& ops = value_ops(nameless.get());
+  const size_t bytes = ops.value_bytes(nameless.get());
+  Entry* named = Entry::make(nameless->type(), nameless->encoding(), key.db(), key.name(),
+                             /*has_deadline=*/false, bytes);
+  std::memcpy(named->value(), nameless->value(), bytes);
+  memory::release(nameless.release());
+  key.put(named);
+  if (key.records()) ops.record(key);
+}
+
 void restore(Context& c) {
   RestoreOptions options;
   if (!read_options(c, &options)) return;
@@ -144,7 +155,7 @@ void restore(Context& c) {
   if (renewed) object = *renewed;
   auto value = load_rdb_value(*object, static_cast<uint64_t>(int64_t{c.limits.bulk_bytes_max}));
   if (!value) return c.error("ERR Bad data format");
-  if (value->type == Type::kStream && !may_create_stream(c)) return;
+  if (!may_create(c, value->type)) return;
 
   int64_t deadline_ms = *ttl_ms;
   if (deadline_ms != 0 && !options.absolute &&
@@ -180,7 +191,7 @@ const CommandSpec kRows[] = {
 
 }  // namespace
 
-void build_value(Key& key, const RdbValue& value) {
+void build_value(Key& key, RdbValue& value) {
   switch (value.type) {
     case Type::kString:
       return String(key).assign(value.elements[0], {});
@@ -192,8 +203,8 @@ void build_value(Key& key, const RdbValue& value) {
       return build_zset(key, value);
     case Type::kHash:
       return build_hash(key, value);
-    case Type::kStream:
-      return Stream(key).assign(std::move(*value.stream));
+    default:
+      return build_of_entry(key, std::move(value.entry));
   }
 }
 

@@ -20,8 +20,8 @@ void seal_payload(std::string* object, uint16_t version);
 [[nodiscard]] std::optional<std::string> dump_payload(Key& key);
 
 // Creates the value under a missing key, unless it is a hash whose fields are all past their
-// deadlines. A stream is moved out of `value`. The key's slot is locked.
-void build_value(Key& key, const RdbValue& value);
+// deadlines. An entry is moved out of `value`. The key's slot is locked.
+void build_value(Key& key, RdbValue& value);
 // Gives a key that exists whichever of the two the eviction policy uses, unless that is -1.
 void restore_access(Key& key, int64_t idle_s, int64_t counter);
 

@@ -21,7 +21,8 @@ void prefetch_nodes(const Table& table, std::span<const uint32_t> positions) {
 
 void prefetch_elements(const Entry* entry, std::span<const std::string_view> elements) {
   if (entry->encoding() != Encoding::kLarge) return;
-  if (entry->type() == Type::kString || entry->type() == Type::kList) return;
+  if (entry->type() == Type::kString || entry->type() == Type::kList || has_parts(entry->type()))
+    return;
   uint32_t positions[kElementPrefetchMax];
   size_t count = std::min(elements.size(), kElementPrefetchMax);
   for (size_t i = 0; i < count; ++i) positions[i] = element_position(elements[i]);

@@ -13,7 +13,7 @@
 namespace dyno {
 
 // Calls visit(element, whether it has a deadline) for the key's elements; for a string, with the
-// empty element. Skips lists and streams, whose elements are known by their identities.
+// empty element. Skips lists and types with parts, which know theirs by identities.
 template <class Visit>
 void for_each_element(Key& key, Visit&& visit) {
   switch (key.type()) {
@@ -39,8 +39,7 @@ void for_each_element(Key& key, Visit&& visit) {
         return true;
       });
       return;
-    case Type::kList:
-    case Type::kStream:
+    default:
       return;
   }
 }

@@ -1,4 +1,5 @@
 engine_type_sources = files(
+  'all_types.cc',
   'btree.cc',
   'crc64.cc',
   'dump.cc',
@@ -19,6 +20,7 @@ engine_type_sources = files(
   'pages.cc',
   'rdb_blob.cc',
   'rdb_load.cc',
+  'rdb_module.cc',
   'rdb_save.cc',
   'reach.cc',
   'set.cc',

@@ -9,9 +9,11 @@
 #include <unordered_set>
 
 #include "engine/keyspace/name_hash.h"
+#include "engine/types/data_type.h"
 #include "engine/types/lzf.h"
 #include "engine/types/rdb_blob.h"
-#include "engine/types/stream/rdb_stream.h"
+#include "engine/types/rdb_module.h"
+#include "engine/types/rdb_ops.h"
 #include "protocol/number.h"
 
 namespace dyno {
@@ -32,7 +34,7 @@ class Loader {
     uint64_t type;
     if (!number(1, false, &type) || !body(static_cast<uint8_t>(type))) return std::nullopt;
     if (has_runs_) value_.packed_list = object;
-    const bool is_empty = value_.elements.empty() && !has_runs_ && value_.stream == nullptr;
+    const bool is_empty = value_.elements.empty() && !has_runs_;
     if (!rest_.empty() || is_empty) return std::nullopt;
     if (value_.type == Type::kHash && value_.elements.size() % 2 != 0) return std::nullopt;
     return std::move(value_);
@@ -227,14 +229,8 @@ class Loader {
       case kRdbHashTimedListpack:
         return timed_listpack();
       default:
-        return is_rdb_stream(type) && stream(type);
+        return false;
     }
-  }
-
-  bool stream(uint8_t type) {
-    value_.type = Type::kStream;
-    value_.stream = take_rdb_stream(type, &rest_, string_bytes_max_);
-    return value_.stream != nullptr;
   }
 
   // Reads how many elements follow, each of which takes at least a byte.
@@ -391,7 +387,24 @@ class Loader {
 }  // namespace
 
 std::optional<RdbValue> load_rdb_value(std::string_view object, uint64_t string_bytes_max) {
-  return Loader(object, string_bytes_max).load();
+  const DataType* type = type_of_object(object);
+  if (type == nullptr) return Loader(object, string_bytes_max).load();
+  RdbValue value{.type = type->type, .entry = type->rdb->load(&object, string_bytes_max)};
+  if (value.entry == nullptr || !object.empty()) return std::nullopt;
+  return value;
+}
+
+const DataType* type_of_object(std::string_view object) {
+  if (object.empty()) return nullptr;
+  const auto code = static_cast<uint8_t>(object.front());
+  const std::string module = code == kRdbModuleValue ? ModuleReader(&object, 0).name() : "";
+  for (int number = static_cast<int>(Type::kStream); number < kTypeEnd; ++number) {
+    const DataType* type = find_type(static_cast<Type>(number));
+    if (type == nullptr) continue;
+    const RdbOps& rdb = *type->rdb;
+    if (rdb.has_code != nullptr ? rdb.has_code(code) : rdb.module == module) return type;
+  }
+  return nullptr;
 }
 
 std::optional<std::string> take_rdb_string(std::string_view* bytes, uint64_t bytes_max) {

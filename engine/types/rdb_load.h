@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // A value as RESTORE reads it: the object format of Redis' RDB files, versions 1 to 14, and of
-// Valkey's version 80: every encoding of the six types that a Redis has written.
+// Valkey's version 80: every encoding of Dyno's types that a Redis has written.
 //
 //   object   := type:u8 body
 //   string   := length byte[length] | c0 i8 | c1 i16 | c2 i32 | c3 packed:length size:length lzf
@@ -18,7 +18,8 @@
 //             | minimum:u64 length (ttl:length string string)*
 //                                                     type 24; ttl - 1 ms after minimum
 //             | minimum:u64 blob                      type 25; field value deadline-or-0 ...
-//             | see rdb_stream.h                      types 15, 19, 21, 26, 27
+//             | see stream/rdb_stream.h               types 15, 19, 21, 26, 27
+//             | see rdb_module.h                      type 7
 //
 // Anything else is refused: nothing is read past the payload, every length is checked against what
 // is left before it is used, members are distinct, scores are numbers.
@@ -34,10 +35,11 @@
 #include <string_view>
 #include <vector>
 
-#include "engine/keyspace/entry.h"
-#include "engine/types/stream/stream_data.h"
+#include "engine/keyspace/value.h"
 
 namespace dyno {
+
+struct DataType;
 
 // Views point into the payload or into `texts`.
 struct RdbValue {
@@ -50,7 +52,7 @@ struct RdbValue {
   // For a list that came as blobs, its object, a view into the payload: all its elements at once
   // might take thousands of times the payload's memory.
   std::string_view packed_list;
-  std::unique_ptr<StreamData> stream;
+  OwnedEntry entry;  // In place of all these, for a type that has parts (rdb_ops.h).
 };
 
 // The latest formats that have been compared with this reader: of Redis 8.8 and of Valkey 9.1.
@@ -88,6 +90,9 @@ inline constexpr std::string_view kRdbAbsentMinimum{"\1\0\0\0\0\0\0\0", 8};
 // Nothing when the object is malformed or empty, or has a string of more than `string_bytes_max`.
 [[nodiscard]] std::optional<RdbValue> load_rdb_value(std::string_view object,
                                                      uint64_t string_bytes_max);
+
+// The type, among those that have parts, of an object that begins so; else null.
+[[nodiscard]] const DataType* type_of_object(std::string_view object);
 
 // Takes a string from the front of `bytes`. Nothing when it is malformed or too long.
 [[nodiscard]] std::optional<std::string> take_rdb_string(std::string_view* bytes,

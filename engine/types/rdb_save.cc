@@ -5,12 +5,12 @@
 #include <bit>
 #include <cstring>
 
+#include "engine/types/data_type.h"
 #include "engine/types/hash.h"
 #include "engine/types/list.h"
 #include "engine/types/rdb_load.h"
+#include "engine/types/rdb_ops.h"
 #include "engine/types/set.h"
-#include "engine/types/stream/rdb_stream.h"
-#include "engine/types/stream/stream.h"
 #include "engine/types/string.h"
 #include "engine/types/zset.h"
 #include "protocol/check.h"
@@ -153,10 +153,8 @@ uint16_t save_rdb_value(Key& key, std::string* out) {
       break;
     case Type::kHash:
       return save_hash(key, out);
-    case Type::kStream:
-      // Redis 7.0 reads no later form. This one lacks only when consumers were last active.
-      save_rdb_stream(stream_of(key.entry()), kRdbStreamCounted, out);
-      return kRdbVersionStream;
+    default:
+      return data_type(key.type()).rdb->save(key.entry(), out);
   }
   return kRdbVersion;
 }

@@ -4,11 +4,11 @@
 #include <algorithm>
 
 #include "engine/keyspace/value.h"
+#include "engine/types/data_type.h"
 #include "engine/types/hash_fields.h"
 #include "engine/types/list_nodes.h"
 #include "engine/types/paged_zset.h"
 #include "engine/types/set_members.h"
-#include "engine/types/stream/stream_part.h"
 #include "protocol/check.h"
 
 namespace dyno {
@@ -23,6 +23,17 @@ uint64_t pages_at_once(const Page& page) {
 
 }  // namespace
 
+bool can_be_paged(const Entry* entry) {
+  return entry->encoding() == Encoding::kLarge &&
+         (!has_parts(entry->type()) || data_type(entry->type()).paging != nullptr);
+}
+
+const PagingOps& paging_of(const Entry* entry) {
+  const PagingOps* paging = data_type(entry->type()).paging;
+  DYNO_CHECK(paging != nullptr);
+  return *paging;
+}
+
 Pages*& pages_of(const Entry* large) {
   DYNO_CHECK(large->encoding() == Encoding::kLarge);
   switch (large->type()) {
@@ -32,15 +43,15 @@ Pages*& pages_of(const Entry* large) {
       return large->large<LargeSet>()->pages;
     case Type::kZSet:
       return large->large<LargeZSet>()->pages;
-    case Type::kStream:
-      return large->large<StreamData>()->pages;
-    default:
+    case Type::kList:
       return large->large<ListNodes>()->pages;
+    default:
+      return paging_of(large).pages(large);
   }
 }
 
 uint64_t elements_away(const Entry* collection) {
-  const Pages* pages = collection->encoding() == Encoding::kLarge ? pages_of(collection) : nullptr;
+  const Pages* pages = can_be_paged(collection) ? pages_of(collection) : nullptr;
   return pages == nullptr ? 0 : pages->away();
 }
 
@@ -74,10 +85,10 @@ void Reach::add_members(uint32_t first, uint64_t end) {
 }
 
 void Reach::add_element(std::string_view name) {
-  if (entry_->type() == Type::kStream) {
-    const std::optional<StreamPart> part = StreamPart::read(name);
-    if (!part || part->kind != StreamPart::Kind::kEntry) return;
-    return add(pages_.directory().holding(StreamData::boundary_at(part->id)));
+  if (has_parts(entry_->type())) {
+    const std::optional<Boundary> place = paging_of(entry_).place_of_part(name);
+    if (place) add(pages_.directory().holding(*place));
+    return;
   }
   if (entry_->type() != Type::kZSet) {
     return add(pages_.directory().holding(Pages::of_element(name)));

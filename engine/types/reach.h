@@ -9,9 +9,13 @@
 
 #include "engine/keyspace/entry.h"
 #include "engine/types/pages.h"
+#include "engine/types/paging_ops.h"
 
 namespace dyno {
 
+[[nodiscard]] bool can_be_paged(const Entry* entry);
+// REQUIRES: its type has parts, and it can be paged.
+[[nodiscard]] const PagingOps& paging_of(const Entry* entry);
 // Where a large collection points to its pages; the pointer is null unless it is paged.
 [[nodiscard]] Pages*& pages_of(const Entry* large);
 // For a collection that is in memory or paged: its elements that are only on disk, and all.
@@ -29,7 +33,7 @@ class Reach {
 
   // Everything. The value then stops being paged, so that any code may use it.
   void add_all() { is_all_ = true; }
-  // A field, a member or a part of a stream, which need not exist.
+  // A field, a member or a part, which need not exist.
   void add_element(std::string_view name);
   // Those with positions from `first` up to, not including, `end`.
   void add_positions(uint32_t first, uint64_t end);

@@ -22,6 +22,7 @@
 
 #include "engine/replica/delta/stamp.h"
 #include "protocol/change_messages.h"
+#include "protocol/link_messages.h"
 #include "protocol/peer_message.h"
 #include "ring/core/frame.h"
 #include "ring/core/request.h"
@@ -265,8 +266,8 @@ class Store {
 
   // Tombstones take up much of the memory.
   [[nodiscard]] virtual bool is_crowded() const { return false; }
-  // See Feature::kHasStreams.
-  [[nodiscard]] virtual bool may_have_streams() const { return false; }
+  // The bits of Feature that say which data types this node knows, and may have.
+  [[nodiscard]] virtual uint64_t type_features() const { return kKnowsStreams; }
   // See Feature::kHasFurtherDatabases.
   [[nodiscard]] virtual bool may_have_further_databases() const { return false; }
 

@@ -3,6 +3,7 @@
 
 #include <utility>
 
+#include "engine/types/data_type.h"
 #include "protocol/contains.h"
 
 namespace dyno {
@@ -12,7 +13,14 @@ std::span<const std::string_view> command_categories() {
       "keyspace", "read",   "write",       "set",       "sortedset",  "list",        "hash",
       "string",   "bitmap", "hyperloglog", "geo",       "stream",     "pubsub",      "admin",
       "fast",     "slow",   "blocking",    "dangerous", "connection", "transaction", "scripting"};
-  return kNames;
+  static const std::vector<std::string_view> kAll = [] {
+    std::vector<std::string_view> all(std::begin(kNames), std::end(kNames));
+    for (const DataType* type : all_types()) {
+      if (is_added(type->type)) all.push_back(type->group);
+    }
+    return all;
+  }();
+  return kAll;
 }
 
 namespace {
@@ -43,7 +51,9 @@ std::vector<std::string> categories_of(const CommandSpec& spec) {
     std::string full = "@" + std::string(name);
     if (wanted && !contains(names, full)) names.push_back(full);
   };
-  std::string_view group = kGroupCategories[static_cast<size_t>(spec.group)];
+  const DataType* added = type_of_group(spec.group);
+  std::string_view group =
+      added != nullptr ? added->group : kGroupCategories[static_cast<size_t>(spec.group)];
   const bool is_of_many = spec.name.starts_with("SORT") || spec.name.starts_with("WAIT");
   add_if(spec.group == CommandGroup::kGeneric && !is_of_many, "keyspace");
   // What a script does is asked about when it does it.

@@ -12,7 +12,7 @@
 
 namespace dyno {
 
-// All that there are in Redis, without the "@".
+// All that there are in Redis, and one for each added type; without the "@".
 [[nodiscard]] std::span<const std::string_view> command_categories();
 // Of one command, with the "@".
 [[nodiscard]] std::vector<std::string> categories_of(const CommandSpec& spec);

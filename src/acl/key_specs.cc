@@ -2,9 +2,11 @@
 #include "src/acl/key_specs.h"
 
 #include <algorithm>
+#include <map>
 #include <unordered_map>
 
 #include "engine/commands/value_condition.h"
+#include "engine/types/data_type.h"
 #include "protocol/words.h"
 
 namespace dyno {
@@ -124,6 +126,26 @@ ByCommand index_rows() {
   return by_command;
 }
 
+// The commands of added types have no rows: as those of Redis' modules, they go by their flags.
+using Derived = std::map<std::string_view, std::vector<KeySpec>>;
+Derived derive_specs() {
+  CommandTable table;
+  for (const DataType* type : all_types()) {
+    if (is_added(type->type)) type->add_commands(table);
+  }
+  Derived derived;
+  for (const CommandSpec& spec : table.all()) {
+    const uint32_t flags = (spec.flags & kWrite) != 0 ? kReadsAndUpdates : kReads;
+    const auto [first, last, step] = spec.keys;
+    if (spec.find_keys != nullptr) {
+      derived[spec.name] = {unknown(flags)};
+    } else if (first != 0) {
+      derived[spec.name] = {from(first, flags, last < 0 ? last : last - first, step)};
+    }
+  }
+  return derived;
+}
+
 // The flags of SET, DELEX or BITFIELD with these arguments.
 uint32_t variable_flags(std::string_view name, Args args) {
   const auto has = [args](size_t first, auto&& is_it) {
@@ -155,6 +177,11 @@ const std::vector<KeySpec>& key_specs(const CommandSpec& spec) {
   static const std::vector<KeySpec> kNone;
   static const std::vector<KeySpec> kRead = {key_table::at(1, key_table::kReads)};
   if (const auto row = kByCommand.find(spec.name); row != kByCommand.end()) return *row->second;
+  if (type_of_group(spec.group) != nullptr) {
+    static const key_table::Derived kDerived = key_table::derive_specs();
+    const auto found = kDerived.find(spec.name);
+    return found == kDerived.end() ? kNone : found->second;
+  }
   return spec.keys.first == 1 && spec.keys.last == 1 && (spec.flags & kWrite) == 0 ? kRead : kNone;
 }
 

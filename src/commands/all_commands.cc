@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "src/commands/all_commands.h"
 
+#include "engine/types/data_type.h"
+
 namespace dyno {
 
 CommandTable all_commands() {
@@ -15,9 +17,11 @@ CommandTable all_commands() {
         kServerCommands,      kConfigCommands,      kInfoCommands,        kCommandCommands,
         kSlowLogCommands,     kLatencyCommands,     kMemoryCommands,      kDebugCommands,
         kMigrateCommands,     kRingCommands,        kClusterCommands,     kStorageCommands,
-        kAclCommands,         kFunctionCommands,    kStreamCommands,      kTransferCommands,
-        kMemberCommands}) {
+        kAclCommands,         kFunctionCommands,    kTransferCommands,    kMemberCommands}) {
     table.add(rows);
+  }
+  for (const DataType* type : all_types()) {
+    if (type->add_commands != nullptr) type->add_commands(table);
   }
   return table;
 }

@@ -4,6 +4,7 @@
 #include <bit>
 
 #include "engine/execution/command_names.h"
+#include "engine/types/data_type.h"
 #include "protocol/contains.h"
 #include "protocol/glob.h"
 #include "protocol/words.h"
@@ -188,7 +189,8 @@ void reply_docs(Context& c, const CommandSpec& spec) {
   c.reply.bulk("since");
   c.reply.bulk(spec.since);
   c.reply.bulk("group");
-  c.reply.bulk(group_name(spec.group));
+  const DataType* added = type_of_group(spec.group);
+  c.reply.bulk(added != nullptr ? added->group : group_name(spec.group));
   c.reply.bulk("complexity");
   c.reply.bulk(spec.complexity);
   if (!arguments.empty()) {

@@ -4,6 +4,8 @@
 #include <array>
 #include <utility>
 
+#include "engine/types/data_type.h"
+
 namespace dyno {
 namespace {
 
@@ -24,6 +26,19 @@ constexpr std::array<std::pair<CommandGroup, std::string_view>, 15> kSections{{
     {CommandGroup::kConnection, "Connections"},
     {CommandGroup::kServer, "Server"},
 }};
+
+// Those of added types follow the others that are about values.
+std::vector<std::pair<CommandGroup, std::string_view>> sections() {
+  std::vector<std::pair<CommandGroup, std::string_view>> all;
+  for (const auto& section : kSections) {
+    for (const DataType* type : all_types()) {
+      if (section.first != CommandGroup::kGeneric || !is_added(type->type)) continue;
+      all.emplace_back(command_group(type->type), type->title);
+    }
+    all.push_back(section);
+  }
+  return all;
+}
 
 // A cell of a Markdown table; a bar would end it.
 std::string cell(std::string_view text) {
@@ -52,7 +67,7 @@ std::string command_page(const CommandTable& commands) {
       "Made from the command table by `dyno-server --print-commands`; do not edit. Replies and "
       "errors "
       "are those of Redis 7.2; *since* is the version of Redis that introduced a command.\n";
-  for (const auto& [group, title] : kSections) {
+  for (const auto& [group, title] : sections()) {
     page.append("\n## ").append(title).append(
         "\n\n| command | what it does | complexity | since |\n|---|---|---|---|\n");
     for (const CommandSpec& spec : commands.all()) {

@@ -6,6 +6,7 @@
 #include <set>
 
 #include "engine/base/system_clock.h"
+#include "engine/types/data_type.h"
 #include "src/commands/info_section.h"
 #include "src/peers/catalog_keeper.h"
 #include "src/peers/ring_node.h"
@@ -20,9 +21,10 @@ void add_conflicts(Replica& replica, Section* s) {
   int64_t conflicts = counts.type_conflicts.load();
   for (const auto& count : counts.conflicts) conflicts += count.load();
   s->add("ring_conflicts", conflicts);
-  for (const Type type : kEntryTypes) {
+  for (const DataType* type : all_types()) {
     std::string name("ring_conflicts_");
-    s->add(name.append(type_name(type)), counts.conflicts[static_cast<size_t>(type)].load());
+    name.append(is_added(type->type) ? type->group : type->name);
+    s->add(name, counts.conflicts[static_cast<size_t>(type->type)].load());
   }
   s->add("ring_conflicts_type", counts.type_conflicts.load());
 }

@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "src/peers/feature_support.h"
 
+#include "engine/types/data_type.h"
+
 namespace dyno {
 
 FeatureSupport::FeatureSupport(const GatedFeature& feature, NodeIndex self)
@@ -44,6 +46,24 @@ std::string FeatureSupport::refusal(const Topology& topology, const View& view,
            " needs all nodes to know " + things + ", and " + address + " has not been reached yet";
   }
   return {};
+}
+
+TypeSupport::TypeSupport(NodeIndex self) {
+  for (const DataType* each : all_types()) {
+    if (has_parts(each->type)) by_type_.try_emplace(each->type, feature_of(each->type), self);
+  }
+}
+
+GatedFeature TypeSupport::feature_of(Type type) {
+  if (!is_added(type)) return kStreamsFeature;
+  static_assert(kKnowsFirstAddedType << (kTypeEnd - kFirstAddedType) == kHasFirstAddedType);
+  const int shift = static_cast<int>(type) - kFirstAddedType;
+  return {Feature{kKnowsFirstAddedType << shift}, Feature{kHasFirstAddedType << shift}, false,
+          data_type(type).title, "such key"};
+}
+
+void TypeSupport::greeted(NodeIndex node, uint64_t features) {
+  for (auto& [type, support] : by_type_) support.greeted(node, features);
 }
 
 }  // namespace dyno

@@ -10,10 +10,12 @@
 
 #include <atomic>
 #include <cstdint>
+#include <map>
 #include <string>
 #include <string_view>
 #include <vector>
 
+#include "engine/keyspace/entry.h"
 #include "protocol/link_messages.h"
 #include "ring/core/topology.h"
 #include "ring/core/view.h"
@@ -54,6 +56,21 @@ class FeatureSupport {
   const GatedFeature feature_;
   std::vector<std::atomic<Release>> releases_;  // By node.
   std::atomic<bool> peer_has_{false};
+};
+
+// The same for each type that is made of parts. Thread-safe.
+class TypeSupport {
+ public:
+  explicit TypeSupport(NodeIndex self);
+
+  // REQUIRES, for both: has_parts(type).
+  [[nodiscard]] static GatedFeature feature_of(Type type);
+  [[nodiscard]] const FeatureSupport& of(Type type) const { return by_type_.at(type); }
+
+  void greeted(NodeIndex node, uint64_t features);
+
+ private:
+  std::map<Type, FeatureSupport> by_type_;
 };
 
 }  // namespace dyno

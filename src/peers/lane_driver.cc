@@ -64,7 +64,7 @@ LaneDriver::LaneDriver(RingNode& node, LaneHost& thread, EventLoop& loop, uint16
             [this](LinkId id) { return unsent_on(id); }),
       authentication_(node.context().config.peer) {
   figures_.peers.resize(lane_->topology().nodes().size());
-  store_.set_support(node.stream_support(), node.database_support());
+  store_.set_support(node.type_support(), node.database_support());
 }
 
 LaneDriver::~LaneDriver() = default;

@@ -130,9 +130,9 @@ RingNode::RingNode(RingContext context, RingMembership membership, int lanes)
   replica_.set_ranges(topology.flushed_ranges(self()));
   replica_.set_sink(&sink_);
   context_.executor.set_key_locks(&locks_);
-  replica_.stream_refusal = [this] {
+  replica_.type_refusal = [this](Type type) {
     const SharedView now = view();
-    return stream_support_.refusal(*now->epoch, *now, replica_.has_had_stream());
+    return type_support_.of(type).refusal(*now->epoch, *now, replica_.has_had(type));
   };
   context_.executor.guard_further_databases([this] {
     const SharedView now = view();
@@ -254,7 +254,7 @@ void RingNode::deliver(const Note& note) {
   } else {
     if (const auto* superseded = std::get_if<Superseded>(&note)) note_superseded(*superseded);
     if (const auto* seen = std::get_if<PeerSeen>(&note)) {
-      stream_support_.greeted(seen->node, seen->features);
+      type_support_.greeted(seen->node, seen->features);
       database_support_.greeted(seen->node, seen->features);
       figure_exchange_.greeted(seen->node, seen->features);
       locks_.greeted(seen->node, seen->features);

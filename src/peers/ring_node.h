@@ -74,7 +74,7 @@ class RingNode final : public RingListener, public RingState {
   [[nodiscard]] const LinkEncryption& encryption() const { return encryption_; }
   [[nodiscard]] Replica& replica() override { return replica_; }
   [[nodiscard]] SharedLogs& logs() { return logs_; }
-  [[nodiscard]] const FeatureSupport& stream_support() const { return stream_support_; }
+  [[nodiscard]] const TypeSupport& type_support() const { return type_support_; }
   [[nodiscard]] const FeatureSupport& database_support() const { return database_support_; }
   [[nodiscard]] NodeLocks& locks() { return locks_; }
   [[nodiscard]] Backlog& backlog() { return backlog_; }
@@ -188,7 +188,7 @@ class RingNode final : public RingListener, public RingState {
   WrittenFrames sink_;
   Backlog backlog_;
   HeldWatches held_watches_;
-  FeatureSupport stream_support_{kStreamsFeature, self()};
+  TypeSupport type_support_{self()};
   FeatureSupport database_support_{kFurtherDatabasesFeature, self()};
   NodeLocks locks_{*this, context_.log, identity_.claim.draw};
   std::pair<Level, Level> logged_levels_;

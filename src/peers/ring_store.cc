@@ -13,6 +13,7 @@
 #include "engine/replica/key_export.h"
 #include "engine/replica/key_state.h"
 #include "engine/replica/missing_values.h"
+#include "engine/types/data_type.h"
 #include "protocol/check.h"
 #include "ring/core/planted_fault.h"
 
@@ -53,6 +54,7 @@ bool may_have_written(RackNumber writer, const Fact& fact) {
     case FactKind::kScore:
     case FactKind::kItem:
     case FactKind::kStreamPart:
+    case FactKind::kPart:
     case FactKind::kFlush:
       return stamp_rack(fact.stamp) == writer;
     default:
@@ -61,6 +63,20 @@ bool may_have_written(RackNumber writer, const Fact& fact) {
 }
 
 }  // namespace
+
+uint64_t RingStore::type_features() const {
+  uint64_t features = 0;
+  for (const DataType* each : all_types()) {
+    const Type type = each->type;
+    if (!has_parts(type)) continue;
+    const GatedFeature feature = TypeSupport::feature_of(type);
+    const bool may_have = replica_.has_had(type) ||
+                          (type_support_ != nullptr && is_everywhere(&type_support_->of(type)));
+    features |= feature.knows;
+    if (may_have) features |= feature.has;
+  }
+  return features;
+}
 
 void RingStore::begin_turn(int64_t budget_us) {
   budget_us_ = budget_us;

@@ -116,14 +116,12 @@ class RingStore : public Store {
   void limit_expiry(int64_t unix_ms) override { replica_.keyspace().limit_expiry(unix_ms); }
   [[nodiscard]] bool drop_foreign() override { return foreign_.erase_some(unix_ms_()); }
   [[nodiscard]] bool is_crowded() const override;
-  [[nodiscard]] bool may_have_streams() const override {
-    return replica_.has_had_stream() || is_everywhere(stream_support_);
-  }
+  [[nodiscard]] uint64_t type_features() const override;
   [[nodiscard]] bool may_have_further_databases() const override {
     return replica_.keyspace().has_further_databases() || is_everywhere(database_support_);
   }
-  void set_support(const FeatureSupport& streams, const FeatureSupport& databases) {
-    stream_support_ = &streams;
+  void set_support(const TypeSupport& types, const FeatureSupport& databases) {
+    type_support_ = &types;
     database_support_ = &databases;
   }
   void note_written_at(Stamp stamp) override { oldest_write_ = std::min(oldest_write_, stamp); }
@@ -205,7 +203,7 @@ class RingStore : public Store {
   uint32_t next_dropped_ = 0;
   std::optional<SlotDrop> slot_drop_;  // Of that slot, while it waits for values.
   KeyIndexes indexes_{replica_};
-  const FeatureSupport* stream_support_ = nullptr;
+  const TypeSupport* type_support_ = nullptr;
   const FeatureSupport* database_support_ = nullptr;
   uint64_t omissions_ = 0;
   int64_t unique_versions_ = 0;

@@ -9,6 +9,7 @@
 #include "engine/commands/function_dump.h"
 #include "engine/commands/swap_keeper.h"
 #include "engine/memory/memory.h"
+#include "engine/types/data_type.h"
 #include "src/clients/client.h"
 #include "src/clients/key_slots.h"
 #include "src/config/ring_membership.h"
@@ -28,6 +29,8 @@ constexpr std::string_view kFormatWithStreams = "format 2 (with streams)";
 constexpr std::string_view kFormatOfMember = "format 3 (of a ring whose members have changed)";
 // And this one with its first key in a further database (database.h), whatever it had.
 constexpr std::string_view kFormatWithDatabases = "format 4 (with databases beyond 15)";
+// With its first key of an added type, it gets one that names those types: see format_with().
+constexpr std::string_view kFormatWithTypes = "format 5 (with";
 // How often tombstones are collected.
 constexpr auto kTendEvery = std::chrono::milliseconds(1000);
 // A node that writes no more in that time counts as idle when space is to be reclaimed: compaction
@@ -56,6 +59,34 @@ std::string identity_of(const Config& config, std::string_view format) {
          (ring.hash == RingHash::kMurmur ? ", murmur" : "") +
          (ring.hash == RingHash::kDynomite ? ", dynomite '" + ring.hash_tag.get() + "'" : "") +
          (ring.key_groups.empty() ? "" : ", key groups " + ring.key_groups.get());
+}
+
+std::string word_of_type(const DataType& type) {
+  return " " + std::string(type.name) + ";";
+}
+
+// `types` has a bit for each number. Empty if none is of an added type.
+std::string format_with(uint32_t types, bool has_further) {
+  std::string names;
+  for (const DataType* each : all_types()) {
+    const bool is_had = (types >> static_cast<int>(each->type) & 1) != 0;
+    if (is_had && is_added(each->type)) names += word_of_type(*each);
+  }
+  if (names.empty()) return {};
+  return std::string(kFormatWithTypes) + names +
+         (has_further ? " databases beyond 15)" : " 16 databases)");
+}
+
+// The added types, as far as this release knows them, that an identity names.
+uint32_t types_in(std::string_view identity) {
+  if (!identity.starts_with(kFormatWithTypes)) return 0;
+  const std::string_view format = identity.substr(0, identity.find(')'));
+  uint32_t types = 0;
+  for (const DataType* each : all_types()) {
+    if (format.find(word_of_type(*each)) != format.npos)
+      types |= 1U << static_cast<int>(each->type);
+  }
+  return types;
 }
 
 bool needs_all_slots(const CommandSpec& spec, Args args) {
@@ -135,7 +166,10 @@ std::string Storage::open(int64_t started_ms) {
   log_ = std::make_unique<WriteLog>(*replica_, store_, context_.config.storage,
                                     queue_bytes_max(context_), context_.log);
   log_->set_identities({identity_of(context_.config, kFormatWithStreams),
-                        identity_of(context_.config, kFormatWithDatabases)});
+                        identity_of(context_.config, kFormatWithDatabases),
+                        [this](uint32_t types, bool has_further) {
+                          return identity_of(context_.config, format_with(types, has_further));
+                        }});
   values_ = std::make_unique<KeptValues>(*replica_, store_, *log_);
   sync_waiters_ = std::make_unique<SyncWaiters>(*log_, store_);
   warm_up_ = std::make_unique<WarmUp>(*replica_, store_, context_.log);
@@ -166,6 +200,8 @@ void Storage::log_unreachable_keys() {
 
 std::string Storage::member_identity() const {
   const bool has_further = context_.keyspace.has_further_databases();
+  const std::string with_types = format_with(replica_->types_had(), has_further);
+  if (!with_types.empty()) return identity_of(context_.config, with_types);
   return identity_of(context_.config, has_further ? kFormatWithDatabases : kFormatOfMember);
 }
 
@@ -174,10 +210,19 @@ std::string Storage::check_identity() {
   if (std::string why = store_.get(record_names::kIdentity, &found); !why.empty()) return why;
   std::string wanted = identity_of(context_.config, kFormat);
   if (found == wanted || found == identity_of(context_.config, kFormatOfMember)) return {};
-  const bool has_further = found == identity_of(context_.config, kFormatWithDatabases);
+  const uint32_t types = types_in(found);
+  const auto is_with_types = [&](bool with_further) {
+    return types != 0 && found == identity_of(context_.config, format_with(types, with_further));
+  };
+  const bool has_further =
+      found == identity_of(context_.config, kFormatWithDatabases) || is_with_types(true);
   if (has_further) context_.keyspace.databases().note_use(kFirstDatabaseCount);
-  if (has_further || found == identity_of(context_.config, kFormatWithStreams)) {
-    replica_->note_stream();
+  if (has_further || is_with_types(false) ||
+      found == identity_of(context_.config, kFormatWithStreams)) {
+    replica_->note_type(Type::kStream);
+    for (const DataType* each : all_types()) {
+      if ((types >> static_cast<int>(each->type) & 1) != 0) replica_->note_type(each->type);
+    }
     return {};
   }
   if (!found.empty()) return "it is of another node (" + found + "), this one is " + wanted;

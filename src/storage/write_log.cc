@@ -556,8 +556,14 @@ void WriteLog::add_identity(RocksStore::Batch* batch) const {
 }
 
 std::string_view WriteLog::needed_identity() const {
-  if (replica_.keyspace().has_further_databases()) return identities_.with_further_databases;
-  if (leaves_identity_.load() || !replica_.has_had_stream()) return {};
+  const bool has_further = replica_.keyspace().has_further_databases();
+  if (const uint32_t types = replica_.types_had(); types >> kFirstAddedType != 0) {
+    std::string& identity = identities_with_types_[{types, has_further}];
+    if (identity.empty()) identity = identities_.with_types(types, has_further);
+    return identity;
+  }
+  if (has_further) return identities_.with_further_databases;
+  if (leaves_identity_.load() || !replica_.has_had(Type::kStream)) return {};
   return identities_.with_streams;
 }
 

@@ -23,6 +23,7 @@
 #include <condition_variable>
 #include <cstdint>
 #include <functional>
+#include <map>
 #include <mutex>
 #include <optional>
 #include <span>
@@ -78,6 +79,8 @@ class WriteLog final : public FrameLog {
   struct Identities {
     std::string with_streams;
     std::string with_further_databases;
+    // Given Replica::types_had(), if that has an added type, and whether there are such databases.
+    std::function<std::string(uint32_t, bool)> with_types;
   };
   void set_identities(Identities identities) { identities_ = std::move(identities); }
 
@@ -286,6 +289,7 @@ class WriteLog final : public FrameLog {
   Stamp safe_horizon_ = 0;
   bool is_unsynced_ = false;
   Identities identities_;
+  mutable std::map<std::pair<uint32_t, bool>, std::string> identities_with_types_;
   std::string_view written_identity_;  // One of those, unless the disk has failed since.
   Slots unsynced_;                     // Those that a failing disk may lose although it took them.
   int64_t last_sync_ms_ = 0;

@@ -7,6 +7,7 @@
 #include "engine/types/rdb_load.h"
 #include "engine/types/rdb_save.h"
 #include "engine/types/stream/rdb_stream.h"
+#include "engine/types/stream/stream.h"
 #include "src/transfer/rdb_reader.h"
 
 namespace dyno {
@@ -49,9 +50,9 @@ std::optional<std::string> convert_timed_hash(std::string_view object, uint8_t t
 
 std::optional<std::string> convert_stream_for_redis6(std::string_view object) {
   const std::optional<RdbValue> value = load_rdb_value(object, kConvertedStringBytesMax);
-  if (!value || value->stream == nullptr) return std::nullopt;
+  if (!value || value->type != Type::kStream) return std::nullopt;
   std::string out;
-  save_rdb_stream(*value->stream, kRdbStream, &out);
+  save_rdb_stream(stream_of(value->entry.get()), kRdbStream, &out);
   return out;
 }
 

@@ -8,6 +8,8 @@
 #include "engine/types/crc64.h"
 #include "engine/types/dump.h"
 #include "engine/types/rdb_load.h"
+#include "engine/types/rdb_module.h"
+#include "engine/types/rdb_save.h"
 #include "engine/types/stream/rdb_stream.h"
 #include "protocol/number.h"
 #include "protocol/quote.h"
@@ -22,20 +24,10 @@ constexpr uint8_t kRdbOpModule = 0xf7;
 constexpr uint8_t kRdbOpIdle = 0xf8;
 constexpr uint8_t kRdbOpFrequency = 0xf9;
 constexpr uint8_t kRdbOpDeadlineSeconds = 0xfd;
-constexpr uint8_t kRdbModuleValue = 7;
 constexpr uint8_t kRdbArray = 28;
 constexpr int kFirstVersionWithChecksum = 5;
 constexpr uint64_t kRdbStringBytesMax = uint64_t{4} << 30;
 constexpr uint64_t kRdbNameBytesMax = uint64_t{512} << 20;
-
-// Nine characters of six bits each, followed by ten bits for the version.
-std::string module_type_name(uint64_t id) {
-  constexpr std::string_view kAlphabet =
-      "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_";
-  std::string name;
-  for (int shift = 58; shift >= 10; shift -= 6) name += kAlphabet[id >> shift & 63];
-  return name;
-}
 
 // Old versions of Redis have left collections without elements, which Redis itself skips.
 bool is_empty_collection(uint8_t type, std::string_view body) {
@@ -232,7 +224,10 @@ std::string RdbReader::skip_body(uint8_t type) {
       return skip_array(), "array";
     case kRdbModuleValue: {
       const uint64_t id = length();
-      return skip_module_value(), module_type_name(id) + " of a module";
+      skip_module_value();
+      std::string head(1, kRdbModuleValue);
+      save_rdb_length(id, &head);
+      return type_of_object(head) != nullptr ? "" : module_type_name(id) + " of a module";
     }
     default:
       break;

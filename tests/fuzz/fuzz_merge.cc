@@ -91,7 +91,8 @@ Fact draw_fact(Draws& draws) {
   static constexpr int64_t kDeadlines[] = {-1, kStampEpochMs + 3, kStampEpochMs + 1000,
                                            kNowMs + 10'000};
   static constexpr double kScores[] = {-1, 0, 0.5, 2};
-  Fact fact{.kind = static_cast<FactKind>(1 + draws(kFactKindLast))};
+  Fact fact{.kind =
+                static_cast<FactKind>(1 + draws(static_cast<uint32_t>(FactKind::kStreamPartGone)))};
   fact.stamp = draw_stamp(draws);
   const uint16_t parts = row_of(fact.kind).parts;
   if ((parts & kPartPrev) != 0 && draws(2) != 0) fact.prev = draw_stamp(draws);

@@ -42,18 +42,20 @@ INCLUDES = {
 }
 # The headers of the engine that the ring knows.
 INCLUDES_EXTRA = {"ring": {"engine/replica/delta/delta.h", "engine/replica/delta/stamp.h"}}
-# Every folder with code, from the bottom up: each includes only itself and those before it.
+# Every folder with code, from the bottom up: each includes only itself and those before it. The
+# star stands for the folder of any type that plugs in; those do not include each other.
 ORDER = """
     protocol
     engine/base engine/memory engine/keyspace engine/execution engine/types engine/paging
     engine/script engine/replica/delta engine/replica/record engine/replica engine/disk
-    engine/commands engine/maintenance
+    engine/commands engine/types/* engine/maintenance
     ring/core ring/replication ring/membership ring/repair ring/consensus ring/change
     ring/transactions ring/coordinator ring
     src/os src/config src/stats src/clients src/acl src/storage src/peers src/routing src/network
     src/transfer src/server src/commands src/admin src
     bench/load bench/report bench
 """.split()
+PLUG_IN = "engine/types/*"
 # Inside the engine, these parts know even less of each other.
 PARTS = {
     "engine/types": {"engine/types"},
@@ -241,12 +243,18 @@ def rule_calls(tree):
                 yield path, code.count("\n", 0, found.start()) + 1, "use %s" % better
 
 
+def room_of(path):
+    """The place of a file's folder in ORDER."""
+    room = os.path.dirname(path)
+    return PLUG_IN if room not in ORDER and os.path.dirname(room) == "engine/types" else room
+
+
 def rule_includes(tree):
     """Includes point one way, name files from the root, and keep heavy libraries in their place."""
     for path, text in tree.items():
         if not is_code(path) or folder(path) not in INCLUDES:
             continue
-        own, room = folder(path), os.path.dirname(path)
+        own, room = folder(path), room_of(path)
         if own != "tests" and room not in ORDER:
             yield path, 1, "%s has no place in the order of folders" % room
         quoted = []
@@ -266,8 +274,12 @@ def rule_includes(tree):
                 yield path, number, "no such file from the root: %s" % name
             elif folder(name) not in INCLUDES[own] and name not in INCLUDES_EXTRA.get(own, ()):
                 yield path, number, "%s must not include %s" % (own, name)
-            elif room in ORDER and os.path.dirname(name) in ORDER[ORDER.index(room) + 1 :]:
+            elif room in ORDER and room_of(name) in ORDER[ORDER.index(room) + 1 :]:
                 yield path, number, "%s must not include %s, which is above it" % (room, name)
+            if room == PLUG_IN:
+                if room_of(name) == PLUG_IN and os.path.dirname(name) != os.path.dirname(path):
+                    yield path, number, "a type must not include another: %s" % name
+                continue
             part, other = ("/".join(each.split("/")[:2]) for each in (path, name))
             if part in PARTS and other in PARTS and other not in PARTS[part]:
                 yield path, number, "%s must not include %s" % (part, name)

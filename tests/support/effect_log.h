@@ -157,14 +157,14 @@ class EffectLog : public EffectRecorder {
       case EffectKind::kListErase:
         apply_to_list(key, effect);
         break;
-      case EffectKind::kStreamPart:
+      case EffectKind::kPart:
         if (!key.exists()) Stream(key).create();
         put_stream_part(Stream(key).data(), effect);
         break;
-      case EffectKind::kStreamPartErase:
+      case EffectKind::kPartErase:
         erase_stream_part(Stream(key).data(), *StreamPart::read(effect.element));
         break;
-      case EffectKind::kStreamTrim:
+      case EffectKind::kPartTrim:
         Stream(key).data().erase_through(StreamPart::read(effect.element)->id);
         break;
       case EffectKind::kFlush:

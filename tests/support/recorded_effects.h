@@ -115,11 +115,11 @@ class RecordedEffects : public EffectRecorder {
         return "list-set";
       case EffectKind::kListErase:
         return "list-erase";
-      case EffectKind::kStreamPart:
+      case EffectKind::kPart:
         return "stream-part";
-      case EffectKind::kStreamPartErase:
+      case EffectKind::kPartErase:
         return "stream-part-erase";
-      case EffectKind::kStreamTrim:
+      case EffectKind::kPartTrim:
         return "stream-trim";
     }
     return "?";

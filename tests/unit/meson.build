@@ -93,6 +93,7 @@ unit_names = [
   'engine/types/packed',
   'engine/types/page_directory',
   'engine/types/set',
+  'engine/types/toy_type',
   'engine/types/zset',
   'protocol/extended',
   'protocol/glob',
@@ -286,7 +287,7 @@ doctest_main = static_library(
 unit_program = {
   'cpp_args': '-DDOCTEST_CONFIG_SUPER_FAST_ASSERTS',
   'implicit_include_directories': false,
-  'link_with': [doctest_main, program_parts],
+  'link_with': [doctest_main, program_parts, toy_type],
   # Not looked for until a test needs it: programs are built without.
   'dependencies': tested_deps + [libraries['doctest'], declare_dependency(link_args: '-lrapidcheck')],
   'link_args': without_lto,

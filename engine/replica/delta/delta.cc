@@ -42,6 +42,11 @@ uint8_t* write_age(uint8_t* at, Stamp base, Stamp stamp) {
   return rest == 0 ? at : write_varint(at, rest);
 }
 
+uint8_t* write_optional_age(uint8_t* at, Stamp base, Stamp stamp) {
+  *at++ = stamp == 0 ? 0 : 1;
+  return stamp == 0 ? at : write_age(at, base, stamp);
+}
+
 uint8_t* write_sum(uint8_t* at, const Total& total) {
   at = write_fixed(at, total.actor);
   at = write_fixed(at, total.generation);
@@ -53,10 +58,8 @@ uint8_t* write_sum(uint8_t* at, const Total& total) {
 // The parts of a fact that follow its age.
 uint8_t* write_parts(uint8_t* at, Stamp base, const Fact& fact, unsigned parts) {
   if (parts & kPartType) *at++ = static_cast<uint8_t>(fact.type);
-  if (parts & kPartPrev) {
-    *at++ = fact.prev == 0 ? 0 : 1;
-    if (fact.prev != 0) at = write_age(at, base, fact.prev);
-  }
+  if (parts & kPartPrev) at = write_optional_age(at, base, fact.prev);
+  if (parts & kPartBorn) at = write_optional_age(at, base, fact.item.stamp);
   if (parts & kPartItem) {
     *at++ = (fact.item.head ? kSideHead : 0) | (fact.item.is_pushed() ? 0 : kSideInserted);
     at = write_age(at, base, fact.item.stamp);

@@ -32,9 +32,12 @@
 //   kind 17 type            type:u8
 //   kind 18 other type      -
 //   kind 19 flush           -                   the delta's key names tokens (flush_map.h)
-//   kind 20 part            prev element:bytes value:bytes      of a stream (types/stream/stream_part.h)
+//   kind 20 part            prev element:bytes value:bytes      of a stream
 //   kind 21 part gone       element:bytes
+//   kind 22 typed part      type:u8 prev born element:bytes value:bytes    of any later type
+//   kind 23 typed part gone type:u8 element:bytes
 //   prev     := 0:u8 | 1:u8 age:svarint         none, or the delta's stamp minus the previous one
+//   born     := as prev                         see part.h; not later than its fact
 //   sum      := actor:u32 generation:u64 whole:i128 part:long_double       the fact's stamp is the
 //                                                                          total's own
 //   item     := side:u8 age:svarint index:varint [offset:svarint age:svarint]
@@ -90,6 +93,9 @@ enum class FactKind : uint8_t {
   // the same rack, and all that the rack has added in between is gone.
   kStreamPart = 20,
   kStreamPartGone = 21,  // element
+  // The same for any later `type` (part.h). `item.stamp` is KeyPart::born.
+  kPart = 22,
+  kPartGone = 23,
 };
 
 // The identity of a list's element, which also determines the order: elements pushed at the head
@@ -145,7 +151,7 @@ struct Total {
 // One fact. Views point into the frame that it was read from, or to the writer's arguments.
 struct Fact {
   FactKind kind{};
-  Type type{};  // kTotal, kObserved, kType
+  Type type{};  // kTotal, kObserved, kType, kPart, kPartGone
   Stamp stamp = 0;
   Stamp prev = 0;  // The stamp that the write replaced; 0: none, or unknown.
   std::string_view element = {};

@@ -6,6 +6,7 @@
 #include <cstring>
 #include <deque>
 #include <functional>
+#include <map>
 #include <mutex>
 #include <optional>
 #include <vector>
@@ -15,6 +16,7 @@
 #include "engine/replica/delta/fold_slices.h"
 #include "engine/replica/delta/plain_set.h"
 #include "engine/replica/delta/type_claims.h"
+#include "engine/types/data_type.h"
 #include "engine/types/raised_registers.h"
 
 namespace dyno {
@@ -38,11 +40,8 @@ Stamp cleared_by(const Fact& fact) {
     case FactGroup::kOtherType:
     case FactGroup::kClear:
       return UINT64_MAX;
-    case FactGroup::kItem:
-    case FactGroup::kItemGone:
-      return fact.item.stamp;
     default:
-      return fact.stamp;
+      return birth_of(fact);
   }
 }
 
@@ -94,6 +93,8 @@ class Folding {
                                          std::span<const size_t> patches);
   void fold_registers(Stamp horizon);
   void fold_items();
+  // Takes out the parts that their types fold, and returns what is left of them.
+  [[nodiscard]] std::vector<Fact> fold_parts();
 
   const bool is_first_;
   const Stamp clear_;
@@ -107,14 +108,32 @@ void Folding::run(Stamp horizon) {
   fold_string();
   for (const Fact& fact : facts_) claims_.note(fact, false);
   drop_cleared();
+  const std::vector<Fact> parts = fold_parts();
   sort_facts(facts_);
   keep_latest();
   drop_void_deadlines();
   fold_registers(horizon);
   fold_items();
+  facts_.insert(facts_.end(), parts.begin(), parts.end());
   for (const Fact& fact : facts_) claims_.note(fact, true);
   std::erase_if(facts_,
                 [&](const Fact& fact) { return is_removal(fact.kind) && fact.stamp <= horizon; });
+}
+
+std::vector<Fact> Folding::fold_parts() {
+  std::map<Type, std::vector<KeyPart>> by_type;
+  for (const Fact& fact : facts_) {
+    if (has_own_fold(fact)) by_type[type_of_part(fact)].push_back(as_part(fact));
+  }
+  if (by_type.empty()) return {};
+  std::erase_if(facts_, has_own_fold);
+  std::vector<Fact> left;
+  for (auto& [type, parts] : by_type) {
+    PartFold folded{std::move(parts), is_first_, bytes_};
+    data_type(type).format->fold(folded);
+    for (const KeyPart& part : folded.parts) left.push_back(as_fact(type, part));
+  }
+  return left;
 }
 
 // A field's deadline is void if the field was written or removed since.

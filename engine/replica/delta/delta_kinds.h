@@ -11,6 +11,7 @@
 #include <string_view>
 
 #include "engine/replica/delta/delta.h"
+#include "engine/replica/delta/part.h"
 #include "protocol/check.h"
 #include "protocol/token.h"
 
@@ -39,6 +40,7 @@ enum Part : uint16_t {
   kPartScore = 128,
   kPartCount = 256,
   kPartSum = 512,
+  kPartBorn = 1024,  // After kPartPrev.
 };
 
 struct KindRow {
@@ -68,9 +70,11 @@ inline constexpr KindRow kFactKinds[] = {
     {"flush", 0},
     {"part", kPartPrev | kPartElement | kPartValue},
     {"part-gone", kPartElement},
+    {"typed-part", kPartType | kPartPrev | kPartBorn | kPartElement | kPartValue},
+    {"typed-part-gone", kPartType | kPartElement},
 };
 inline constexpr uint8_t kFactKindLast = std::size(kFactKinds) - 1;
-static_assert(kFactKindLast == static_cast<uint8_t>(FactKind::kStreamPartGone));
+static_assert(kFactKindLast == static_cast<uint8_t>(FactKind::kPartGone));
 
 [[nodiscard]] inline const KindRow& row_of(FactKind kind) {
   const auto index = static_cast<uint8_t>(kind);
@@ -81,7 +85,7 @@ static_assert(kFactKindLast == static_cast<uint8_t>(FactKind::kStreamPartGone));
 [[nodiscard]] inline bool is_removal(FactKind kind) {
   return kind == FactKind::kFieldGone || kind == FactKind::kMemberGone ||
          kind == FactKind::kScoreGone || kind == FactKind::kItemGone ||
-         kind == FactKind::kStreamPartGone;
+         kind == FactKind::kStreamPartGone || kind == FactKind::kPartGone;
 }
 
 [[nodiscard]] inline bool is_of_item(const Fact& fact) {
@@ -90,6 +94,42 @@ static_assert(kFactKindLast == static_cast<uint8_t>(FactKind::kStreamPartGone));
 
 [[nodiscard]] inline bool is_of_stream(const Fact& fact) {
   return fact.kind == FactKind::kStreamPart || fact.kind == FactKind::kStreamPartGone;
+}
+
+[[nodiscard]] inline bool is_part(const Fact& fact) {
+  return fact.kind >= FactKind::kStreamPart;
+}
+
+// Between facts and parts. Streams have kinds of their own, which name no type.
+[[nodiscard]] inline Type type_of_part(const Fact& fact) {
+  return is_of_stream(fact) ? Type::kStream : fact.type;
+}
+
+[[nodiscard]] inline KeyPart as_part(const Fact& fact) {
+  return {fact.element, fact.value, fact.stamp, fact.item.stamp, fact.prev, is_removal(fact.kind)};
+}
+
+[[nodiscard]] inline Fact as_fact(Type type, const KeyPart& part) {
+  DYNO_CHECK(part.born <= part.stamp);
+  const bool is_stream = type == Type::kStream;
+  Fact fact{.type = is_stream ? Type{} : type, .stamp = part.stamp, .element = part.name};
+  if (part.is_gone) {
+    fact.kind = is_stream ? FactKind::kStreamPartGone : FactKind::kPartGone;
+    return fact;
+  }
+  fact.kind = is_stream ? FactKind::kStreamPart : FactKind::kPart;
+  fact.prev = part.prev;
+  fact.value = part.value;
+  fact.item.stamp = part.born;
+  return fact;
+}
+
+// The stamp as of which a fact gives its key a type, and which a floor is compared with. Changing
+// an item, or inserting beside it, says no more than pushing it did: otherwise that would win over
+// another type, and yet be gone with the item. The same goes for a part that names its birth.
+[[nodiscard]] inline Stamp birth_of(const Fact& fact) {
+  const bool has_birth = is_of_item(fact) || (fact.kind == FactKind::kPart && fact.item.stamp != 0);
+  return has_birth ? fact.item.stamp : fact.stamp;
 }
 
 // Low half of the XXH3 of a frame's body.

@@ -10,8 +10,8 @@
 #include "engine/replica/delta/delta.h"
 #include "engine/replica/delta/delta_kinds.h"
 #include "engine/replica/delta/flush_map.h"
+#include "engine/types/data_type.h"
 #include "engine/types/raised_registers.h"
-#include "engine/types/stream/rack_position.h"
 #include "protocol/extended.h"
 
 namespace dyno {
@@ -259,25 +259,45 @@ double read_score(PartReader& in) {
   return score;
 }
 
-[[gnu::noinline]] void check_stream_part(PartReader& in, const Fact& fact) {
+Type read_fact_type(PartReader& in) {
+  static constexpr std::string_view kExpected = "a type that this release knows";
+  const char* start = in.at();
+  const auto number = in.fixed<uint8_t>(kExpected);
+  if (number < kTypeLimit || find_type(Type{number}) != nullptr) return Type{number};
+  in.refuse(start, kExpected, number);
+  return {};
+}
+
+[[gnu::noinline]] Stamp read_born(PartReader& in, const Delta& delta, Stamp stamp) {
+  if (in.byte("0 or 1: whether the part names its birth", 0, 1) == 0) return 0;
+  const char* start = in.at();
+  const Stamp born = in.age(delta.stamp);
+  if (born > stamp) in.refuse(start, "a birth that is not later than its part", born);
+  return born;
+}
+
+[[gnu::noinline]] void check_part(PartReader& in, const Fact& fact) {
   if (!in.ok()) return;
-  if (!is_stream_part_name(fact.element)) {
-    in.refuse(fact.element.data(), "the name of a stream's part", "another");
-  } else if (fact.kind == FactKind::kStreamPart && !is_stream_part(fact.element, fact.value)) {
-    in.refuse(fact.value.data(), "the value of a stream's part", "another");
+  const Type type = type_of_part(fact);
+  if (!is_of_stream(fact) && !is_added(type)) {
+    return in.refuse(fact.element.data(), "a part of a type from 8 on",
+                     static_cast<uint64_t>(type));
   }
+  if (data_type(type).format->is_valid(as_part(fact))) return;
+  in.refuse(fact.element.data(), "a part of the type " + std::string(type_name(type)), "another");
 }
 
 void read_fact(PartReader& in, const Delta& delta, Fact& fact) {
-  fact.kind = FactKind{in.byte("a fact's kind from 1 to 21", 1, kFactKindLast)};
+  fact.kind = FactKind{in.byte("a fact's kind from 1 to 23", 1, kFactKindLast)};
   if (!in.ok()) return;
   const uint16_t parts = row_of(fact.kind).parts;
   fact.stamp = in.age(delta.stamp);
-  if (parts & kPartType) fact.type = Type{in.byte("a type from 0 to 6", 0, kTypeLimit - 1)};
+  if (parts & kPartType) fact.type = read_fact_type(in);
   if (parts & kPartPrev) {
     const bool has_prev = in.byte("0 or 1: whether there is a previous stamp", 0, 1) == 1;
     if (has_prev) fact.prev = in.age(delta.stamp);
   }
+  if (parts & kPartBorn) fact.item.stamp = read_born(in, delta, fact.stamp);
   if (parts & kPartItem) fact.item = read_item(in, delta, fact.stamp);
   if (parts & kPartElement) fact.element = in.bytes("an element", kFrameBytesMax);
   if (parts & kPartDeadline) fact.number = read_deadline_ms(in);
@@ -290,7 +310,7 @@ void read_fact(PartReader& in, const Delta& delta, Fact& fact) {
     in.refuse(start, "a patch that ends within 512 MB", fact.number + fact.value.size());
   }
   if (fact.kind == FactKind::kRegisters) read_registers(in, fact.value);
-  if (is_of_stream(fact)) check_stream_part(in, fact);
+  if (is_part(fact)) check_part(in, fact);
   if (parts & kPartScore) fact.score = read_score(in);
   if (parts & kPartCount) {
     start = in.at();

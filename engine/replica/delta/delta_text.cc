@@ -64,6 +64,7 @@ std::string shown(const Fact& fact) {
   if (row.parts & kPartType)
     out.append(" type=").append(fact.type == kSketchType ? "sketch" : type_name(fact.type));
   if (row.parts & kPartPrev) out += " prev=" + shown(fact.prev);
+  if (row.parts & kPartBorn) out += " born=" + shown(fact.item.stamp);
   if (row.parts & kPartItem) {
     out += (fact.item.head ? " item=head:" : " item=tail:") + shown(fact.item.stamp) + ":" +
            std::to_string(fact.item.index);

@@ -13,12 +13,12 @@ namespace dyno {
 namespace {
 
 constexpr FactGroup kGroups[] = {
-    FactGroup::kClear,      FactGroup::kClear,      FactGroup::kDeadline,      FactGroup::kString,
-    FactGroup::kString,     FactGroup::kRegisters,  FactGroup::kTotal,         FactGroup::kObserved,
-    FactGroup::kField,      FactGroup::kField,      FactGroup::kFieldDeadline, FactGroup::kMember,
-    FactGroup::kMember,     FactGroup::kScore,      FactGroup::kScore,         FactGroup::kItem,
-    FactGroup::kItemGone,   FactGroup::kType,       FactGroup::kOtherType,     FactGroup::kClear,
-    FactGroup::kStreamPart, FactGroup::kStreamPart,
+    FactGroup::kClear,    FactGroup::kClear,     FactGroup::kDeadline,      FactGroup::kString,
+    FactGroup::kString,   FactGroup::kRegisters, FactGroup::kTotal,         FactGroup::kObserved,
+    FactGroup::kField,    FactGroup::kField,     FactGroup::kFieldDeadline, FactGroup::kMember,
+    FactGroup::kMember,   FactGroup::kScore,     FactGroup::kScore,         FactGroup::kItem,
+    FactGroup::kItemGone, FactGroup::kType,      FactGroup::kOtherType,     FactGroup::kClear,
+    FactGroup::kPart,     FactGroup::kPart,      FactGroup::kPart,          FactGroup::kPart,
 };
 
 // The beginning of a fact's identity, as numbers of the same order: a normalized key (Graefe 2006).

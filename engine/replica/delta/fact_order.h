@@ -26,7 +26,7 @@ enum class FactGroup : uint8_t {
   kScore,
   kItem,
   kItemGone,
-  kStreamPart,
+  kPart,
   kFieldDeadline,
   kDeadline,
 };

@@ -6,6 +6,7 @@
 #include "engine/base/bit_mix.h"
 #include "engine/keyspace/name_hash.h"
 #include "engine/replica/delta/delta_kinds.h"
+#include "engine/types/data_type.h"
 
 namespace dyno {
 namespace {
@@ -16,6 +17,10 @@ constexpr size_t kTimesTheFrames = 2;
 constexpr size_t kSlicesMax = 16;
 
 }  // namespace
+
+bool has_own_fold(const Fact& fact) {
+  return is_part(fact) && data_type(type_of_part(fact)).format->fold != nullptr;
+}
 
 void FoldSlices::note(const Fact& fact) {
   constexpr size_t kFactsPerName = 61;
@@ -41,6 +46,7 @@ size_t FoldSlices::facts_each() const {
 
 std::optional<Fact> FoldSlices::part_of(const Fact& fact, size_t slice) const {
   if (slices_ == 1) return fact;
+  if (has_own_fold(fact)) return slice == 0 ? std::optional(fact) : std::nullopt;
   if (is_of_stream(fact)) {
     const auto own = std::ranges::upper_bound(names_, fact.element) - names_.begin();
     return static_cast<size_t>(own) == slice ? std::optional(fact) : std::nullopt;

@@ -18,6 +18,9 @@
 
 namespace dyno {
 
+// Whether the fact is a part that its type folds (part.h). All of those are in one slice.
+[[nodiscard]] bool has_own_fold(const Fact& fact);
+
 class FoldSlices {
  public:
   // To be called for every fact before divide(); without that there is one slice.

@@ -9,7 +9,7 @@
 #include <cstddef>
 #include <optional>
 
-#include "engine/replica/delta/delta.h"
+#include "engine/replica/delta/delta_kinds.h"
 
 namespace dyno {
 
@@ -18,11 +18,8 @@ class TypeClaims {
   void note(const Fact& fact) {
     const std::optional<Type> type = type_of(fact);
     if (!type) return;
-    // Changing an item, or inserting beside it, says no more than pushing it did: otherwise that
-    // would win over another type, and yet be gone with the item.
-    const Stamp since = fact.kind == FactKind::kItem ? fact.item.stamp : fact.stamp;
     Stamp& latest = stamps_[static_cast<size_t>(*type)];
-    latest = std::max(latest, since);
+    latest = std::max(latest, birth_of(fact));
   }
 
   // 0 if no fact claims the type.
@@ -54,6 +51,7 @@ class TypeClaims {
         return Type::kList;
       case FactKind::kStreamPart:
         return Type::kStream;
+      case FactKind::kPart:
       case FactKind::kTotal:
       case FactKind::kType:
         return fact.type;
@@ -62,7 +60,7 @@ class TypeClaims {
     }
   }
 
-  std::array<Stamp, kTypeLimit> stamps_{};
+  std::array<Stamp, kTypeEnd> stamps_{};
 };
 
 }  // namespace dyno

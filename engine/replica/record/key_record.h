@@ -35,17 +35,13 @@
 #include "engine/replica/record/gone_elements.h"
 #include "engine/replica/record/item_ids.h"
 #include "engine/replica/record/listed_stamps.h"
+#include "engine/replica/record/part_record.h"
 #include "engine/replica/record/shared_counter.h"
 #include "engine/replica/record/shelved_deadlines.h"
 #include "engine/replica/record/slot_digest.h"
 #include "engine/replica/record/stamp_map.h"
 
 namespace dyno {
-
-class StreamRecord;
-struct StreamRecordDelete {
-  void operator()(StreamRecord* record) const;
-};
 
 // A list's replicated state, beside its elements.
 struct ListRecord {
@@ -115,7 +111,8 @@ struct KeyRecord {
   std::unique_ptr<ShelvedDeadlines> shelved_deadlines;
   std::unique_ptr<ListRecord> list;
   std::unique_ptr<SketchRecord> sketch;
-  std::unique_ptr<StreamRecord, StreamRecordDelete> stream;  // Null unless a stream exists.
+  // Of `type`. The key need not exist: its parts may wait for others.
+  std::unique_ptr<PartRecord> parts;
 
   [[nodiscard]] Stamp gone_stamp(Type element_type, std::string_view element) const {
     return gone == nullptr ? 0 : gone->find(ElementName(element_type, element));

@@ -19,5 +19,7 @@ engine_type_sources += files(
   'stream_reach.cc',
   'stream_read.cc',
   'stream_record.cc',
+  'stream_replica.cc',
+  'stream_type.cc',
   'stream_write.cc',
 )

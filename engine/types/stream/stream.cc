@@ -24,13 +24,6 @@ using PartKind = StreamPart::Kind;
 
 constexpr KeyEvent kConsumerCreated{"xgroup-createconsumer", kStreamEvent};
 
-Entry* make_entry(int db, std::string_view name, bool has_deadline, StreamData* data) {
-  Entry* entry =
-      Entry::make(Type::kStream, Encoding::kLarge, db, name, has_deadline, sizeof(StreamData*));
-  entry->set_large(data);
-  return entry;
-}
-
 size_t length(const Entry* entry) {
   return stream_of(entry).entries().size();
 }
@@ -50,7 +43,8 @@ bool destroy_some(Entry* entry, size_t budget) {
 }
 
 Entry* copy(const Entry* entry, int db, std::string_view name) {
-  Entry* copied = make_entry(db, name, entry->has_deadline(), new StreamData(stream_of(entry)));
+  Entry* copied =
+      make_stream_entry(db, name, entry->has_deadline(), new StreamData(stream_of(entry)));
   if (entry->has_deadline()) copied->set_deadline(entry->deadline());
   return copied;
 }
@@ -67,25 +61,13 @@ uint64_t compact(Entry* entry, uint64_t cursor) {
   return stream_of(entry).entries_to_move().leave_thin_spans(cursor, kCompactedAtOnce);
 }
 
-void record_whole(Key& key) {
-  for_each_effect(stream_of(key.entry()), [&](const Effect& effect) { key.record(effect); });
-  if (key.entry()->has_deadline()) {
-    key.record(EffectKind::kDeadline, {}, {}, key.entry()->deadline());
-  }
-}
-
-}  // namespace
-
-const ValueOps kStreamOps = {
-    length,        value_bytes,  destroy,      destroy_some,         copy,
-    encoding_name, memory_bytes, record_whole, /*prefetch=*/nullptr, compact,
-};
-
+// Calls visit() with the effects that build the stream from nothing, without their key. Groups lose
+// their late entries: see StreamGroup::position_before_late().
 void for_each_effect(StreamData& data, const std::function<void(const Effect&)>& visit) {
   const auto put = [&](const StreamPart& part, const auto& value) {
     const std::string name = part.name();
     const std::string bytes = part_value(value);
-    visit({.kind = EffectKind::kStreamPart, .element = name, .value = bytes, .is_new = true});
+    visit({.kind = EffectKind::kPart, .element = name, .value = bytes, .is_new = true});
     return true;
   };
   data.entries().for_each({}, [&](const IdLog::Item& entry) {
@@ -105,28 +87,38 @@ void for_each_effect(StreamData& data, const std::function<void(const Effect&)>&
   }
 }
 
-bool may_create_stream(Context& context) {
-  const std::string refusal = context.records() ? context.effects->stream_refusal() : "";
-  if (!refusal.empty()) context.error(refusal);
-  return refusal.empty();
+void record_whole(Key& key) {
+  for_each_effect(stream_of(key.entry()), [&](const Effect& effect) { key.record(effect); });
+  if (key.entry()->has_deadline()) {
+    key.record(EffectKind::kDeadline, {}, {}, key.entry()->deadline());
+  }
+}
+
+}  // namespace
+
+const ValueOps kStreamOps = {
+    length,        value_bytes,  destroy,      destroy_some,         copy,
+    encoding_name, memory_bytes, record_whole, /*prefetch=*/nullptr, compact,
+};
+
+Entry* make_stream_entry(int db, std::string_view name, bool has_deadline, StreamData* data) {
+  Entry* entry =
+      Entry::make(Type::kStream, Encoding::kLarge, db, name, has_deadline, sizeof(StreamData*));
+  entry->set_large(data);
+  return entry;
 }
 
 template <class Value>
 void Stream::record(const StreamPart& part, const Value& value) {
-  if (key_.records()) key_.record(EffectKind::kStreamPart, part.name(), part_value(value));
+  if (key_.records()) key_.record(EffectKind::kPart, part.name(), part_value(value));
 }
 
 void Stream::record_erase(const StreamPart& part) {
-  if (key_.records()) key_.record(EffectKind::kStreamPartErase, part.name());
+  if (key_.records()) key_.record(EffectKind::kPartErase, part.name());
 }
 
-void Stream::put(StreamData&& whole) {
-  key_.put(make_entry(key_.db(), key_.name(), false, new StreamData(std::move(whole))));
-}
-
-void Stream::assign(StreamData&& whole) {
-  put(std::move(whole));
-  if (key_.records()) record_whole(key_);
+void Stream::create() {
+  key_.put(make_stream_entry(key_.db(), key_.name(), false, new StreamData));
 }
 
 // --- Entries ------------------------------------------------------------------------------------
@@ -157,7 +149,7 @@ uint64_t Stream::trim(const TrimRule& rule) {
   if (key_.records()) {
     // A replica's last ID may be known only from the entries that go.
     record({}, data().head);
-    key_.record(EffectKind::kStreamTrim,
+    key_.record(EffectKind::kPartTrim,
                 StreamPart{.kind = PartKind::kEntry, .id = plan.last}.name());
   }
   return plan.count;
@@ -175,7 +167,7 @@ void Stream::record_position(StreamGroup& group, const GroupPosition& position, 
   if (!key_.records()) return;
   const std::string name = StreamPart{PartKind::kPosition, group.name}.name();
   const std::string value = part_value(position);
-  key_.record({.kind = EffectKind::kStreamPart, .element = name, .value = value, .is_new = is_new});
+  key_.record({.kind = EffectKind::kPart, .element = name, .value = value, .is_new = is_new});
 }
 
 void Stream::set_position(StreamGroup& group, const GroupPosition& position) {

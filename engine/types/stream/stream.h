@@ -3,6 +3,14 @@
 // A key as a stream. Commands change streams only through these mutators, which record the changes
 // as parts (stream_part.h). Unlike other collections, a stream exists even without entries.
 //
+// In these effects, `element` is the name of a part. All are recorded after the change, or while
+// the part is being removed.
+//
+//   kPart       value: the part's. is_new, for a group's position: the group begins anew there.
+//               Otherwise it has been given all entries up to that ID.
+//   kPartErase  The part is removed.
+//   kPartTrim   That entry and all before it are removed.
+//
 // The key is missing or a stream. Guarded by the lock of the key's slot.
 #pragma once
 
@@ -10,6 +18,7 @@
 #include <string_view>
 
 #include "engine/execution/context.h"
+#include "engine/keyspace/value.h"
 #include "engine/types/stream/stream_data.h"
 
 namespace dyno {
@@ -20,23 +29,21 @@ struct StreamPart;
   return *entry->large<StreamData>();
 }
 
-// Calls visit() with the effects that build the stream from nothing, without their key. Groups lose
-// their late entries: see StreamGroup::position_before_late().
-void for_each_effect(StreamData& data, const std::function<void(const Effect&)>& visit);
+extern const ValueOps kStreamOps;
 
-// False, after an error has been answered, if this node may not create streams.
-[[nodiscard]] bool may_create_stream(Context& context);
+// An entry that owns the data.
+[[nodiscard]] Entry* make_stream_entry(int db, std::string_view name, bool has_deadline,
+                                       StreamData* data);
 
 class Stream {
  public:
   explicit Stream(Key& key) : key_(key) {}
 
-  // REQUIRES, for all but the next two: the key exists.
+  // REQUIRES, for all but the next one: the key exists.
   [[nodiscard]] StreamData& data() const { return stream_of(key_.entry()); }
 
-  // REQUIRES, for both: the key is missing. After create() the caller adds an entry or a group.
-  void create() { put({}); }
-  void assign(StreamData&& whole);
+  // REQUIRES: the key is missing. The caller then adds an entry or a group.
+  void create();
 
   // --- Entries ---
 
@@ -72,7 +79,6 @@ class Stream {
   void changed_groups(bool wakes = false);
 
  private:
-  void put(StreamData&& whole);
   template <class Value>
   void record(const StreamPart& part, const Value& value);
   void record_erase(const StreamPart& part);

@@ -7,6 +7,7 @@
 #include <optional>
 
 #include "engine/execution/command.h"
+#include "engine/types/data_type.h"
 #include "engine/types/stream/stream.h"
 #include "engine/types/stream/stream_arguments.h"
 #include "engine/types/stream/stream_reply.h"
@@ -47,7 +48,7 @@ void xadd(Context& c) {
   Stream stream(key);
   if (!key.exists()) {
     if (!add.creates) return c.reply.null();
-    if (!may_create_stream(c)) return;
+    if (!may_create(c, Type::kStream)) return;
     stream.create();
   }
   const StreamId last = stream.data().head.last_id;

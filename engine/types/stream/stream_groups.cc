@@ -6,6 +6,7 @@
 #include <string>
 
 #include "engine/execution/subcommands.h"
+#include "engine/types/data_type.h"
 #include "engine/types/stream/stream.h"
 #include "engine/types/stream/stream_arguments.h"
 #include "engine/types/stream/stream_commands.h"
@@ -78,7 +79,7 @@ void xgroup_create(Context& c) {
   const std::optional<StreamId> id = c.args[4] == "$" ? last_id : parse_stream_id(c.args[4]);
   if (!id) return c.error(kInvalidStreamId);
   if (is_new) {
-    if (!may_create_stream(c)) return;
+    if (!may_create(c, Type::kStream)) return;
     stream.create();
   } else if (stream.data().find_group(c.args[3]) != nullptr) {
     return c.error("BUSYGROUP Consumer Group name already exists");

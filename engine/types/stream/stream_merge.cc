@@ -10,6 +10,18 @@
 
 namespace dyno {
 
+void put_stream_part(PartState& state, const StreamPart& part, std::string_view name,
+                     std::string_view value, Stamp old, Stamp stamp) {
+  if (old != 0) state.drop_term(name, old);
+  state.add_term(name, stamp);
+  state.make<StreamRecord>().put(part, name, value, stamp);
+}
+
+void drop_stream_part(PartState& state, const StreamPart& part, std::string_view name, Stamp old) {
+  state.drop_term(name, old);
+  state.find<StreamRecord>()->erase(part, name);
+}
+
 void note_lateness(StreamRecord& record, StreamData& data, StreamId id, Stamp stamp) {
   for (auto& [name, positions] : record.groups()) {
     if (id > positions.position().last_id) continue;
@@ -54,7 +66,7 @@ void StreamMerge::put(const StreamPart& part, std::string_view name, std::string
                       Stamp old, Stamp stamp) {
   if (!key_.exists()) Stream(key_).create();
   if (part.kind == StreamPart::Kind::kPosition) return put_position(part, name, value, old, stamp);
-  state_.put_stream_part(part, name, value, old, stamp);
+  put_stream_part(state_, part, name, value, old, stamp);
   if (part.kind == StreamPart::Kind::kHead) return follow_head();
   if (part.kind == StreamPart::Kind::kEntry) {
     FieldsBuilder fields;
@@ -82,11 +94,8 @@ void StreamMerge::put(const StreamPart& part, std::string_view name, std::string
 }
 
 void StreamMerge::erase(const StreamPart& part, std::string_view name, Stamp old) {
-  state_.drop_stream_part(part, name, old);
-  if (record().empty()) {
-    state_->stream.reset();
-    return key_.drop();
-  }
+  drop_stream_part(state_, part, name, old);
+  if (record().empty()) return key_.drop();
   if (part.kind == StreamPart::Kind::kEntry) data().erase(part.id);
   if (part.kind == StreamPart::Kind::kEntry || part.kind == StreamPart::Kind::kHead) {
     return follow_head();
@@ -117,9 +126,10 @@ void StreamMerge::tidy(StreamGroup& group, StreamConsumer* consumer) {
 void StreamMerge::put_position(const StreamPart& part, std::string_view name,
                                std::string_view value, Stamp old, Stamp stamp) {
   StreamGroup& group = group_of(part);
-  GroupRecord* positions = state_->stream == nullptr ? nullptr : record().find_group(part.group);
+  GroupRecord* positions =
+      state_.find<StreamRecord>() == nullptr ? nullptr : record().find_group(part.group);
   if (positions == nullptr) {
-    state_.put_stream_part(part, name, value, old, stamp);
+    put_stream_part(state_, part, name, value, old, stamp);
     return renew_position(group);
   }
   const Stamp epoch = positions->epoch();
@@ -128,7 +138,7 @@ void StreamMerge::put_position(const StreamPart& part, std::string_view name,
   if (const RackPosition* had = positions->of(part.rack); had != nullptr && had->epoch == epoch) {
     before = *had;
   }
-  state_.put_stream_part(part, name, value, old, stamp);
+  put_stream_part(state_, part, name, value, old, stamp);
   const RackPosition& now = *positions->of(part.rack);
   if (now.epoch < epoch && before.passes.empty()) return;
   if (now.epoch != epoch || !now.covers(before)) return renew_position(group);

@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Puts parts into a stream and takes them out (types/stream/stream_part.h), once the merge has decided
+// Puts parts into a stream and takes them out (stream_part.h), once the merge has decided
 // that they win. The value follows from the parts that exist, whatever their order was:
 //
 //   stream     It exists as long as any part does.
 //   last ID    The head's, or that of the last entry if that is higher.
-//   group      It exists as long as it has a position or a consumer. record/group_record.h says how
+//   group      It exists as long as it has a position or a consumer. group_record.h says how
 //              far it has read, and which entries are late.
 //   consumer   It exists as long as it has a part or a pending entry.
 //
@@ -18,18 +18,24 @@
 #include <string_view>
 
 #include "engine/execution/context.h"
-#include "engine/replica/key_state.h"
+#include "engine/replica/part_ops.h"
 #include "engine/types/stream/stream_data.h"
 #include "engine/types/stream/stream_record.h"
 
 namespace dyno {
+
+// These change the record and the digest, but not the value. `name` is the part's, and `old` its
+// former stamp or 0.
+void put_stream_part(PartState& state, const StreamPart& part, std::string_view name,
+                     std::string_view value, Stamp old, Stamp stamp);
+void drop_stream_part(PartState& state, const StreamPart& part, std::string_view name, Stamp old);
 
 // Makes the entry late in each group that has passed it without delivering it, and in no other.
 void note_lateness(StreamRecord& record, StreamData& data, StreamId id, Stamp stamp);
 
 class StreamMerge {
  public:
-  StreamMerge(KeyState& state, Key& key) : state_(state), key_(key) {}
+  explicit StreamMerge(PartState& state) : state_(state), key_(state.key()) {}
 
   // `old` is the stamp that the part has had, or 0.
   void put(const StreamPart& part, std::string_view name, std::string_view value, Stamp old,
@@ -38,7 +44,7 @@ class StreamMerge {
   void erase(const StreamPart& part, std::string_view name, Stamp old);
 
  private:
-  [[nodiscard]] StreamRecord& record() { return *state_->stream; }
+  [[nodiscard]] StreamRecord& record() { return *state_.find<StreamRecord>(); }
   [[nodiscard]] StreamData& data();
   // These create what is missing, as implied.
   [[nodiscard]] StreamGroup& group_of(const StreamPart& part);
@@ -55,7 +61,7 @@ class StreamMerge {
   // Removes the consumer, which may be null, and then the group, if nothing implies them any more.
   void tidy(StreamGroup& group, StreamConsumer* consumer);
 
-  KeyState& state_;
+  PartState& state_;
   Key& key_;
 };
 

@@ -4,12 +4,12 @@
 #include <cstring>
 #include <string>
 
-#include "engine/replica/record/key_record.h"
-
 namespace dyno {
 
-void StreamRecordDelete::operator()(StreamRecord* record) const {
-  delete record;
+Births StreamRecord::births() const {
+  Births all;
+  for_each([&](std::string_view, Stamp stamp) { all.add(stamp); });
+  return all;
 }
 
 Stamp StreamRecord::stamp_of(const IdLog::Item& entry) {

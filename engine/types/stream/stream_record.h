@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // A stream's replicated state, beside its value: the stamp of each part that exists
-// (types/stream/stream_part.h). Of all parts but entries it also has the values, so that it can tell them
+// (stream_part.h). Of all parts but entries it also has the values, so that it can tell them
 // to other replicas exactly as they were written.
 //
 //   stamp := ms:svarint logical:varint rack:u8       of an entry; ms counts from that of its ID
@@ -14,6 +14,7 @@
 
 #include "engine/memory/containers.h"
 #include "engine/replica/record/name_table.h"
+#include "engine/replica/record/part_record.h"
 #include "engine/types/stream/group_record.h"
 #include "engine/types/stream/id_log.h"
 #include "engine/types/stream/stream_part.h"
@@ -21,7 +22,7 @@
 namespace dyno {
 
 // Not thread-safe. Functions that take a part and a name take that part's name.
-class StreamRecord : public memory::Counted {
+class StreamRecord final : public PartRecord {
  public:
   struct Row {
     Stamp stamp = 0;         // 0: there is no such part.
@@ -29,7 +30,8 @@ class StreamRecord : public memory::Counted {
   };
   using Groups = memory::NameMap<GroupRecord>;
 
-  [[nodiscard]] bool empty() const { return entries_.empty() && others_.empty(); }
+  [[nodiscard]] bool empty() const override { return entries_.empty() && others_.empty(); }
+  [[nodiscard]] Births births() const override;
   [[nodiscard]] Row find(const StreamPart& part, std::string_view name) const;
   // Calls visit(id, stamp) until it returns false.
   template <class Visit>

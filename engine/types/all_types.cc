@@ -1,0 +1,95 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The list of data types. A new one is a line in each of the two lists below.
+#include <array>
+
+#include "engine/execution/context.h"
+#include "engine/types/data_type.h"
+#include "protocol/check.h"
+
+namespace dyno {
+
+extern const DataType kStreamType;
+
+namespace {
+
+constexpr DataType kStringType{Type::kString, "string", "Strings", "string", &kStringOps};
+constexpr DataType kListType{Type::kList, "list", "Lists", "list", &kListOps};
+constexpr DataType kSetType{Type::kSet, "set", "Sets", "set", &kSetOps};
+constexpr DataType kZSetType{Type::kZSet, "zset", "Sorted sets", "sorted-set", &kZSetOps};
+constexpr DataType kHashType{Type::kHash, "hash", "Hashes", "hash", &kHashOps};
+
+// clang-format off
+constexpr const DataType* kListed[] = {
+    &kStringType,
+    &kListType,
+    &kSetType,
+    &kZSetType,
+    &kHashType,
+    &kStreamType,
+};
+// clang-format on
+
+using ByNumber = std::array<const DataType*, kTypeEnd>;
+
+void enter(const DataType& type, ByNumber* types) {
+  const auto number = static_cast<size_t>(type.type);
+  DYNO_CHECK(number < types->size() && number != kTypeLimit && (*types)[number] == nullptr);
+  DYNO_CHECK(!has_parts(type.type) || (type.format && type.parts && type.rdb));
+  (*types)[number] = &type;
+}
+
+ByNumber& by_number() {
+  static ByNumber types = [] {
+    ByNumber listed{};
+    for (const DataType* type : kListed) enter(*type, &listed);
+    return listed;
+  }();
+  return types;
+}
+
+}  // namespace
+
+const DataType* find_type(Type type) {
+  const auto number = static_cast<size_t>(type);
+  return number < kTypeEnd ? by_number()[number] : nullptr;
+}
+
+const DataType& data_type(Type type) {
+  const DataType* found = find_type(type);
+  DYNO_CHECK(found != nullptr);
+  return *found;
+}
+
+std::vector<const DataType*> all_types() {
+  std::vector<const DataType*> types(by_number().begin(), by_number().end());
+  std::erase(types, nullptr);
+  return types;
+}
+
+void register_type(const DataType& type) {
+  DYNO_CHECK(is_added(type.type));
+  enter(type, &by_number());
+}
+
+const DataType* type_of_group(CommandGroup group) {
+  const int number = static_cast<int>(group) - kFirstAddedGroup;
+  return number < kFirstAddedType ? nullptr : find_type(static_cast<Type>(number));
+}
+
+bool may_create(Context& context, Type type) {
+  if (!context.records() || !has_parts(type)) return true;
+  const std::string refusal = context.effects->type_refusal(type);
+  if (!refusal.empty()) context.error(refusal);
+  return refusal.empty();
+}
+
+std::string_view type_name(Type type) {
+  return data_type(type).name;
+}
+
+const ValueOps& registered_value_ops(Type type) {
+  return *data_type(type).values;
+}
+
+}  // namespace dyno
