@@ -31,7 +31,7 @@ constexpr char kImportUsage[] =
     "  -a, --pass PASSWORD  also taken from REDISCLI_AUTH\n"
     "  --user NAME\n"
     "  --tls                with --cacert FILE, and --cert FILE --key FILE if the node asks\n"
-    "  --skip-unknown       leave out the keys and commands of modules, and list them\n";
+    "  --skip-unknown       leave out the keys and commands of unknown modules, and list them\n";
 
 volatile std::sig_atomic_t import_signal = 0;
 

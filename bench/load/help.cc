@@ -146,7 +146,8 @@ std::string tests_text() {
       "collections of ten or a hundred elements. Give --load to fill what they read.\n";
   std::string_view family;
   size_t column = 0;
-  for (const std::string_view wanted : {"server", "string", "key", "hash", "list", "set", "zset"}) {
+  for (const std::string_view wanted :
+       {"server", "string", "key", "hash", "list", "set", "zset", "json"}) {
     for (const TestRow& row : test_catalog()) {
       if (row.family != wanted) continue;
       if (row.family != family || column + row.name.size() > 92) {

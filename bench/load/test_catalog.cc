@@ -22,6 +22,9 @@ constexpr std::string_view kHash = "HSET h:__group__ f__member__ __data__";
 constexpr std::string_view kPush = "RPUSH l:__group__ __data__";
 constexpr std::string_view kAdd = "SADD s:__group__ m:__member__";
 constexpr std::string_view kZadd = "ZADD z:__group__ __int__ m:__member__";
+constexpr std::string_view kDocument =
+    R"(JSON.SET j:__id__ $ '{"id":__number__,"name":"__data__","active":true,"visits":0,)"
+    R"("price":19.99,"tags":["new","sale"],"address":{"city":"Lisbon","zip":"1100-148"}}')";
 
 constexpr std::array kRows{
     // redis-benchmark's names and commands.
@@ -119,6 +122,13 @@ constexpr std::array kRows{
             "ZADD myzset __int__ element:__id__", 0, 1, "DEL myzset", "zset"},
     TestRow{"zrank_big", "ZRANK myzset element:__id__", kInt, "ZADD myzset __int__ element:__id__",
             0, 1, "DEL myzset", "zset"},
+    // JSON documents of seven members.
+    TestRow{"json_set", kDocument, kOk, "", 0, 1, "", "json"},
+    TestRow{"json_get", "JSON.GET j:__id__", kBulk, kDocument, 0, 1, "", "json"},
+    TestRow{"json_get_path", "JSON.GET j:__id__ $.address.city", kBulk, kDocument, 0, 1, "",
+            "json"},
+    TestRow{"json_numincrby", "JSON.NUMINCRBY j:__id__ $.visits 1", kBulk, kDocument, 0, 1, "",
+            "json"},
 };
 
 }  // namespace

@@ -18,7 +18,7 @@ struct TestRow {
   uint64_t load_items;      // 0: the whole keyspace
   uint64_t group;           // elements per collection, for __group__ and __member__
   std::string_view before;  // run once before the load, "" for none
-  std::string_view family;  // string, hash, list, set, zset, key, server
+  std::string_view family;  // string, hash, list, set, zset, json, key, server
 };
 
 std::span<const TestRow> test_catalog();

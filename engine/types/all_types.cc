@@ -10,6 +10,8 @@
 namespace dyno {
 
 extern const DataType kStreamType;
+extern const DataType kJsonType;
+extern const DataType kBloomType;
 
 namespace {
 
@@ -27,6 +29,8 @@ constexpr const DataType* kListed[] = {
     &kZSetType,
     &kHashType,
     &kStreamType,
+    &kJsonType,
+    &kBloomType,
 };
 // clang-format on
 

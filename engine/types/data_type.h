@@ -17,6 +17,13 @@ struct PartFormat;
 struct PartOps;
 struct RdbOps;
 
+// The module that has a type in Redis. Clients look for it before they use the commands.
+struct Module {
+  std::string_view name;  // Empty: Redis has the type itself.
+  int version = 0;
+  std::string_view file;  // Its name, for loadmodule.
+};
+
 struct DataType {
   // For a new type, a free number from kFirstAddedType up to kTypeEnd. It is stored and replicated,
   // so it never changes.
@@ -34,6 +41,7 @@ struct DataType {
   const PartOps* parts = nullptr;      // replica/part_ops.h
   // Null: a value goes to disk as a whole if it has at most a megabyte, and else stays in memory.
   const PagingOps* paging = nullptr;  // paging_ops.h
+  Module module = {};
 };
 
 // Null if no type has that number.

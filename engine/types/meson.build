@@ -29,4 +29,6 @@ engine_type_sources = files(
   'string.cc',
   'zset.cc',
 )
+subdir('bloom')
+subdir('json')
 subdir('stream')

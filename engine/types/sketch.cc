@@ -8,6 +8,7 @@
 #include <limits>
 
 #include "engine/base/short_word.h"
+#include "engine/types/murmur.h"
 #include "protocol/number.h"
 
 namespace dyno::sketch {
@@ -32,23 +33,6 @@ uint64_t load_word(const uint8_t* at, size_t size = 8) {
   uint64_t word = 0;
   std::memcpy(&word, at, size);
   return word;
-}
-
-// MurmurHash64A (Appleby 2008).
-uint64_t murmur(std::string_view bytes, uint64_t seed) {
-  constexpr uint64_t kMultiplier = 0xc6a4a7935bd1e995;
-  constexpr int kShift = 47;
-  auto* at = reinterpret_cast<const uint8_t*>(bytes.data());
-  uint64_t hash = seed ^ (bytes.size() * kMultiplier);
-  size_t left = bytes.size();
-  for (; left >= 8; left -= 8, at += 8) {
-    uint64_t word = load_word(at) * kMultiplier;
-    word = (word ^ (word >> kShift)) * kMultiplier;
-    hash = (hash ^ word) * kMultiplier;
-  }
-  if (left != 0) hash = (hash ^ load_word(at, left)) * kMultiplier;
-  hash = (hash ^ (hash >> kShift)) * kMultiplier;
-  return hash ^ (hash >> kShift);
 }
 
 const uint8_t* begin_of(std::string_view sketch) {

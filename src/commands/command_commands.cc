@@ -13,6 +13,7 @@
 #include "src/commands/all_commands.h"
 #include "src/commands/command_docs.h"
 #include "src/commands/command_tips.h"
+#include "src/commands/modules.h"
 #include "src/server/server.h"
 
 namespace dyno {
@@ -257,6 +258,7 @@ void command_list(Context& c) {
     for (const CommandSpec& spec : table.all()) {
       std::string name = to_lower(spec.name);
       if (by_pattern && glob_match(value, name, /*ignore_case=*/true)) names.push_back(name);
+      if (!by_pattern && !by_category && is_of_module(spec, value)) names.push_back(name);
       if (!by_category) continue;
       auto of_spec = categories_of(spec);
       if (contains(of_spec, category)) names.push_back(name);

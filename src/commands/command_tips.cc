@@ -41,7 +41,7 @@ constexpr Tips kTips[] = {
      "FLUSHALL FLUSHDB FUNCTION|DELETE FUNCTION|FLUSH FUNCTION|LOAD FUNCTION|RESTORE "
      "MEMORY|PURGE PING"},
     {"request_policy:all_shards response_policy:one_succeeded", "FUNCTION|KILL SCRIPT|KILL"},
-    {"request_policy:multi_shard", "MGET"},
+    {"request_policy:multi_shard", "JSON.MGET MGET"},
     {"request_policy:multi_shard response_policy:agg_sum", "DEL EXISTS TOUCH UNLINK"},
     {"request_policy:multi_shard response_policy:all_succeeded", "MSET MSETEX"},
 };

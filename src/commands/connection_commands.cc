@@ -8,6 +8,7 @@
 #include "src/clients/monitors.h"
 #include "src/clients/tracking.h"
 #include "src/commands/all_commands.h"
+#include "src/commands/modules.h"
 #include "src/peers/ring_node.h"
 #include "src/server/server.h"
 #include "src/stats/audit_log.h"
@@ -171,7 +172,7 @@ void hello(Context& c) {
   c.reply.bulk("role");
   c.reply.bulk(server_of(c).config().import.source.empty() ? "master" : "replica");
   c.reply.bulk("modules");
-  c.reply.array(0);
+  reply_modules(c.reply);
 }
 
 void reset(Context& c) {

@@ -30,6 +30,7 @@
 #include "src/clients/tracking.h"
 #include "src/commands/all_commands.h"
 #include "src/commands/info_section.h"
+#include "src/commands/modules.h"
 #include "src/network/client_placement.h"
 #include "src/os/process_memory.h"
 #include "src/os/systemd.h"
@@ -381,7 +382,7 @@ std::string sections_text(Server& server, Args names, bool may_lock) {
   if (wanted("stats")) add_stats(server, &text);
   if (wanted("replication")) add_replication(server, &text);
   if (wanted("cpu")) add_cpu(&text);
-  if (wanted("modules")) Section(&text, "Modules");
+  if (wanted("modules")) add_modules(&text);
   if (wanted("commandstats", false)) add_commandstats(server, &text);
   if (wanted("errorstats")) add_errorstats(&text);
   if (wanted("latencystats", false)) add_latencystats(server, &text);

@@ -19,6 +19,7 @@ dyno_server_sources += files(
   'member_commands.cc',
   'migrate_commands.cc',
   'migration_target.cc',
+  'modules.cc',
   'pubsub_commands.cc',
   'ring_commands.cc',
   'server_commands.cc',

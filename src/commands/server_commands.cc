@@ -12,6 +12,7 @@
 #include "src/commands/all_commands.h"
 #include "src/commands/info_section.h"
 #include "src/commands/later_reply.h"
+#include "src/commands/modules.h"
 #include "src/os/process_memory.h"
 #include "src/server/server.h"
 #include "src/storage/storage.h"
@@ -101,7 +102,7 @@ void read_anywhere(Context& c) {
 }
 
 void module_list(Context& c) {
-  c.reply.array(0);
+  reply_modules(c.reply);
 }
 
 void lolwut(Context& c) {
@@ -236,7 +237,7 @@ const CommandSpec kRows[] = {
     {"MODULE", -2, 0, {}, kGroup, "4.0.0", "Depends on the subcommand.", "Commands about modules.",
      "", nullptr},
     {"MODULE|LIST", 2, kAdmin | kNoScript, {}, kGroup, "4.0.0", "O(1)",
-     "Lists the modules: there are none.", "", module_list},
+     "Lists the modules of Redis whose types are built in.", "", module_list},
     {"ASKING", 1, kFast | kConnection, {}, CommandGroup::kConnection, "3.0.0", "O(1)",
      "Does nothing: no node answers ASK.", "", read_anywhere},
     {"READONLY", 1, kLoading | kStale | kFast | kConnection, {}, CommandGroup::kConnection, "3.0.0",

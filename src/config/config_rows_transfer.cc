@@ -132,8 +132,9 @@ void add_import_rows(std::vector<ConfigRow>& rows, Config::Import& import) {
         .fallback = "no",
         .change = ConfigChange::kLive,
         .number = bind(import.skip_unknown),
-        .doc = "Leave out the keys and commands of modules, from a source or an RDB file, and list "
-               "them in the log. Otherwise the first one ends the import with an error."}});
+        .doc = "Leave out the keys and commands of unknown modules, from a source or an RDB file, "
+               "and list them in the log. Otherwise the first one ends the import with an "
+               "error."}});
 }
 
 }  // namespace

@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "engine/types/data_type.h"
 #include "protocol/words.h"
 
 namespace dyno {
@@ -51,7 +52,6 @@ constexpr UnkeptPromise kUnkeptPromises[] = {
     {"cluster-announce-port", "0", kAnnounce},
     {"gopher-enabled", "no", "only RESP is served; use a Redis client"},
     {"import-mode", "no", "keys expire during an import; use replicaof to import"},
-    {"loadmodule", "", "there are no modules; keep their keys in Redis, or use Lua functions"},
     {"rdma-port", "0", "there is no RDMA; use port"},
     {"sentinel", "", "there is no Sentinel; use a ring (ring.seeds), which fails over by itself"},
     {"server-cpulist", "", kNoPinning},
@@ -89,6 +89,12 @@ bool is_meaningless_directive(std::string_view name) {
 const UnkeptPromise* find_unkept_promise(std::string_view name) {
   const auto* found = std::ranges::find(kUnkeptPromises, name, &UnkeptPromise::name);
   return found == std::end(kUnkeptPromises) ? nullptr : found;
+}
+
+bool names_built_in_module(std::string_view text) {
+  return text.empty() || std::ranges::any_of(all_types(), [text](const DataType* type) {
+           return !type->module.name.empty() && text.ends_with(type->module.file);
+         });
 }
 
 std::string_view name_in_redis(std::string_view name) {

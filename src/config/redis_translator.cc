@@ -106,6 +106,8 @@ void RedisTranslator::read(const RedisDirective& directive, Translation& out) {
     const bool is_harmless = text.empty() || is_word(text, promise->harmless);
     if (!is_harmless) return out.refuse(place, name, promise->instead);
     out.ignored.push_back(name);
+  } else if (name == "loadmodule") {
+    if (!names_built_in_module(text)) out.refuse(place, name, kOnlyBuiltInModules);
   } else if (is_meaningless_directive(name)) {
     out.ignored.push_back(name);
   } else if (is_translated && (words.empty() || is_overlong)) {

@@ -55,6 +55,7 @@ class Composer {
     if (ScatterGather::may_scatter(spec_)) return split(owners);
     if (name == "MSETNX") return set_if_new(owners);
     if (name == "MSETEX") return set_with_options();
+    if (name == "JSON.MSET") return set_documents(owners);
     if (name == "SMOVE") return move_member();
     if (name.ends_with("LMOVE") || name.ends_with("RPOPLPUSH")) return move_element();
     if (name == "COPY" || name.starts_with("RENAME")) return copy_value();
@@ -149,6 +150,27 @@ class Composer {
     const auto error = std::ranges::find_if(replies, is_error_reply);
     if (error == replies.end()) return std::string(kOne);
     return std::ranges::all_of(replies, is_error_reply) ? *error : after_write(*error);
+  }
+
+  // An error for any key must leave all unchanged, so it is tried on copies first. Of a document
+  // that is replaced whole, only the type matters.
+  std::string set_documents(const std::vector<NodeIndex>& owners) {
+    std::set<std::string> edited;
+    std::vector<StepWords> questions;
+    for (const int at : indexes_) {
+      const Args triple = args_.subspan(static_cast<size_t>(at));
+      if (triple.size() > 1 && (triple[1] == "$" || triple[1] == ".")) {
+        questions.push_back({"JSON.TYPE", triple[0]});
+      } else {
+        edited.emplace(triple[0]);
+      }
+    }
+    for (const std::string& reply : steps_.run_all(questions)) {
+      if (is_error_reply(reply)) return reply;
+    }
+    std::string reply = fetch(edited);
+    if (reply.empty()) reply = run_on_copies(args_);
+    return is_error_reply(reply) ? reply : split(owners);
   }
 
   std::string move_member() {

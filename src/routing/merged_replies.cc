@@ -63,7 +63,10 @@ std::string merged_reply(Merging merging, const std::vector<std::string>& replie
   for (const std::string& reply : replies) {
     if (is_error_reply(reply)) return reply;
   }
-  if (merging == Merging::kAllOk) return replies.front();
+  if (merging == Merging::kAllOk) {
+    const auto null = std::ranges::find_if(replies, is_null_reply);
+    return null != replies.end() ? *null : replies.front();
+  }
   if (merging == Merging::kFirstFound) {
     for (const std::string& reply : replies) {
       if (!is_null_reply(reply)) return reply;

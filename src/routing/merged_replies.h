@@ -17,7 +17,7 @@ enum class Merging : uint8_t {
   kSum,          // Of integers.
   kConcatenate,  // Arrays, one after another.
   kFirstFound,   // The first that is not null.
-  kAllOk,        // The first.
+  kAllOk,        // The first that is null, or else the first.
   kUnion,        // The elements of arrays, each once.
   kSumByName,    // Arrays of the same names in the same order, each followed by a number.
 };

@@ -16,13 +16,15 @@ std::vector<std::string_view> part_of_command(const CommandSpec& spec, Args args
       if (at + j < args.size()) part.push_back(args[at + j]);
     }
   }
+  // What follows the keys holds for all of them.
+  if (spec.keys.last < -1) part.insert(part.end(), args.end() + spec.keys.last + 1, args.end());
   return part;
 }
 
 std::string reply_of_parts(std::string_view command, const KeyGroups& groups,
                            const std::vector<std::string>& replies) {
-  if (command == "MGET") return interleaved_reply(groups, replies);
-  return merged_reply(command == "MSET" ? Merging::kAllOk : Merging::kSum, replies);
+  if (command.ends_with("MGET")) return interleaved_reply(groups, replies);
+  return merged_reply(command.ends_with("MSET") ? Merging::kAllOk : Merging::kSum, replies);
 }
 
 std::string as_transaction(std::string_view commands) {

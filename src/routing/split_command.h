@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Commands whose keys are independent (MGET, MSET, DEL, UNLINK, EXISTS, TOUCH), as one part for
+// Commands whose keys are independent (MGET, MSET, DEL and so on), as one part for
 // each owner. A group has the numbers of its keys, in the order of `indexes`.
 #pragma once
 

@@ -185,6 +185,8 @@ def content(client, key):
         value = (sorted(zip(flat[::2], flat[1::2])), ends)
     elif kind == b"stream":
         value = client.must("XRANGE", key, "-", "+"), client.must("XINFO", "GROUPS", key)
+    elif kind in (b"ReJSON-RL", b"MBbloom--"):
+        value = client.must("DUMP", key)
     else:
         value = None
     return kind, value, client.must("PEXPIRETIME", key)

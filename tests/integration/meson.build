@@ -62,6 +62,7 @@ foreach name : [
   'memory_return',
   'metrics',
   'migrate',
+  'module_types',
   'newer_commands',
   'notifications',
   'old_encodings',

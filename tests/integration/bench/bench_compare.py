@@ -85,6 +85,15 @@ def memory_of_a_counter_of_both_racks():
     names_the_peer(figures[-1])
 
 
+@heavy
+def documents_beside_strings():
+    rows = table("^json")
+    same([each["goal"] for figures in rows.values() for each in figures].count(1.5), 3)
+    for name in "json 200 B, SET", "json 1 MB, SET":
+        same(rows[name][0]["sides"], ["string", "document"])
+        require(rows[name][1]["met"], rows[name][1])
+
+
 def older_build_gets_no_newer_settings():
     older = os.path.join(bench_tool.FOLDER, "older")
     with open(older, "w", encoding="utf-8") as file:
@@ -110,6 +119,7 @@ def main():
         every_command_runs,
         four_nodes_to_a_rack,
         memory_of_a_counter_of_both_racks,
+        documents_beside_strings,
         older_build_gets_no_newer_settings,
         another_program_is_no_peer,
     ):

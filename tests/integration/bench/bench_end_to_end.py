@@ -45,6 +45,8 @@ def every_named_test(redis):
     for name in ("get", "set", "incr", "lpush", "lrange_600", "mset", "zpopmin", "spop"):
         require(name in names, "redis-benchmark's %s is there" % name)
     for name in names:
+        if name.startswith("json_") and redis.is_redis:
+            continue
         # Each on an empty database: the tests of different types share key names.
         (run,) = measured(
             *("-p", redis.port, "-t", name, "-n", 500, "-P", 8, "-r", 1000, "-c", 4),

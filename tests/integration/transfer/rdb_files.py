@@ -21,8 +21,8 @@ from tally import ALLOWANCE, PATIENCE
 
 RING = ["--ring-scope=ring", "--ring-timeout=%d" % (2000 * ALLOWANCE)]
 FORMAT = "--rdb-format", moved_data.portable_format()
-# The ID of the module's type "ReJSON-RL", and a value of one string.
-MODULE_KEY = b"\x07\x03doc\x81\x45\xe2\x52\x38\xdf\x91\x2c\x03\x05\x02{}\x00"
+# The ID of the module's type "ReJSON-RM", which Dyno lacks, and a value of one string.
+MODULE_KEY = b"\x07\x03doc\x81\x45\xe2\x52\x38\xdf\x91\x30\x03\x05\x02{}\x00"
 
 
 def rdb(*items, header=b"REDIS0009"):
@@ -139,7 +139,7 @@ class StartTest(FileTest):
             (sound[:-1] + bytes([sound[-1] ^ 1]), [], "checksum"),
             (rdb(header=b"REDIS0099"), [], "REDIS0099 is unknown"),
             (b"no database at all", [], "expected an RDB file"),
-            (rdb(MODULE_KEY), [], "offset 9.*doc.*ReJSON-RL.*import.skip_unknown"),
+            (rdb(MODULE_KEY), [], "offset 9.*doc.*ReJSON-RM.*import.skip_unknown"),
             (rdb(b"\xfe\x10", string_key(b"k", b"v")), [], "database 16 is beyond"),
             (rdb(*large), ["--maxmemory=4mb"], r"k\d+.*maxmemory"),
         ):
@@ -150,7 +150,7 @@ class StartTest(FileTest):
         self.write(rdb(MODULE_KEY, string_key(b"k", b"v")))
         with Dyno("--import-skip-unknown=yes", folder=self.folder) as node:
             self.assertEqual(node.must("KEYS", "*"), [b"k"])
-            self.assertRegex(node.log(), "left out.*doc.*ReJSON-RL")
+            self.assertRegex(node.log(), "left out.*doc.*ReJSON-RM")
 
 
 class SaveTest(FileTest):
@@ -280,7 +280,7 @@ class ImportTest(FileTest):
         with Dyno("--requirepass=secret", password="secret") as node:
             for data, message in (
                 (rdb(first, string_key(b"cut", bytes(50)))[:-20], 'offset 28, in key "cut"'),
-                (rdb(first, MODULE_KEY), '"doc".*ReJSON-RL.*--skip-unknown'),
+                (rdb(first, MODULE_KEY), '"doc".*ReJSON-RM.*--skip-unknown'),
                 (rdb(first, b"\x63\x01x"), '"x".*type 99'),
                 (command + command[:-3], "offset 27: .*truncated"),
                 (command + encode(["MULTI"]) + command, "offset 27: .*truncated"),
