@@ -9,8 +9,8 @@
 #include "engine/keyspace/keyspace.h"
 #include "engine/keyspace/value.h"
 #include "engine/memory/memory.h"
+#include "engine/paging/reach.h"
 #include "engine/paging/stored_size.h"
-#include "engine/types/reach.h"
 
 namespace dyno {
 namespace {

@@ -7,15 +7,15 @@
 #include <unordered_map>
 #include <vector>
 
-#include "engine/commands/field_options.h"
-#include "engine/commands/geo_arguments.h"
-#include "engine/commands/set_source.h"
-#include "engine/commands/zset_query.h"
 #include "engine/paging/draws.h"
 #include "engine/types/data_type.h"
-#include "engine/types/element_scan.h"
-#include "engine/types/hash.h"
-#include "engine/types/paged_zset.h"
+#include "engine/types/hash/commands/field_options.h"
+#include "engine/types/hash/hash.h"
+#include "engine/types/set/commands/set_source.h"
+#include "engine/types/shared/element_scan.h"
+#include "engine/types/zset/commands/geo_arguments.h"
+#include "engine/types/zset/commands/zset_query.h"
+#include "engine/types/zset/paged_zset.h"
 #include "protocol/contains.h"
 #include "protocol/number.h"
 #include "protocol/words.h"

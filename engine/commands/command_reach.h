@@ -1,13 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// What commands need of a collection that is partly on disk (types/pages.h). A command that is not
+// What commands need of a collection that is partly on disk (shared/pages.h). A command that is not
 // listed in command_reach.cc needs all of it.
 #pragma once
 
 #include <cstddef>
 
 #include "engine/execution/command.h"
-#include "engine/types/reach.h"
+#include "engine/paging/reach.h"
 
 namespace dyno {
 

@@ -23,7 +23,7 @@
 #include "engine/keyspace/shown_keys.h"
 #include "engine/keyspace/slot_draw.h"
 #include "engine/types/data_type.h"
-#include "engine/types/scan_cursor.h"
+#include "engine/types/shared/scan_cursor.h"
 #include "protocol/glob.h"
 #include "protocol/number.h"
 #include "protocol/words.h"

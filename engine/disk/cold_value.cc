@@ -7,7 +7,7 @@
 #include "engine/keyspace/value.h"
 #include "engine/types/data_type.h"
 #include "engine/types/dump.h"
-#include "engine/types/hash.h"
+#include "engine/types/hash/hash.h"
 #include "engine/types/paging_ops.h"
 #include "engine/types/rdb_load.h"
 #include "engine/types/rdb_ops.h"

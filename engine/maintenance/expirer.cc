@@ -11,7 +11,7 @@
 #include "engine/base/stats.h"
 #include "engine/base/system_clock.h"
 #include "engine/maintenance/evictor.h"
-#include "engine/types/hash.h"
+#include "engine/types/hash/hash.h"
 
 namespace dyno {
 namespace {

@@ -17,7 +17,7 @@
 #include <vector>
 
 #include "engine/execution/context.h"
-#include "engine/types/reach.h"
+#include "engine/paging/reach.h"
 
 namespace dyno {
 

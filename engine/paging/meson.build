@@ -3,4 +3,5 @@ engine_sources += files(
   'page_elements.cc',
   'pager.cc',
   'pager_sweep.cc',
+  'reach.cc',
 )

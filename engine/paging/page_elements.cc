@@ -10,11 +10,11 @@
 #include <utility>
 #include <vector>
 
-#include "engine/types/hash_fields.h"
-#include "engine/types/list_nodes.h"
-#include "engine/types/paged_zset.h"
-#include "engine/types/reach.h"
-#include "engine/types/set_members.h"
+#include "engine/paging/reach.h"
+#include "engine/types/hash/hash_fields.h"
+#include "engine/types/list/list_nodes.h"
+#include "engine/types/set/set_members.h"
+#include "engine/types/zset/paged_zset.h"
 #include "protocol/check.h"
 
 namespace dyno {

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Moves the elements of a page (types/pages.h) between a collection and the page's record. To
+// Moves the elements of a page (shared/pages.h) between a collection and the page's record. To
 // clients and replicas that is no change, so nothing is recorded or signalled.
 //
 //   record  := element+                    in the collection's order
@@ -21,7 +21,7 @@
 
 #include "engine/base/limits.h"
 #include "engine/keyspace/entry.h"
-#include "engine/types/pages.h"
+#include "engine/types/shared/pages.h"
 
 namespace dyno {
 

@@ -9,7 +9,7 @@
 #include <string>
 
 #include "engine/paging/pager.h"
-#include "engine/types/reach.h"
+#include "engine/paging/reach.h"
 
 namespace dyno {
 

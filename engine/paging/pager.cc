@@ -11,7 +11,7 @@
 #include "engine/keyspace/value.h"
 #include "engine/paging/paged_value.h"
 #include "engine/paging/stored_size.h"
-#include "engine/types/list_nodes.h"
+#include "engine/types/list/list_nodes.h"
 #include "protocol/check.h"
 
 namespace dyno {

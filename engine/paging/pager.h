@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Moves the pages of large collections (types/pages.h) between memory and disk, so that such a
+// Moves the pages of large collections (shared/pages.h) between memory and disk, so that such a
 // collection may be larger than memory, and a command reads only the pages that it needs.
 //
 // The key of a paged value counts as cold (cold_keys.h), though its entry is that of a large
@@ -34,7 +34,7 @@
 #include "engine/keyspace/slot_lock.h"
 #include "engine/paging/page_disk.h"
 #include "engine/paging/page_elements.h"
-#include "engine/types/reach.h"
+#include "engine/paging/reach.h"
 
 namespace dyno {
 

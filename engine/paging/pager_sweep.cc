@@ -10,7 +10,7 @@
 #include "engine/keyspace/value.h"
 #include "engine/paging/paged_value.h"
 #include "engine/paging/pager.h"
-#include "engine/types/hash.h"
+#include "engine/types/hash/hash.h"
 
 namespace dyno {
 namespace {

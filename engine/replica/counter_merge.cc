@@ -10,8 +10,8 @@
 
 #include "engine/replica/delta/delta_kinds.h"
 #include "engine/replica/key_merge.h"
-#include "engine/types/hash.h"
-#include "engine/types/zset.h"
+#include "engine/types/hash/hash.h"
+#include "engine/types/zset/zset.h"
 
 namespace dyno {
 namespace {

@@ -10,7 +10,7 @@
 #include <vector>
 
 #include "engine/replica/key_merge.h"
-#include "engine/types/hash.h"
+#include "engine/types/hash/hash.h"
 
 namespace dyno {
 

@@ -12,8 +12,8 @@
 #include "engine/replica/part_ops.h"
 #include "engine/replica/plain_string.h"
 #include "engine/replica/tombstone_digest.h"
-#include "engine/types/sketch.h"
-#include "engine/types/string.h"
+#include "engine/types/string/sketch.h"
+#include "engine/types/string/string.h"
 #include "protocol/peer_message.h"
 
 namespace dyno {

@@ -41,7 +41,7 @@ void export_part(Replica& replica, int db, std::string_view name, int64_t unix_m
 // which this node has all that has arrived. The slot is locked.
 [[nodiscard]] bool is_worth_awaiting(Replica& replica, int db, std::string_view name);
 
-// What export_part() and export_rest() need in memory of a paged value (engine/types/pages.h), for
+// What export_part() and export_rest() need in memory of a paged value (types/shared/pages.h), for
 // these places. All other exports need the whole value.
 void add_part(Replica& replica, std::string_view place, Reach* reach);
 void add_rest(Replica& replica, int64_t unix_ms, HistoryPlace place, Reach* reach);

@@ -9,10 +9,10 @@
 #include "engine/paging/page_elements.h"
 #include "engine/replica/delta/delta_kinds.h"
 #include "engine/replica/replica_sketch.h"
-#include "engine/types/list.h"
-#include "engine/types/set.h"
-#include "engine/types/string.h"
-#include "engine/types/zset.h"
+#include "engine/types/list/list.h"
+#include "engine/types/set/set.h"
+#include "engine/types/string/string.h"
+#include "engine/types/zset/zset.h"
 #include "protocol/check.h"
 
 namespace dyno {

@@ -21,11 +21,11 @@
 
 #include "engine/execution/live_key.h"
 #include "engine/keyspace/value.h"
+#include "engine/paging/reach.h"
 #include "engine/replica/delta/delta.h"
 #include "engine/replica/key_history.h"
 #include "engine/replica/key_state.h"
-#include "engine/types/hash.h"
-#include "engine/types/reach.h"
+#include "engine/types/hash/hash.h"
 
 namespace dyno {
 

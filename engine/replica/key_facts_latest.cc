@@ -6,7 +6,7 @@
 #include <vector>
 
 #include "engine/replica/key_facts.h"
-#include "engine/types/pages.h"
+#include "engine/types/shared/pages.h"
 #include "protocol/check.h"
 
 namespace dyno {

@@ -17,8 +17,8 @@
 #include "engine/replica/key_state.h"
 #include "engine/replica/merge.h"
 #include "engine/replica/replica_sketch.h"
-#include "engine/types/field_search.h"
-#include "engine/types/zset.h"
+#include "engine/types/hash/field_search.h"
+#include "engine/types/zset/zset.h"
 
 namespace dyno {
 

@@ -9,7 +9,7 @@
 #include "engine/memory/memory.h"
 #include "engine/replica/delta/delta_kinds.h"
 #include "engine/replica/key_state.h"
-#include "engine/types/element_prefetch.h"
+#include "engine/types/shared/element_prefetch.h"
 
 namespace dyno {
 namespace {

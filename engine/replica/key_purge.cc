@@ -8,12 +8,12 @@
 #include "engine/replica/key_merge.h"
 #include "engine/replica/missing_values.h"
 #include "engine/replica/replica_sketch.h"
-#include "engine/types/hash.h"
-#include "engine/types/list.h"
-#include "engine/types/set.h"
-#include "engine/types/sketch.h"
-#include "engine/types/string.h"
-#include "engine/types/zset.h"
+#include "engine/types/hash/hash.h"
+#include "engine/types/list/list.h"
+#include "engine/types/set/set.h"
+#include "engine/types/string/sketch.h"
+#include "engine/types/string/string.h"
+#include "engine/types/zset/zset.h"
 #include "protocol/check.h"
 
 namespace dyno {

@@ -8,12 +8,12 @@
 
 #include "engine/execution/live_key.h"
 #include "engine/keyspace/value.h"
+#include "engine/replica/element_walk.h"
 #include "engine/replica/key_state.h"
 #include "engine/replica/part_ops.h"
 #include "engine/replica/record/element_stamps.h"
 #include "engine/replica/replica_sketch.h"
-#include "engine/types/element_walk.h"
-#include "engine/types/string.h"
+#include "engine/types/string/string.h"
 #include "protocol/check.h"
 
 namespace dyno {

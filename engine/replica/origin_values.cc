@@ -11,10 +11,10 @@
 #include "engine/execution/live_key.h"
 #include "engine/replica/origin_write.h"
 #include "engine/replica/replica_sketch.h"
-#include "engine/types/hash.h"
-#include "engine/types/list.h"
-#include "engine/types/string.h"
-#include "engine/types/zset.h"
+#include "engine/types/hash/hash.h"
+#include "engine/types/list/list.h"
+#include "engine/types/string/string.h"
+#include "engine/types/zset/zset.h"
 #include "protocol/number.h"
 
 namespace dyno {

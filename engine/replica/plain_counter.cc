@@ -6,7 +6,7 @@
 
 #include "engine/execution/live_key.h"
 #include "engine/replica/record/counter_bytes.h"
-#include "engine/types/string.h"
+#include "engine/types/string/string.h"
 #include "protocol/number.h"
 
 namespace dyno {

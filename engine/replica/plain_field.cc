@@ -5,7 +5,7 @@
 
 #include "engine/execution/live_key.h"
 #include "engine/replica/plain_counter.h"
-#include "engine/types/hash.h"
+#include "engine/types/hash/hash.h"
 
 namespace dyno {
 namespace {

@@ -3,7 +3,7 @@
 
 #include "engine/execution/live_key.h"
 #include "engine/replica/key_state.h"
-#include "engine/types/list.h"
+#include "engine/types/list/list.h"
 
 namespace dyno {
 

@@ -3,7 +3,7 @@
 
 #include "engine/execution/live_key.h"
 #include "engine/replica/delta/plain_set.h"
-#include "engine/types/string.h"
+#include "engine/types/string/string.h"
 
 namespace dyno {
 

@@ -11,12 +11,12 @@
 #include "engine/execution/live_key.h"
 #include "engine/keyspace/value.h"
 #include "engine/replica/delta/frame_cut.h"
+#include "engine/replica/element_walk.h"
 #include "engine/replica/key_export.h"
 #include "engine/replica/key_parts.h"
 #include "engine/replica/key_state.h"
 #include "engine/replica/merge.h"
 #include "engine/replica/record/inline_counter.h"
-#include "engine/types/element_walk.h"
 
 namespace dyno {
 namespace {

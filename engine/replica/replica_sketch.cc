@@ -10,8 +10,8 @@
 #include <tuple>
 #include <utility>
 
-#include "engine/types/raised_registers.h"
-#include "engine/types/sketch.h"
+#include "engine/types/string/raised_registers.h"
+#include "engine/types/string/sketch.h"
 
 namespace dyno {
 namespace {

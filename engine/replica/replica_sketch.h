@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Replicated HyperLogLogs: registers only grow, so concurrent additions merge exactly.
-// `raised` has the format of engine/types/raised_registers.h.
+// `raised` has the format of engine/types/string/raised_registers.h.
 #pragma once
 
 #include <cstdint>

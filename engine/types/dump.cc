@@ -16,13 +16,13 @@
 #include "engine/keyspace/access_clock.h"
 #include "engine/types/crc64.h"
 #include "engine/types/data_type.h"
-#include "engine/types/hash.h"
-#include "engine/types/list.h"
+#include "engine/types/hash/hash.h"
+#include "engine/types/list/list.h"
 #include "engine/types/rdb_load.h"
 #include "engine/types/rdb_save.h"
-#include "engine/types/set.h"
-#include "engine/types/string.h"
-#include "engine/types/zset.h"
+#include "engine/types/set/set.h"
+#include "engine/types/string/string.h"
+#include "engine/types/zset/zset.h"
 #include "protocol/words.h"
 
 namespace dyno {

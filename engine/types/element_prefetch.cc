@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "engine/types/element_prefetch.h"
+#include "engine/types/shared/element_prefetch.h"
 
 #include <algorithm>
 
 #include "engine/keyspace/keyspace.h"
-#include "engine/types/hash_fields.h"
-#include "engine/types/set_members.h"
-#include "engine/types/zset.h"
+#include "engine/types/hash/hash_fields.h"
+#include "engine/types/set/set_members.h"
+#include "engine/types/zset/zset.h"
 
 namespace dyno {
 namespace {

@@ -1,34 +1,20 @@
 engine_type_sources = files(
   'all_types.cc',
-  'btree.cc',
   'crc64.cc',
   'dump.cc',
   'element_prefetch.cc',
-  'field_search.cc',
-  'hash.cc',
-  'hash_fields.cc',
-  'list.cc',
-  'list_layout.cc',
-  'list_nodes.cc',
-  'list_reply.cc',
-  'listpack_size.cc',
   'lzf.cc',
-  'member_index.cc',
-  'packed.cc',
-  'page_directory.cc',
-  'paged_zset.cc',
-  'pages.cc',
   'rdb_blob.cc',
   'rdb_load.cc',
   'rdb_module.cc',
   'rdb_save.cc',
-  'reach.cc',
-  'set.cc',
-  'set_members.cc',
-  'sketch.cc',
-  'string.cc',
-  'zset.cc',
 )
+subdir('shared')
+subdir('string')
+subdir('list')
+subdir('set')
+subdir('zset')
+subdir('hash')
+subdir('stream')
 subdir('bloom')
 subdir('json')
-subdir('stream')

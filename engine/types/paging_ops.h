@@ -9,7 +9,7 @@
 #include <string_view>
 
 #include "engine/keyspace/entry.h"
-#include "engine/types/pages.h"
+#include "engine/types/shared/pages.h"
 
 namespace dyno {
 

@@ -5,8 +5,8 @@
 #include <map>
 #include <unordered_map>
 
-#include "engine/commands/value_condition.h"
 #include "engine/types/data_type.h"
+#include "engine/types/string/commands/value_condition.h"
 #include "protocol/words.h"
 
 namespace dyno {

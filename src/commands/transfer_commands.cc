@@ -7,7 +7,7 @@
 
 #include "engine/base/held_deadline.h"
 #include "engine/types/dump.h"
-#include "engine/types/hash.h"
+#include "engine/types/hash/hash.h"
 #include "protocol/words.h"
 #include "src/commands/all_commands.h"
 #include "src/commands/later_reply.h"

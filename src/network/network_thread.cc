@@ -12,7 +12,7 @@
 #include "engine/execution/command_names.h"
 #include "engine/keyspace/reclaimer.h"
 #include "engine/memory/memory.h"
-#include "engine/types/element_prefetch.h"
+#include "engine/types/shared/element_prefetch.h"
 #include "protocol/words.h"
 #include "src/clients/long_commands.h"
 #include "src/clients/tracking.h"

@@ -6,7 +6,7 @@
 #include "src/network/network_thread.h"
 
 #include "engine/replica/key_prefetch.h"
-#include "engine/types/element_prefetch.h"
+#include "engine/types/shared/element_prefetch.h"
 #include "src/acl/acl.h"
 #include "src/clients/client.h"
 #include "src/peers/lane_driver.h"

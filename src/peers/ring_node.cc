@@ -11,7 +11,7 @@
 
 #include "engine/base/system_clock.h"
 #include "engine/script/script_run.h"
-#include "engine/types/element_cursor.h"
+#include "engine/types/shared/element_cursor.h"
 #include "protocol/check.h"
 #include "ring/change/change_text.h"
 #include "src/peers/catalog_keeper.h"

@@ -8,8 +8,8 @@
 
 #include "engine/base/errors.h"
 #include "engine/base/system_clock.h"
-#include "engine/types/element_cursor.h"
-#include "engine/types/scan_cursor.h"
+#include "engine/types/shared/element_cursor.h"
+#include "engine/types/shared/scan_cursor.h"
 #include "protocol/contains.h"
 #include "protocol/words.h"
 #include "ring/membership/failure_detector.h"

@@ -13,7 +13,7 @@
 #include "engine/base/system_clock.h"
 #include "engine/commands/function_dump.h"
 #include "engine/types/dump.h"
-#include "engine/types/string.h"
+#include "engine/types/string/string.h"
 #include "src/network/network_threads.h"
 #include "src/os/named_thread.h"
 #include "src/transfer/rdb_convert.h"

@@ -17,7 +17,7 @@
 
 #include "engine/replica/delta/delta_kinds.h"
 #include "engine/replica/delta/flush_map.h"
-#include "engine/types/raised_registers.h"
+#include "engine/types/string/raised_registers.h"
 #include "protocol/check.h"
 #include "tests/support/drawn_stream_parts.h"
 #include "tests/support/replica_node.h"

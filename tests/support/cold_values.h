@@ -23,7 +23,7 @@
 #include "engine/replica/key_export.h"
 #include "engine/replica/missing_values.h"
 #include "engine/replica/replica.h"
-#include "engine/types/hash.h"
+#include "engine/types/hash/hash.h"
 #include "engine/types/rdb_save.h"
 #include "engine/types/stream/stream.h"
 #include "protocol/check.h"

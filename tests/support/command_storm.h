@@ -16,7 +16,7 @@
 #include "engine/base/stats.h"
 #include "engine/execution/blocking.h"
 #include "engine/keyspace/reclaimer.h"
-#include "engine/types/sketch.h"
+#include "engine/types/string/sketch.h"
 #include "protocol/check.h"
 #include "tests/support/effect_log.h"
 #include "tests/support/engine_client.h"

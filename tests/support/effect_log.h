@@ -9,14 +9,14 @@
 
 #include "engine/execution/context.h"
 #include "engine/keyspace/effect.h"
-#include "engine/types/hash.h"
-#include "engine/types/list.h"
-#include "engine/types/set.h"
-#include "engine/types/sketch.h"
+#include "engine/types/hash/hash.h"
+#include "engine/types/list/list.h"
+#include "engine/types/set/set.h"
 #include "engine/types/stream/stream.h"
 #include "engine/types/stream/stream_part.h"
-#include "engine/types/string.h"
-#include "engine/types/zset.h"
+#include "engine/types/string/sketch.h"
+#include "engine/types/string/string.h"
+#include "engine/types/zset/zset.h"
 #include "tests/support/engine_client.h"
 
 namespace dyno {

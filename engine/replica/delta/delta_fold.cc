@@ -17,7 +17,7 @@
 #include "engine/replica/delta/plain_set.h"
 #include "engine/replica/delta/type_claims.h"
 #include "engine/types/data_type.h"
-#include "engine/types/raised_registers.h"
+#include "engine/types/string/raised_registers.h"
 
 namespace dyno {
 namespace {

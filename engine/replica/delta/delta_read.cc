@@ -11,7 +11,7 @@
 #include "engine/replica/delta/delta_kinds.h"
 #include "engine/replica/delta/flush_map.h"
 #include "engine/types/data_type.h"
-#include "engine/types/raised_registers.h"
+#include "engine/types/string/raised_registers.h"
 #include "protocol/extended.h"
 
 namespace dyno {

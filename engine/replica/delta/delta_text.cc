@@ -8,7 +8,7 @@
 #include "engine/replica/delta/delta.h"
 #include "engine/replica/delta/delta_kinds.h"
 #include "engine/replica/delta/flush_map.h"
-#include "engine/types/raised_registers.h"
+#include "engine/types/string/raised_registers.h"
 #include "protocol/number.h"
 #include "protocol/quote.h"
 

@@ -4,7 +4,7 @@
 #include <algorithm>
 #include <string>
 
-#include "engine/types/pages.h"
+#include "engine/types/shared/pages.h"
 #include "protocol/check.h"
 
 namespace dyno {

@@ -13,7 +13,7 @@
 #include <string_view>
 
 #include "engine/memory/containers.h"
-#include "engine/types/page_directory.h"
+#include "engine/types/shared/page_directory.h"
 #include "engine/types/stream/id_log.h"
 #include "engine/types/stream/stream_group.h"
 

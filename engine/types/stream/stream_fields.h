@@ -8,7 +8,7 @@
 #include <string>
 #include <string_view>
 
-#include "engine/types/packed.h"
+#include "engine/types/shared/packed.h"
 #include "engine/types/stream/id_log.h"
 
 namespace dyno {

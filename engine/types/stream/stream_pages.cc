@@ -3,7 +3,7 @@
 
 #include <vector>
 
-#include "engine/types/pages.h"
+#include "engine/types/shared/pages.h"
 #include "engine/types/stream/stream_part.h"
 #include "protocol/check.h"
 

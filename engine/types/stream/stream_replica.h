@@ -7,7 +7,7 @@
 #include <optional>
 
 #include "engine/replica/part_ops.h"
-#include "engine/types/pages.h"
+#include "engine/types/shared/pages.h"
 
 namespace dyno {
 

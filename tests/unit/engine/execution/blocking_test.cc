@@ -13,7 +13,7 @@
 #include "engine/base/system_clock.h"
 #include "engine/execution/blocking.h"
 #include "engine/execution/live_key.h"
-#include "engine/types/list.h"
+#include "engine/types/list/list.h"
 #include "tests/support/engine_client.h"
 
 namespace dyno::blocking_test {

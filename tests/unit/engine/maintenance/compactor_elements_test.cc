@@ -11,7 +11,7 @@
 #include "engine/maintenance/compactor.h"
 #include "engine/memory/memory.h"
 #include "engine/memory/span.h"
-#include "engine/types/zset.h"
+#include "engine/types/zset/zset.h"
 #include "tests/support/replica_node.h"
 
 namespace dyno::compactor_elements_test {

@@ -12,7 +12,7 @@
 #include "engine/execution/blocking.h"
 #include "engine/maintenance/evictor.h"
 #include "engine/maintenance/expirer.h"
-#include "engine/types/sketch.h"
+#include "engine/types/string/sketch.h"
 #include "tests/support/engine_client.h"
 #include "tests/support/engine_families.h"
 #include "tests/support/recorded_effects.h"

@@ -1,0 +1,6 @@
+engine_type_sources += files(
+  'field_search.cc',
+  'hash.cc',
+  'hash_fields.cc',
+)
+subdir('commands')

@@ -1,0 +1,4 @@
+engine_type_sources += files(
+  'list_blocking.cc',
+  'list_commands.cc',
+)

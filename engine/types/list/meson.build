@@ -1,0 +1,8 @@
+engine_type_sources += files(
+  'list.cc',
+  'list_layout.cc',
+  'list_nodes.cc',
+  'list_reply.cc',
+  'listpack_size.cc',
+)
+subdir('commands')

@@ -1,0 +1,4 @@
+engine_type_sources += files(
+  'set_algebra.cc',
+  'set_commands.cc',
+)

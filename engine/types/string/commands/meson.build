@@ -1,0 +1,8 @@
+engine_type_sources += files(
+  'bitfield.cc',
+  'bitmap.cc',
+  'hyperloglog.cc',
+  'lcs.cc',
+  'string_commands.cc',
+  'value_condition.cc',
+)

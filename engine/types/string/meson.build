@@ -1,0 +1,5 @@
+engine_type_sources += files(
+  'sketch.cc',
+  'string.cc',
+)
+subdir('commands')

@@ -1,0 +1,10 @@
+engine_type_sources += files(
+  'geo.cc',
+  'geo_arguments.cc',
+  'geohash.cc',
+  'zset_algebra.cc',
+  'zset_blocking.cc',
+  'zset_query.cc',
+  'zset_range.cc',
+  'zset_scores.cc',
+)
