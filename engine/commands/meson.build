@@ -2,6 +2,7 @@ engine_command_sources = files(
   'cold_gate.cc',
   'collection_limit.cc',
   'command_reach.cc',
+  'dump_commands.cc',
   'expiry.cc',
   'function_commands.cc',
   'function_dump.cc',

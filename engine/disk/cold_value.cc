@@ -99,7 +99,7 @@ bool save_cold_value(Key& key, std::string* out) {
   if (entry->encoding() == Encoding::kLarge) {
     out->push_back(kAsObject);
     const RdbOps* rdb = data_type(key.type()).rdb;
-    if (rdb != nullptr && rdb->save_exactly != nullptr) {
+    if (rdb->save_exactly != nullptr) {
       rdb->save_exactly(entry, out);
     } else {
       (void)save_rdb_value(key, out);

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "engine/base/prefetch.h"
+#include "engine/keyspace/value.h"
 #include "engine/memory/memory.h"
 #include "engine/replica/delta/delta_kinds.h"
 #include "engine/replica/key_state.h"
@@ -181,7 +182,8 @@ void KeyPrefetch::finish_run() {
     lookups[i] = lookup_of(replica_, tables, look.key_hash, elements[i]);
   }
   prefetch_indexes({lookups.data(), elements.size()});
-  prefetch_elements(EntryTable::node(*word), elements);
+  const Entry* entry = EntryTable::node(*word);
+  if (const auto prefetch = value_ops(entry).prefetch) prefetch(entry, elements);
   prefetch_rows({lookups.data(), elements.size()});
 }
 

@@ -9,17 +9,16 @@
 
 namespace dyno {
 
+extern const DataType kStringType;
+extern const DataType kListType;
+extern const DataType kSetType;
+extern const DataType kZSetType;
+extern const DataType kHashType;
 extern const DataType kStreamType;
 extern const DataType kJsonType;
 extern const DataType kBloomType;
 
 namespace {
-
-constexpr DataType kStringType{Type::kString, "string", "Strings", "string", &kStringOps};
-constexpr DataType kListType{Type::kList, "list", "Lists", "list", &kListOps};
-constexpr DataType kSetType{Type::kSet, "set", "Sets", "set", &kSetOps};
-constexpr DataType kZSetType{Type::kZSet, "zset", "Sorted sets", "sorted-set", &kZSetOps};
-constexpr DataType kHashType{Type::kHash, "hash", "Hashes", "hash", &kHashOps};
 
 // clang-format off
 constexpr const DataType* kListed[] = {
@@ -39,7 +38,7 @@ using ByNumber = std::array<const DataType*, kTypeEnd>;
 void enter(const DataType& type, ByNumber* types) {
   const auto number = static_cast<size_t>(type.type);
   DYNO_CHECK(number < types->size() && number != kTypeLimit && (*types)[number] == nullptr);
-  DYNO_CHECK(!has_parts(type.type) || (type.format && type.parts && type.rdb));
+  DYNO_CHECK(!has_parts(type.type) || (type.format != nullptr && type.parts != nullptr));
   (*types)[number] = &type;
 }
 

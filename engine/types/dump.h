@@ -16,6 +16,9 @@ void seal_payload(std::string* object, uint16_t version);
 // The object of a payload whose version and checksum are right.
 [[nodiscard]] std::optional<std::string_view> checked_object(std::string_view payload);
 
+// REQUIRES: it has a checked_object().
+[[nodiscard]] uint16_t version_of_payload(std::string_view payload);
+
 // What DUMP answers for a key; nothing when there is no value. The key's slot is locked.
 [[nodiscard]] std::optional<std::string> dump_payload(Key& key);
 

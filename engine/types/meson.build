@@ -2,7 +2,6 @@ engine_type_sources = files(
   'all_types.cc',
   'crc64.cc',
   'dump.cc',
-  'element_prefetch.cc',
   'lzf.cc',
   'rdb_blob.cc',
   'rdb_load.cc',

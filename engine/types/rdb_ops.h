@@ -12,6 +12,8 @@
 
 namespace dyno {
 
+struct RdbValue;
+
 struct RdbOps {
   // The nine characters by which a module of Redis names the type (rdb_module.h).
   std::string_view module;
@@ -26,6 +28,11 @@ struct RdbOps {
   bool (*has_code)(uint8_t code) = nullptr;
   // For a value that leaves memory, if save() leaves something out.
   void (*save_exactly)(const Entry* entry, std::string* out) = nullptr;
+
+  // In place of all the above, for the first five types, whose many encodings rdb_load.cc reads.
+  // As save_rdb_value() and build_value().
+  uint16_t (*save_key)(Key& key, std::string* out) = nullptr;
+  void (*build)(Key& key, const RdbValue& value) = nullptr;
 };
 
 }  // namespace dyno

@@ -6,13 +6,7 @@
 #include <cstring>
 
 #include "engine/types/data_type.h"
-#include "engine/types/hash/hash.h"
-#include "engine/types/list/list.h"
-#include "engine/types/rdb_load.h"
 #include "engine/types/rdb_ops.h"
-#include "engine/types/set/set.h"
-#include "engine/types/string/string.h"
-#include "engine/types/zset/zset.h"
 #include "protocol/check.h"
 #include "protocol/number.h"
 
@@ -54,75 +48,6 @@ void put_text(std::string* out, std::string_view text) {
   out->append(text);
 }
 
-void put_item(std::string* out, const packed::Item& item) {
-  packed::Item::Buffer buffer;
-  put_text(out, item.view(&buffer));
-}
-
-void save_string(Key& key, std::string* out) {
-  out->push_back(kRdbString);
-  String::Buffer buffer;
-  put_text(out, String(key).view(&buffer));
-}
-
-void save_list(Key& key, std::string* out) {
-  out->push_back(kRdbList);
-  List list(key);
-  put_length(out, list.size());
-  list.for_each(0, list.size(), [&](size_t, const packed::Item& item) {
-    put_item(out, item);
-    return true;
-  });
-}
-
-void save_set(Key& key, std::string* out) {
-  out->push_back(kRdbSet);
-  Set set(key);
-  put_length(out, set.size());
-  set.members().for_each([&](const packed::Item& item) {
-    put_item(out, item);
-    return true;
-  });
-}
-
-void save_zset(Key& key, std::string* out) {
-  out->push_back(kRdbZSet);
-  ZSetView set(key);
-  put_length(out, set.size());
-  // From the highest, as Redis does: a reader that inserts each at the front need not search.
-  set.for_each(set.size() - 1, set.size(), true, [&](std::string_view member, double score) {
-    put_text(out, member);
-    put_number(out, std::bit_cast<uint64_t>(score), 8, false);
-    return true;
-  });
-}
-
-uint16_t save_hash(Key& key, std::string* out) {
-  Hash hash(key);
-  int64_t now_ms = key.context().now_ms;
-  int64_t minimum = INT64_MAX;
-  bool timed = false;
-  hash.fields().for_each(now_ms, [&](const FieldView& field) {
-    if (field.deadline_ms == kNoDeadline) return true;
-    minimum = std::min(minimum, field.deadline_ms);
-    timed = true;
-    return true;
-  });
-  out->push_back(timed ? kRdbHashTimed : kRdbHash);
-  if (timed) put_number(out, static_cast<uint64_t>(minimum), 8, false);
-  put_length(out, hash.size());
-  hash.fields().for_each(now_ms, [&](const FieldView& field) {
-    bool has_deadline = field.deadline_ms != kNoDeadline;
-    if (timed) {
-      put_length(out, has_deadline ? static_cast<uint64_t>(field.deadline_ms - minimum) + 1 : 0);
-    }
-    put_item(out, field.field);
-    put_item(out, field.value);
-    return true;
-  });
-  return timed ? kRdbVersionTimed : kRdbVersion;
-}
-
 }  // namespace
 
 void save_rdb_length(uint64_t length, std::string* out) {
@@ -137,26 +62,14 @@ void save_rdb_string(std::string_view text, std::string* out) {
   put_text(out, text);
 }
 
+void save_rdb_item(const packed::Item& item, std::string* out) {
+  packed::Item::Buffer buffer;
+  put_text(out, item.view(&buffer));
+}
+
 uint16_t save_rdb_value(Key& key, std::string* out) {
-  switch (key.type()) {
-    case Type::kString:
-      save_string(key, out);
-      break;
-    case Type::kList:
-      save_list(key, out);
-      break;
-    case Type::kSet:
-      save_set(key, out);
-      break;
-    case Type::kZSet:
-      save_zset(key, out);
-      break;
-    case Type::kHash:
-      return save_hash(key, out);
-    default:
-      return data_type(key.type()).rdb->save(key.entry(), out);
-  }
-  return kRdbVersion;
+  const RdbOps& rdb = *data_type(key.type()).rdb;
+  return rdb.save_key != nullptr ? rdb.save_key(key, out) : rdb.save(key.entry(), out);
 }
 
 }  // namespace dyno

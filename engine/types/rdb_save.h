@@ -6,6 +6,7 @@
 #include <string>
 
 #include "engine/execution/context.h"
+#include "engine/types/shared/packed.h"
 
 namespace dyno {
 
@@ -18,9 +19,10 @@ void save_rdb_length(uint64_t length, std::string* out);
 // Little endian, as times and checksums are.
 void save_rdb_u64(uint64_t value, std::string* out);
 void save_rdb_string(std::string_view text, std::string* out);
+void save_rdb_item(const packed::Item& item, std::string* out);
 
 // Appends the type and the body of the value of a key that exists. Returns the version that a
-// reader must support.
+// reader must support; or 0, with nothing appended, for a hash whose fields have all expired.
 uint16_t save_rdb_value(Key& key, std::string* out);
 
 }  // namespace dyno

@@ -46,9 +46,12 @@ INCLUDES_EXTRA = {"ring": {"engine/replica/delta/delta.h", "engine/replica/delta
 # star stands for the folder of any type that plugs in; those do not include each other.
 ORDER = """
     protocol
-    engine/base engine/memory engine/keyspace engine/execution engine/types engine/paging
-    engine/script engine/replica/delta engine/replica/record engine/replica engine/disk
-    engine/commands engine/types/* engine/maintenance
+    engine/base engine/memory engine/keyspace engine/execution engine/types/shared engine/types
+    engine/types/string engine/types/list engine/types/set engine/types/zset engine/types/hash
+    engine/paging engine/script engine/replica/delta engine/replica/record engine/replica
+    engine/disk engine/types/string/commands engine/types/list/commands engine/types/set/commands
+    engine/types/zset/commands engine/types/hash/commands engine/commands engine/types/*
+    engine/maintenance
     ring/core ring/replication ring/membership ring/repair ring/consensus ring/change
     ring/transactions ring/coordinator ring
     src/os src/config src/stats src/clients src/acl src/storage src/peers src/routing src/network
@@ -249,6 +252,13 @@ def room_of(path):
     return PLUG_IN if room not in ORDER and os.path.dirname(room) == "engine/types" else room
 
 
+def part_of(path):
+    """The key of a file in PARTS. The commands of a type may include what other commands may."""
+    if path.startswith("engine/types/") and "/commands/" in path:
+        return "engine/commands"
+    return "/".join(path.split("/")[:2])
+
+
 def rule_includes(tree):
     """Includes point one way, name files from the root, and keep heavy libraries in their place."""
     for path, text in tree.items():
@@ -280,7 +290,7 @@ def rule_includes(tree):
                 if room_of(name) == PLUG_IN and os.path.dirname(name) != os.path.dirname(path):
                     yield path, number, "a type must not include another: %s" % name
                 continue
-            part, other = ("/".join(each.split("/")[:2]) for each in (path, name))
+            part, other = part_of(path), part_of(name)
             if part in PARTS and other in PARTS and other not in PARTS[part]:
                 yield path, number, "%s must not include %s" % (part, name)
         header = path[:-3] + ".h"

@@ -148,6 +148,11 @@ void record(Key& key) {
 // Fields that one call of expire_fields() removes at most: about a tenth of a millisecond.
 constexpr int kExpiredAtOnceMax = 1024;
 
+void prefetch_elements(const Entry* entry, std::span<const std::string_view> elements) {
+  if (entry->encoding() == Encoding::kLarge)
+    prefetch_in_table(entry->large<LargeHash>()->fields, elements);
+}
+
 }  // namespace
 
 const ValueOps kHashOps = {

@@ -2,5 +2,6 @@ engine_type_sources += files(
   'field_search.cc',
   'hash.cc',
   'hash_fields.cc',
+  'hash_type.cc',
 )
 subdir('commands')

@@ -107,6 +107,11 @@ void record(Key& key) {
   }
 }
 
+void prefetch_elements(const Entry* entry, std::span<const std::string_view> elements) {
+  if (entry->encoding() == Encoding::kLarge)
+    prefetch_in_table(entry->large<LargeSet>()->members, elements);
+}
+
 }  // namespace
 
 const ValueOps kSetOps = {

@@ -5,17 +5,25 @@
 // threads need for the same key.
 #pragma once
 
+#include <algorithm>
 #include <span>
 #include <string_view>
 
-#include "engine/keyspace/entry.h"
+#include "engine/keyspace/keyspace.h"
 
 namespace dyno {
 
 // Further elements are ignored.
 inline constexpr size_t kElementPrefetchMax = 64;
 
-// Harmless for missing elements. The entry's slot is locked.
-void prefetch_elements(const Entry* entry, std::span<const std::string_view> elements);
+// Harmless for missing elements. The slot of the table's key is locked.
+template <class Table>
+void prefetch_in_table(const Table& table, std::span<const std::string_view> elements) {
+  uint32_t all[kElementPrefetchMax];
+  const std::span positions(all, std::min(elements.size(), kElementPrefetchMax));
+  for (size_t i = 0; i < positions.size(); ++i) positions[i] = element_position(elements[i]);
+  for (uint32_t position : positions) table.prefetch_group(position);
+  for (uint32_t position : positions) table.prefetch_node(position);
+}
 
 }  // namespace dyno

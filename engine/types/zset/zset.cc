@@ -460,6 +460,11 @@ void zset_record(Key& key) {
   }
 }
 
+void prefetch_elements(const Entry* entry, std::span<const std::string_view> elements) {
+  if (entry->encoding() == Encoding::kLarge)
+    prefetch_in_table(entry->large<LargeZSet>()->table, elements);
+}
+
 }  // namespace
 
 const ValueOps kZSetOps{
