@@ -223,7 +223,7 @@ inline void Key::signal() {
     find();  // Another key's change may have moved it.
     context_.keyspace.end_copy(slot_, word_);
   }
-  if (slot_.side != nullptr || context_.keyspace.tracker() != nullptr) [[unlikely]] {
+  if (slot_.side != nullptr || context_.keyspace.observers().want_changes()) [[unlikely]] {
     context_.keyspace.touch(slot_, db_, name_, context_.session.id);
     if (slot_.side != nullptr) slot_.side->changed(db_, name_);
   }

@@ -288,8 +288,8 @@ void Executor::call(Context& context) {
 }
 
 void Executor::tell(const KeyEvent& event, int db, std::string_view key, Session* by) const {
-  if ((keyspace_.told_events() & event.kind) == 0 || observer_ == nullptr) return;
-  observer_->on_event(event, keyspace_.client_db(db), key, by);
+  if ((keyspace_.told_events() & event.kind) == 0) return;
+  keyspace_.observers().tell_event(event, event.kind, keyspace_.client_db(db), key, by);
 }
 
 void Executor::announce(const Context& context) const {

@@ -53,14 +53,6 @@ class CommandObserver {
     static_cast<void>(level);
     static_cast<void>(text);
   }
-  // An event that Keyspace::told_events() asks for; the key's slot is locked. `db` is the number
-  // that clients know; `by` is the session that runs the command, or null.
-  virtual void on_event(const KeyEvent& event, int db, std::string_view key, Session* by) {
-    static_cast<void>(event);
-    static_cast<void>(db);
-    static_cast<void>(key);
-    static_cast<void>(by);
-  }
 };
 
 class Executor {
@@ -156,8 +148,8 @@ class Executor {
   void set_observer(CommandObserver* observer) { observer_ = observer; }
   [[nodiscard]] CommandObserver* observer() const { return observer_; }
   void set_recorder(EffectRecorder* recorder) { recorder_.store(recorder); }
-  // Reports a key's event to the observer if it is asked for. The key's slot is locked; `db` is the
-  // physical number, `by` as for on_event().
+  // Reports a key's event to the observers of keys that want it. The key's slot is locked; `db` is
+  // the physical number, `by` as for KeyObserver::on_event().
   void tell(const KeyEvent& event, int db, std::string_view key, Session* by = nullptr) const;
   // Lets values be on disk. To be called before the first command runs.
   void set_cold_gate(ResidencyCheck* gate) { cold_gate_ = gate; }

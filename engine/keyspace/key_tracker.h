@@ -1,12 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Client-side caching: some clients keep copies of the values that they read, and want to know when
-// these are no longer valid. This is the engine's interface to the component that tells them.
+// these are no longer valid. The component that tells them observes keys, and also hears what they
+// read.
 #pragma once
 
 #include <cstdint>
 #include <span>
 #include <string_view>
+
+#include "engine/keyspace/key_observer.h"
 
 namespace dyno {
 
@@ -14,10 +17,8 @@ struct CommandSpec;
 struct Session;
 
 // Thread-safe. Implementations lock no slot.
-class KeyTracker {
+class KeyTracker : public KeyObserver {
  public:
-  virtual ~KeyTracker() = default;
-
   // A session that tracks_keys is about to run a command; `is_inner`: in its transaction or script.
   // The slots of the keys need not be locked yet, since the client hears of a change only after it
   // has its reply.
@@ -32,6 +33,8 @@ class KeyTracker {
   virtual void note_change(std::string_view key, uint64_t by) = 0;
   // So have all keys of some database. All slots are locked.
   virtual void note_change_of_all() = 0;
+  void on_change(const KeyChange& change) final { note_change(change.key, change.by); }
+  void on_change_of_all() final { note_change_of_all(); }
   // See ChangeBatch. They may nest.
   virtual void begin_batch() = 0;
   virtual void end_batch() = 0;

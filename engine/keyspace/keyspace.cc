@@ -104,7 +104,7 @@ void Keyspace::swap_dbs(int a, int b) {
   const int physical_a = physical_db(a);
   swaps_.of(a)[place_in_group(a)].store(a ^ physical_db(b), std::memory_order_relaxed);
   swaps_.of(b)[place_in_group(b)].store(b ^ physical_a, std::memory_order_relaxed);
-  if (KeyTracker* tracker = this->tracker()) tracker->note_change_of_all();
+  observers_.tell_change_of_all();
 }
 
 int64_t Keyspace::key_count(int db) const {
@@ -233,8 +233,8 @@ void Keyspace::flush(int db, bool lazy) {
     }
     if (cold_ != nullptr) cold_->forget_all();
     if (paged_ != nullptr) paged_->forget_all();
-    if (KeyTracker* tracker = this->tracker()) tracker->note_change_of_all();
     forget_counts(database_end());
+    observers_.tell_change_of_all();
     reclaimer_->give(std::move(tables), entries);
   }
   if (!lazy) reclaimer_->finish();
@@ -255,8 +255,16 @@ void Keyspace::flush_in_steps(int db) {
 }
 
 void Keyspace::touch(const Slot& slot, int physical_db, std::string_view key, uint64_t by) const {
-  if (slot.side != nullptr) slot.side->touch(physical_db, key);
-  if (KeyTracker* tracker = this->tracker()) tracker->note_change(key, by);
+  const KeyChange change{physical_db, key, by};
+  if (slot.side != nullptr) slot.side->on_change(change);
+  if (observers_.want_changes()) observers_.tell_change(change);
+}
+
+void Keyspace::set_tracker(KeyTracker* tracker) {
+  KeyTracker* const former = tracker_.exchange(tracker);
+  if (former == tracker) return;
+  if (former != nullptr) observers_.unsubscribe(*former);
+  if (tracker != nullptr) observers_.subscribe(*tracker, {.changes = true});
 }
 
 void Keyspace::flush_slot(Slot& slot, int physical_db,
@@ -273,9 +281,8 @@ void Keyspace::flush_slot(Slot& slot, int physical_db,
     return true;
   });
   for (Entry* entry : going) {
-    touch(slot, entry->db(), entry->key());
     uint32_t position = EntryTraits::position(entry);
-    remove(slot, position, slot.table.find(position, {entry->key(), entry->db()}));
+    remove_and_touch(slot, position, slot.table.find(position, {entry->key(), entry->db()}));
   }
 }
 
@@ -308,6 +315,12 @@ void Keyspace::note_field_deadline(Slot& slot, uint64_t* word) {
 
 void Keyspace::remove(Slot& slot, uint32_t position, uint64_t* word) {
   reclaimer_->give(take(slot, position, word));
+}
+
+void Keyspace::remove_and_touch(Slot& slot, uint32_t position, uint64_t* word) {
+  Entry* entry = take(slot, position, word);
+  touch(slot, entry->db(), entry->key());
+  reclaimer_->give(entry);
 }
 
 Entry* Keyspace::take(Slot& slot, uint32_t position, uint64_t* word) {

@@ -24,6 +24,7 @@
 #include "engine/base/slot_array.h"
 #include "engine/keyspace/busy_slots.h"
 #include "engine/keyspace/entry.h"
+#include "engine/keyspace/key_observer.h"
 #include "engine/keyspace/slot_databases.h"
 #include "engine/keyspace/slot_deadlines.h"
 #include "engine/keyspace/slot_lock.h"
@@ -171,7 +172,9 @@ class Keyspace {
   // Takes the entry at `word` out of its table and gives it to the reclaimer, which frees large
   // values in slices.
   void remove(Slot& slot, uint32_t position, uint64_t* word);
-  // The same, but the caller gets the entry.
+  // The same, and then touch().
+  void remove_and_touch(Slot& slot, uint32_t position, uint64_t* word);
+  // As remove(), but the caller gets the entry.
   [[nodiscard]] Entry* take(Slot& slot, uint32_t position, uint64_t* word);
   // Puts `fresh` in place of the entry at `word`, whose value is freed; same key, same database.
   void replace(Slot& slot, uint64_t* word, Entry* fresh);
@@ -221,18 +224,15 @@ class Keyspace {
     return cold_counts_[index].load(std::memory_order_relaxed);
   }
 
-  // A key has a new value, or is gone: tells who watches it or keeps a copy. `by`: the session that
-  // did it, 0 if none did. The key's slot is locked.
+  [[nodiscard]] KeyObservers& observers() { return observers_; }
+  // Called after a key has got a new value, or has gone: tells the observers, and the slot's own
+  // (SlotSide). `by` is as in KeyChange. The key's slot is locked.
   void touch(const Slot& slot, int physical_db, std::string_view key, uint64_t by = 0) const;
-  // Null while no client keeps copies of values.
+  // Null while no client keeps copies of values. Setting it subscribes it.
   [[nodiscard]] KeyTracker* tracker() const { return tracker_.load(std::memory_order_relaxed); }
-  void set_tracker(KeyTracker* tracker) { tracker_.store(tracker); }
-
+  void set_tracker(KeyTracker* tracker);
   // Classes of events that are published (key_events.h); 0: none. Any thread.
-  [[nodiscard]] uint32_t told_events() const {
-    return told_events_.load(std::memory_order_relaxed);
-  }
-  void tell_events(uint32_t classes) { told_events_.store(classes, std::memory_order_relaxed); }
+  [[nodiscard]] uint32_t told_events() const { return observers_.wanted_events(); }
 
   // Sets or clears a word's kWordHasDeadline and keeps the count.
   void set_deadline_flag(Slot& slot, uint64_t* word, bool has_deadline);
@@ -292,9 +292,9 @@ class Keyspace {
   std::atomic<bool> has_chilled_{false};
   std::atomic<bool> hides_{false};
   std::atomic<int> out_of_order_{0};
-  // Beside cold_: every change looks at all three.
-  std::atomic<uint32_t> told_events_{0};
+  // Beside cold_: every command that changes a key looks at all three.
   std::atomic<KeyTracker*> tracker_{nullptr};
+  KeyObservers observers_;
   std::array<std::atomic<uint64_t>, kSlotCount / 64> hidden_{};
   std::atomic<bool> has_foreign_{false};
   mutable std::mutex foreign_mutex_;

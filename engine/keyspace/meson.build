@@ -1,6 +1,7 @@
 engine_sources += files(
   'access_clock.cc',
   'entry.cc',
+  'key_observer.cc',
   'keyspace.cc',
   'lost_keys.cc',
   'read_sample.cc',

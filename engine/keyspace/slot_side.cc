@@ -67,9 +67,9 @@ void SlotSide::unwatch(int db, std::string_view key, const WatchState* watcher) 
   if (found->second.empty()) watchers_.erase(found);
 }
 
-void SlotSide::touch(int db, std::string_view key) {
+void SlotSide::on_change(const KeyChange& change) {
   if (watchers_.empty()) return;
-  auto found = watchers_.find(side_name(db, key));
+  auto found = watchers_.find(side_name(change.db, change.key));
   if (found == watchers_.end()) return;
   for (auto& watcher : found->second) watcher->touched.store(true);
 }

@@ -19,6 +19,7 @@
 #include <vector>
 
 #include "engine/keyspace/entry.h"
+#include "engine/keyspace/key_observer.h"
 #include "engine/keyspace/name_hash.h"
 #include "engine/keyspace/watch_state.h"
 #include "protocol/byte_buffer.h"
@@ -87,8 +88,8 @@ struct Waiter {
 // Approximate bytes that a watched key takes besides its name, which is stored twice.
 inline constexpr size_t kWatchBytes = 150;
 
-// Guarded by the slot's lock.
-class SlotSide {
+// Guarded by the slot's lock. It observes only its slot, so that no other write pays for a WATCH.
+class SlotSide final : public KeyObserver {
  public:
   // The waiters of one key in order of arrival, each only once.
   using Queue = std::list<std::shared_ptr<Waiter>>;
@@ -99,7 +100,7 @@ class SlotSide {
   bool watch(int db, std::string_view key, std::shared_ptr<WatchState> watcher);
   void unwatch(int db, std::string_view key, const WatchState* watcher);
   // Marks the key's watchers as touched.
-  void touch(int db, std::string_view key);
+  void on_change(const KeyChange& change) override;
   // The same for every key for which exists(db, key) is true.
   void touch_if(const std::function<bool(int db, std::string_view key)>& exists);
   // Swaps two physical databases: touches the watchers of each key that exists(db, key) in either,

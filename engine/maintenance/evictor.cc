@@ -399,8 +399,7 @@ bool Evictor::evict(const Candidate& candidate, int64_t now_ms) {
       recorder->begin_command(now_ms);
       recorder->record({.kind = EffectKind::kEvicted, .db = candidate.db, .key = candidate.key});
     }
-    keyspace.touch(slot, candidate.db, candidate.key);
-    keyspace.remove(slot, position, word);
+    keyspace.remove_and_touch(slot, position, word);
     stats().evicted_keys.add();
     executor_.tell(events::kEvicted, candidate.db, candidate.key);
     if (recorder != nullptr) recorder->commit();

@@ -10,6 +10,7 @@
 
 #include "engine/base/stats.h"
 #include "engine/base/system_clock.h"
+#include "engine/keyspace/reclaimer.h"
 #include "engine/maintenance/evictor.h"
 #include "engine/types/hash/hash.h"
 
@@ -256,11 +257,13 @@ void Expirer::remove(Slot& slot, Entry* entry, int64_t now_ms) {
     recorder->begin_command(now_ms);
     recorder->record({.kind = EffectKind::kExpired, .db = entry->db(), .key = entry->key()});
   }
-  executor_.keyspace().touch(slot, entry->db(), entry->key());
-  executor_.tell(events::kExpired, entry->db(), entry->key());
+  Keyspace& keyspace = executor_.keyspace();
   uint32_t position = EntryTraits::position(entry);
   uint64_t* word = slot.table.find(position, {entry->key(), entry->db()});
-  executor_.keyspace().remove(slot, position, word);
+  Entry* taken = keyspace.take(slot, position, word);
+  keyspace.touch(slot, taken->db(), taken->key());
+  executor_.tell(events::kExpired, taken->db(), taken->key());
+  keyspace.reclaimer().give(taken);
   stats().expired_keys.add();
 }
 

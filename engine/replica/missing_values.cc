@@ -65,8 +65,6 @@ bool ask(Replica& replica, int db, std::string_view name, MergeOutcome* outcome,
   const bool may_count = entry != nullptr && is_added(entry->type());
   if (may_count || replica.has_counters(slot, db, name)) replica.become_new_actor();
   replica.forget_key(slot, db, name);
-  // If the key is gone at the other replicas by now, nothing else tells of a change.
-  replica.keyspace().touch(replica.keyspace().slot(slot), db, name);
   if (outcome != nullptr) outcome->to_pull.emplace_back(db, name);
   return false;
 }

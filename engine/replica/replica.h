@@ -244,7 +244,7 @@ class Replica {
   // Drops the replicated state of the slot's keys, which are already gone. The slot is locked.
   void forget_slot(SlotIndex index);
   // Drops one key together with its replicated state, as if it had never existed. The log keeps
-  // it, since it may be the last copy. The slot is locked.
+  // it, since it may be the last copy. Observers hear of it. The slot is locked.
   void forget_key(SlotIndex index, int db, std::string_view name);
   // Replaces what the log has of a key by its state in memory, which has lost something without a
   // write that says so. The slot is locked.

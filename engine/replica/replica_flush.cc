@@ -105,6 +105,7 @@ void Replica::forget_key(SlotIndex index, int db, std::string_view name) {
   end_history_by_loss(index, key_hash);
   LiveKey live(executor_, db, name, INT64_MIN);
   if (live.key().exists()) live.key().drop();
+  keyspace().touch(live.key().slot(), db, name);
 }
 
 // Releases what a word stands for.

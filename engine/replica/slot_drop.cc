@@ -48,7 +48,6 @@ void SlotDrop::drop_some(Replica& replica) {
   for (const NamedKey& key : keys) {
     const Stamp latest = replica.latest_of(index_, key.db, key.name);
     if (std::max(latest, flush_of_counters(replica, key)) > limit_) continue;
-    replica.keyspace().touch(replica.keyspace().slot(index_), key.db, key.name);
     replica.forget_key(index_, key.db, key.name);
   }
 }

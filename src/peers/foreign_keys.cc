@@ -31,7 +31,6 @@ size_t ForeignKeys::erase_part(SlotIndex slot, const RangeSet& foreign) {
     const Token token = replica_.keyspace().hash(key.name).token;
     const TokenRange own{token, token};
     if (!intersect(foreign, {&own, 1})) continue;
-    replica_.keyspace().touch(replica_.keyspace().slot(slot), key.db, key.name);
     replica_.forget_key(slot, key.db, key.name);
     if (replica_.log() != nullptr) replica_.log()->replace_key(slot, key.db, key.name, {});
     ++count;

@@ -83,7 +83,6 @@ bool RingStore::undo(std::string_view frames) {
       if (is_flush(delta)) continue;
       const SlotIndex slot = keyspace.hash(delta.key).slot();
       const std::lock_guard lock(keyspace.slot(slot).lock);
-      keyspace.touch(keyspace.slot(slot), delta.db, delta.key);
       replica_.forget_key(slot, delta.db, delta.key);
       if (replica_.log() != nullptr) replica_.log()->replace_key(slot, delta.db, delta.key, {});
     }

@@ -29,7 +29,7 @@ void Notifications::configure() {
   classes_.store(classes);
   // See is_for_another().
   if (relay_ && (classes & kGenericEvent) != 0) classes |= kHashEvent;
-  keyspace_.tell_events(classes);
+  keyspace_.observers().subscribe(*this, {.events = classes});
 }
 
 bool Notifications::is_for_another(const KeyEvent& event, std::string_view key) const {
@@ -42,7 +42,7 @@ bool Notifications::is_for_another(const KeyEvent& event, std::string_view key) 
   return !relay_->announces_expiry(keyspace_.hash(key).token);
 }
 
-void Notifications::publish(const KeyEvent& event, int db, std::string_view key, Session* by) {
+void Notifications::on_event(const KeyEvent& event, int db, std::string_view key, Session* by) {
   const uint32_t told = classes_.load(std::memory_order_relaxed);
   if ((relay_ && is_for_another(event, key)) || (told & event.kind) == 0) return;
   const std::string place = "@" + std::to_string(db) + "__:";

@@ -20,16 +20,16 @@
 
 namespace dyno {
 
-class Notifications {
+class Notifications final : public KeyObserver {
  public:
   // Applies notify.keyspace_events, also whenever it changes.
   Notifications(const Config& config, ConfigTable& table, Keyspace& keyspace, Channels& channels);
+  ~Notifications() override { keyspace_.observers().unsubscribe(*this); }
 
   // Before the threads start.
   void share_through(std::unique_ptr<EventRelay> relay);
 
-  // Any thread. `by` is the client whose command it was, or null.
-  void publish(const KeyEvent& event, int db, std::string_view key, Session* by);
+  void on_event(const KeyEvent& event, int db, std::string_view key, Session* by) override;
 
  private:
   void configure();

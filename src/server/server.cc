@@ -376,8 +376,4 @@ void Server::on_script_log(int level, std::string_view text) {
   log_.write(kLevels[level], "a script says", {{"text", std::string(text)}});
 }
 
-void Server::on_event(const KeyEvent& event, int db, std::string_view key, Session* by) {
-  notifications_.publish(event, db, key, by);
-}
-
 }  // namespace dyno

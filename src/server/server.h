@@ -122,7 +122,6 @@ class Server final : public CommandObserver {
   void on_rejected(const CommandSpec& spec) override;
   void on_unknown() override { reporter_.stats().unknown(); }
   void on_script_log(int level, std::string_view text) override;
-  void on_event(const KeyEvent& event, int db, std::string_view key, Session* by) override;
 
  private:
   [[nodiscard]] static std::optional<std::string> judge_clock(bool makes_stamps);

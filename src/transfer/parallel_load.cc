@@ -118,7 +118,9 @@ class BatchInserter {
       build_value(key, *value);
       if (key.exists() && item.deadline_ms >= 0) key.set_deadline(item.deadline_ms);
     }
-    if (key.exists()) restore_access(key, item.idle_s, item.frequency);
+    if (!key.exists()) return "";
+    restore_access(key, item.idle_s, item.frequency);
+    context_.keyspace.touch(*place.slot, item.db, name);
     return "";
   }
 

@@ -24,6 +24,7 @@ unit_names = [
   'engine/execution/blocking',
   'engine/execution/executor',
   'engine/keyspace/entry',
+  'engine/keyspace/key_observer',
   'engine/keyspace/slot_deadlines',
   'engine/keyspace/table',
   'engine/maintenance/clock_sweep',

@@ -24,7 +24,7 @@ TEST_CASE("the setting chooses the channels, and a slow listener holds the write
     const ConfigTable::Pair pair{"notify-keyspace-events", letters};
     REQUIRE_FALSE(table.set({&pair, 1}).has_value());
     home.messages.clear();
-    notifications.publish(events::kDel, 3, "k", &client);
+    notifications.on_event(events::kDel, 3, "k", &client);
     return home.messages.size();
   };
   CHECK(tell("g") == 0);
