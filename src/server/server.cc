@@ -287,10 +287,11 @@ int Server::serve(ServerCompanion& companion) {
   if (ring_ == nullptr ? load_files() : read_disk()) {
     if (ring_ != nullptr) wake_ring();
     if (shared_ != nullptr) await_catalog();
-    companion.end_loading();
     // The data on disk may have turned out to be damaged; fail() has then set the exit code.
-    if (exit_code_.load() == 0) {
-      transfers_->start();
+    const bool is_sound = exit_code_.load() == 0;
+    if (is_sound) transfers_->start();
+    companion.end_loading();
+    if (is_sound) {
       log_.write(LogLevel::kNotice, "ready to accept connections",
                  {{"listen", listener_.bound()},
                   {"threads", std::to_string(threads_.all().size())},

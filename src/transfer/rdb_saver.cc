@@ -110,7 +110,7 @@ bool RdbSaver::is_in_use() const {
 std::string RdbSaver::save(Writers writers, WhenDone then) {
   if (std::string why = refusal_(); !why.empty()) return why;
   const std::lock_guard lock(mutex_);
-  if (!is_started_ || is_stopping_) return "ERR the node is starting or shutting down";
+  if (is_stopping_) return "ERR the node is shutting down";
   const bool ends = writers == Writers::kEnd;
   if (next_ || (state_.is_running && !ends)) return "ERR Background save already in progress";
   if (!has_thread()) return "ERR the system refuses a thread";
@@ -140,7 +140,7 @@ bool RdbSaver::is_due() const {
 void RdbSaver::run() {
   std::unique_lock lock(mutex_);
   while (!is_stopping_) {
-    if (!next_ && !(is_due() && refusal_().empty())) {
+    if (!next_ && !(is_started_ && is_due() && refusal_().empty())) {
       wake_.wait_for(lock, std::chrono::milliseconds(250));
       continue;
     }

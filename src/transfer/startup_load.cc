@@ -177,7 +177,6 @@ std::string StartupLoad::load() {
                      {{"file", path_},
                       {"keys", std::to_string(Evictor::count_keys(/*volatile_only=*/false))},
                       {"ms", std::to_string((monotonic_us() - began_us_.load()) / 1000)}});
-  context_.mode.set(ReplicaMode::State::kOff);
   return "";
 }
 

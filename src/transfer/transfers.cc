@@ -17,6 +17,8 @@ Transfers::Transfers(const TransferContext& context, ConfigTable& config_table)
 
 void Transfers::start() {
   saver_.start(/*is_from_file=*/startup_load_.is_needed());
+  // Only now, or the saver would take a client's first writes for a part of the file.
+  if (startup_load_.is_needed()) context_.mode.set(ReplicaMode::State::kOff);
   follower_.start();
 }
 
