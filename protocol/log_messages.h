@@ -4,6 +4,7 @@
 // only to nodes with Feature::kKeepsLogs. The id of each but kLeads is that of its group.
 #pragma once
 
+#include <compare>
 #include <cstdint>
 #include <string_view>
 #include <vector>
@@ -24,12 +25,13 @@ struct EntryPiece {
   uint64_t term = 0;
   uint64_t stamp = 0;
   uint32_t seal = 0;
-  uint64_t offset = 0;  // Of `frames` in the entry.
+  uint64_t offset = 0;  // The bytes of `frames` and `records` in the earlier pieces.
   bool is_last = true;
   std::string_view frames;
   std::string_view outcomes = {};  // In the last piece.
+  std::string_view records = {};
 
-  void visit(auto& codec) { codec(term, stamp, seal, offset, is_last, frames, outcomes); }
+  void visit(auto& codec) { codec(term, stamp, seal, offset, is_last, frames, outcomes, records); }
 };
 
 // Raft's AppendEntries. Without pieces it is a heartbeat.
@@ -49,10 +51,12 @@ struct Append {
   // `before`.
   std::vector<TermStart> history;
   std::vector<EntryPiece> pieces;
+  // The leader and all who have elected it have lost keys, so the receiver may have the last copy.
+  bool is_bereft = false;
 
   void visit(auto& codec) {
     codec(term, sent_us, serial, before, before_term, commit, seal, last, unix_ms);
-    codec(settled, history, pieces);
+    codec(settled, history, pieces, is_bereft);
   }
 };
 
@@ -90,8 +94,11 @@ struct Vote {
   uint64_t term = 0;  // The voter's.
   bool is_granted = false;
   bool has_forgotten = false;
+  bool has_lost = false;  // As in LogStatus.
 
-  void visit(auto& codec) { codec(ballot_term, is_trial, term, is_granted, has_forgotten); }
+  void visit(auto& codec) {
+    codec(ballot_term, is_trial, term, is_granted, has_forgotten, has_lost);
+  }
 };
 
 // The leader of this term has stepped down, and wants the receiver to stand at once.
@@ -137,6 +144,39 @@ struct Leads {
   std::vector<Lead> groups;
 
   void visit(auto& codec) { codec(groups); }
+};
+
+// Of a transaction over several owners. Each attempt has a new one.
+struct TransactionId {
+  uint64_t process = 0;
+  uint64_t number = 0;
+
+  void visit(auto& codec) { codec(process, number); }
+  auto operator<=>(const TransactionId&) const = default;
+};
+
+struct AskedTransaction {
+  TransactionId id;
+  uint64_t term = 0;  // In which it has taken part. A leader of an earlier one does not answer.
+
+  void visit(auto& codec) { codec(id, term); }
+};
+
+// From the leader of one group to the members of another, whose leader answers.
+struct TransactionQuestion {
+  uint64_t asker = 0;  // The group.
+  std::vector<AskedTransaction> transactions;
+
+  void visit(auto& codec) { codec(asker, transactions); }
+};
+
+// For the group that has asked. It leaves out the transactions that are still open.
+struct TransactionAnswer {
+  uint64_t answerer = 0;               // The group.
+  std::vector<TransactionId> decided;  // Its log has committed them.
+  std::vector<TransactionId> absent;   // Its log has nothing open of them, and never will.
+
+  void visit(auto& codec) { codec(answerer, decided, absent); }
 };
 
 }  // namespace dyno

@@ -73,6 +73,8 @@ class BodyReader {
     db = take_database(&rest_).value_or(kDatabaseCount);
     require(db < kDatabaseCount);
   }
+  [[nodiscard]] bool is_good() const { return good_; }
+  [[nodiscard]] bool has_more() const { return good_ && !rest_.empty(); }
   // True if all fields were there and only extensions with skippable tags follow.
   [[nodiscard]] bool finish() {
     constexpr uint8_t kSkippedTags = 128;

@@ -89,9 +89,17 @@ std::string_view kind_name(MessageKind kind) {
         "promise", "accept", "accepted", "petition", "join",     "join-answer"};
     return kOfChanges[index - static_cast<size_t>(MessageKind::kEpoch)];
   }
-  if (kind >= MessageKind::kAppend && kind <= MessageKind::kLeads) {
-    static constexpr std::string_view kOfLogs[] = {
-        "append", "appended", "ballot", "vote", "take-over", "log-question", "log-status", "leads"};
+  if (kind >= MessageKind::kAppend && kind <= MessageKind::kTransactionAnswer) {
+    static constexpr std::string_view kOfLogs[] = {"append",
+                                                   "appended",
+                                                   "ballot",
+                                                   "vote",
+                                                   "take-over",
+                                                   "log-question",
+                                                   "log-status",
+                                                   "leads",
+                                                   "transaction-question",
+                                                   "transaction-answer"};
     return kOfLogs[index - static_cast<size_t>(MessageKind::kAppend)];
   }
   return index < std::size(kNames) ? kNames[index] : "unknown";

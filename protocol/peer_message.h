@@ -106,6 +106,8 @@ enum class MessageKind : uint8_t {
   kLogQuestion = 105,
   kLogStatus = 106,
   kLeads = 107,
+  kTransactionQuestion = 108,
+  kTransactionAnswer = 109,
 };
 [[nodiscard]] std::string_view kind_name(MessageKind kind);
 

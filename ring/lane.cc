@@ -259,7 +259,16 @@ void Lane::ship(const Consensus::Committed& committed) {
   };
   if (std::ranges::none_of(topology_.node(identity_.self).sharers, lacks_it)) return;
   std::vector<NodeIndex> except;
-  std::ranges::copy_if(group.members, std::back_inserter(except), keeps_log);
+  std::ranges::remove_copy_if(topology_.node(identity_.self).sharers, std::back_inserter(except),
+                              lacks_it);
+  // An inherited draft has the stamps of another rack, in whose name this node cannot write.
+  if (stamp_rack(committed.entry->stamp) != topology_.node(identity_.self).rack_number) {
+    const std::vector<Token> tokens = store_.tokens_in(committed.entry->frames);
+    for (const NodeIndex node : streams_.receivers(tokens)) {
+      if (lacks_it(node)) streams_.to(node)->skip(tokens);
+    }
+    return;
+  }
   for (Frame& frame : store_.split(committed.entry->frames, committed.entry->stamp)) {
     streams_.publish(std::make_shared<const Frame>(std::move(frame)), nullptr, except);
   }

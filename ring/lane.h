@@ -132,6 +132,7 @@ class Lane {
   // Requests: see coordinator.h.
   [[nodiscard]] Plan plan(std::span<const Token> tokens, bool write, bool may_split,
                           Level level) const {
+    if (write && !replicas().rule(level).has_leader()) logs_.note_unlogged();
     return coordinator_.plan(tokens, write, may_split, level);
   }
   [[nodiscard]] const ReplicaSelector& replicas() const { return coordinator_.replicas(); }

@@ -37,6 +37,7 @@ Steward::Steward(const Topology& topology, NodeIndex self, uint32_t incarnation,
                [&primacy = primacy_](NodeIndex node, Stamp stamp) {
                  return primacy.has_applied(node, stamp);
                }),
+      logs_(logs),
       consensus_(topology_, self, options.claim.draw + (uint64_t{incarnation} << 32),
                  options.consensus, members_, store, repairs_.anti_entropy, logs, outbox_),
       exports_(logs, /*lane=*/0, outbox_),
@@ -404,6 +405,7 @@ void Steward::look_at_all(Now now) {
   for (const NodeIndex node : topology_.node(self_).sharers) {
     consensus_.note_trust(now, node, data_.completeness.trusts(node));
   }
+  if (logs_.take_unlogged()) data_.completeness.note_unlogged(store_.clock());
   if (purge_if_stale(now)) {
     data_.bootstrap.handle_timeout(now);
     repairs_.allow_pulls();

@@ -228,6 +228,7 @@ class Steward {
   ActorLease actor_lease_;
   Primacy primacy_;
   Handoff handoff_;
+  SharedLogs& logs_;
   Consensus consensus_;
   HeldExports exports_;
   uint64_t resignations_ = 0;         // See View.

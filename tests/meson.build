@@ -34,6 +34,7 @@ ring_store_sources = files(
   '../src/peers/feature_support.cc',
   '../src/peers/foreign_keys.cc',
   '../src/peers/key_indexes.cc',
+  '../src/peers/logged_flush.cc',
   '../src/peers/ring_store.cc',
   '../src/peers/ring_store_entries.cc',
   '../src/peers/ring_store_repair.cc',

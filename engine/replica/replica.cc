@@ -174,12 +174,13 @@ void Replica::adopt_locked(SlotIndex index) {
   }
 }
 
-// Raises the horizon if tombstones take one `share`-th of the memory. A replica that returns later
-// may then bring back old values, which is better than having no room for new ones.
+// Raises the horizon if tombstones take one `share`-th of the memory of a cache. A replica that
+// returns later may then bring back old values, which is better there than having no room.
 Stamp Replica::early_horizon(int64_t share, Stamp horizon, int64_t unix_ms) const {
   constexpr int64_t kKeptMs = 10'000;
-  const int64_t limit = executor_.limits().memory_bytes();
-  if (limit == 0 || counts_.tombstone_bytes.load() < limit / share) return horizon;
+  const int64_t limit = executor_.limits().maxmemory_bytes;
+  const bool is_cache = limit != 0 && executor_.limits().policy() != EvictionPolicy::kNoEviction;
+  if (!is_cache || counts_.tombstone_bytes.load() < limit / share) return horizon;
   return std::max(horizon, first_stamp_of(unix_ms - kKeptMs - lag_ms_.load()));
 }
 

@@ -250,9 +250,9 @@ class Replica {
   // write that says so. The slot is locked.
   void log_anew(SlotIndex index, int db, std::string_view name, int64_t unix_ms);
 
-  // Drops the tombstones up to `horizon`, up to which every replica has every write. When too many
-  // are kept, as happens while a replica is away, tombstones go after ten seconds: those of
-  // evictions once all tombstones take a quarter of the memory (Limits::memory_bytes()), those of
+  // Drops the tombstones up to `horizon`, up to which every replica has every write. When a node
+  // that evicts keeps too many, as happens while a replica is away, they go after ten seconds:
+  // those of evictions once all tombstones take a quarter of maxmemory, those of
   // other keys and of elements once they take half of it. Locks the slot. Returns true if more is
   // left to look at than one call should do under the lock: call again soon.
   bool collect(SlotIndex index, Stamp horizon, int64_t unix_ms);
@@ -270,9 +270,9 @@ class Replica {
   void forget_flushed(int db, Stamp stamp);
   // Takes the flushes that an earlier process knew. REQUIRES: there are no keys yet.
   void restore_flushes(FlushMap flushes);
-  // Forgets those of other tokens than ranges(), also in the log. Returns whether there were any.
+  // Forgets those of other tokens than these, also in the log. Returns whether there were any.
   // All slots are locked.
-  bool clip_flushes();
+  bool clip_flushes(std::span<const TokenRange> kept);
   // Whether the flush would change nothing. Locks a slot.
   [[nodiscard]] bool has_flushed(const Flush& flush);
   // What it says of tokens that this node does not own means nothing.

@@ -176,9 +176,9 @@ void Replica::restore_flushes(FlushMap flushes) {
   }
 }
 
-bool Replica::clip_flushes() {
-  if (!flushes_.keep_only(ranges_)) return false;
-  if (log_ != nullptr) log_->keep_flushes(ranges_);
+bool Replica::clip_flushes(std::span<const TokenRange> kept) {
+  if (!flushes_.keep_only(kept)) return false;
+  if (log_ != nullptr) log_->keep_flushes(kept);
   return true;
 }
 

@@ -40,6 +40,8 @@ struct Script {
   // Until then it locks all slots, since it has met another script of which that is not known.
   mutable std::atomic<bool> is_careful{false};
   mutable std::atomic<ScriptKeys> keys_used{ScriptKeys::kUnexamined};
+  // It has met another in a deadlock over several owners: see ring/transactions/transaction.h.
+  mutable std::atomic<int64_t> takes_turn_until_us{0};
 
   Script(std::string_view its_text, std::string its_name, uint32_t its_flags)
       : text(its_text), name(std::move(its_name)), flags(its_flags) {}

@@ -28,10 +28,22 @@ void KeyCatchUp::lack(const SlotSet* slots, uint64_t index, bool has_lost) {
       }
     }
   }
-  needed_ = index;
+  needed_ = std::max(index, needed_for_locked_);
+  lacks_only_locked_ = false;
   has_lost_ |= has_lost;
   ++losses_;
   begin_round(Step::kAsking);
+}
+
+void KeyCatchUp::lack_locked(const SlotSet& slots, uint64_t index) {
+  const bool has_all_others = may_serve();
+  lack_undone(slots, needed_for_locked_ = index);
+  lacks_only_locked_ = has_all_others;
+}
+
+void KeyCatchUp::unlock() {
+  needed_for_locked_ = 0;
+  lacks_only_locked_ = false;
 }
 
 void KeyCatchUp::succeed(std::vector<Group> former) {
@@ -155,6 +167,7 @@ void KeyCatchUp::check() {
     if (status->losses != source.losses) return begin_round(Step::kAsking);
   }
   slots_.clear();
+  unlock();
   has_lost_ = false;
 }
 

@@ -49,6 +49,11 @@ class KeyCatchUp {
     lack(&slots, index, /*has_lost=*/true);
     repair_.damage().undone.merge(slots);
   }
+  // The same at a leader that keeps those keys locked, and so may go on serving the others.
+  void lack_locked(const SlotSet& slots, uint64_t index);
+  // It no longer does.
+  void unlock();
+  [[nodiscard]] bool may_serve() const { return is_whole() || lacks_only_locked_; }
   // What was written before this group began is in these.
   void succeed(std::vector<Group> former);
   // The former groups have ended.
@@ -85,6 +90,8 @@ class KeyCatchUp {
   AntiEntropy& repair_;
   SlotSet slots_;
   uint64_t needed_ = 0;  // A source must have applied this entry.
+  uint64_t needed_for_locked_ = 0;
+  bool lacks_only_locked_ = false;
   bool has_lost_ = false;
   uint64_t losses_;
   std::vector<Group> former_;

@@ -11,6 +11,7 @@ namespace {
 
 // An election or a move takes less.
 constexpr int64_t kLeaderlessUs = 2000 * kMicrosPerMs;
+constexpr int kUndoCallsMax = 2 * kSlotCount;
 
 bool are_same_terms(const Leads& a, const Leads& b) {
   return std::ranges::equal(a.groups, b.groups, [](const Lead& x, const Lead& y) {
@@ -51,10 +52,16 @@ void Consensus::begin(Now now) {
   for (auto& [id, log] : std::exchange(kept_, {})) {
     const EntryLog none;
     LogRecords records(id, none, context_.disk);
+    std::string doubtful = withheld_frames(log.entries);
     for (const SharedEntry& entry : log.entries) {
-      const bool is_doubtful = entry->is_own && entry->index > log.state.applied;
-      if (!is_doubtful || context_.store.undo(entry->frames)) records.erase(*entry);
+      if (entry->is_own && entry->index > log.state.applied) doubtful += entry->frames;
     }
+    // Nothing else runs yet, so each call makes progress.
+    for (int calls = 0; !doubtful.empty() && calls < kUndoCallsMax; ++calls) {
+      if (context_.store.undo(doubtful, /*keeps_actor=*/false)) doubtful.clear();
+    }
+    if (!doubtful.empty()) continue;
+    for (const SharedEntry& entry : log.entries) records.erase(*entry);
     records.erase_all();
   }
   publish(now);
@@ -76,10 +83,12 @@ void Consensus::find_groups(Now now, const std::vector<Group>& before, bool is_n
   const uint16_t dc = topology_.node(links_.self).dc_index;
   const bool has_logs = topology_.dcs()[dc].racks.size() > 1;
   std::vector<Group> known = std::exchange(former_, {});
+  unswitched_.clear();
   if (topology_.phase() == ChangePhase::kSwitch) {
     std::ranges::copy(before, std::back_inserter(known));
     std::ranges::copy(Groups(topology_, topology_.document().layout()).all(),
                       std::back_inserter(known));
+    unswitched_ = known;
     for (Group& group : known) {
       const bool counts = group.dc == dc && has_ended(group.id) &&
                           (has_logs || group.members.size() > 1) &&
@@ -108,6 +117,7 @@ void Consensus::find_groups(Now now, const std::vector<Group>& before, bool is_n
       return false;
     }
     each.second->dissolve(now);
+    has_orphans_ = true;
     return true;
   });
 }
@@ -217,7 +227,8 @@ void Consensus::tell_leads(NodeIndex to) {
 }
 
 bool Consensus::is_question(MessageKind kind) {
-  return kind >= MessageKind::kAppend && kind <= MessageKind::kLeads && !is_answer(kind);
+  return kind >= MessageKind::kAppend && kind <= MessageKind::kTransactionAnswer &&
+         !is_answer(kind);
 }
 
 bool Consensus::is_answer(MessageKind kind) {
@@ -248,6 +259,14 @@ Handled Consensus::handle(Now now, LinkId link, NodeIndex from, const PeerMessag
       links_.answer(link, MessageKind::kLogStatus, message.id, status);
     });
   }
+  if (message.kind == MessageKind::kTransactionQuestion) {
+    return with_body<TransactionQuestion>(
+        message, [&](const auto& question) { member->handle_question(from, question); });
+  }
+  if (message.kind == MessageKind::kTransactionAnswer) {
+    return with_body<TransactionAnswer>(
+        message, [&](const auto& answer) { member->handle_answer(now, answer); });
+  }
   return member->group().has(from) ? handle_in(*member, now, link, from, message) : Handled::kDone;
 }
 
@@ -270,6 +289,57 @@ Handled Consensus::handle_in(GroupMember& member, Now now, LinkId link, NodeInde
   }
 }
 
+const Group* Consensus::find_anywhere(GroupId id) const {
+  if (!has_ended(id)) return &groups_->all()[groups_->find(id)];
+  const auto found = std::ranges::find(unswitched_, id, &Group::id);
+  return found == unswitched_.end() ? nullptr : &*found;
+}
+
+std::vector<SharedDraft> Consensus::take_orphans() {
+  if (!has_orphans_) return {};
+  std::vector<SharedDraft> orphans = context_.shared.drafts().all();
+  std::erase_if(orphans, [this](const SharedDraft& draft) {
+    return find(draft->tenure().group().id) != nullptr;
+  });
+  has_orphans_ = !orphans.empty();
+  std::erase_if(orphans, [](const SharedDraft& draft) {
+    draft->abort(Draft::State::kPrepared);
+    return draft->state() != Draft::State::kAborted;
+  });
+  for (const SharedDraft& draft : orphans) {
+    SlotSet slots;
+    slots.insert_tokens(context_.store.tokens_in(draft->frames()));
+    for (const auto& [id, member] : members_) {
+      if (draft->touches(member->group().ranges)) member->lose_keys(slots);
+    }
+  }
+  return orphans;
+}
+
+void Consensus::send(Now now, TransactionResolver::Messages messages) {
+  for (auto& [to, question] : messages.questions) {
+    if (const Group* group = find_anywhere(to.group)) {
+      for (const NodeIndex node : group->members) {
+        (void)links_.send(node, MessageKind::kTransactionQuestion, to.group, question);
+      }
+      GroupMember* member = find(to.group);
+      if (member != nullptr) member->handle_question(links_.self, question);
+      is_due_ |= member != nullptr;
+    } else if (topology_.epoch() >= to.epoch) {
+      // It was sealed, for which no transaction may be open in it.
+      TransactionAnswer absent{.answerer = to.group};
+      for (const AskedTransaction& each : question.transactions) absent.absent.push_back(each.id);
+      messages.answers.push_back({links_.self, question.asker, std::move(absent)});
+    }
+  }
+  for (auto& [to, group, answer] : messages.answers) {
+    GroupMember* member = to == links_.self ? find(group) : nullptr;
+    if (member != nullptr) member->handle_answer(now, answer);
+    is_due_ |= member != nullptr;
+    (void)links_.send(to, MessageKind::kTransactionAnswer, group, answer);
+  }
+}
+
 // --- A turn -------------------------------------------------------------------------------------
 
 std::vector<Consensus::Committed> Consensus::advance(Now now, const Facts& facts) {
@@ -277,7 +347,8 @@ std::vector<Consensus::Committed> Consensus::advance(Now now, const Facts& facts
   is_due_ = false;
   now_us_ = now.mono_us;
   std::vector<Committed> committed;
-  if (members_.empty()) {
+  const std::vector<SharedDraft> orphans = take_orphans();
+  if (members_.empty() && orphans.empty()) {
     if (expiry_limit_ms_ != INT64_MAX) publish(now);
     return committed;
   }
@@ -290,7 +361,7 @@ std::vector<Consensus::Committed> Consensus::advance(Now now, const Facts& facts
   for (const Group& group : former_) {
     if (const GroupMember* member = find(group.id)) own.former[group.id] = member->status();
   }
-  bool has_moved = false;
+  bool has_moved = !orphans.empty();
   std::vector<SharedEntry> entries;
   for (const auto& [id, member] : members_) {
     const auto is_same = [id = id](const SharedTenure& each) { return each->group().id == id; };
@@ -301,10 +372,18 @@ std::vector<Consensus::Committed> Consensus::advance(Now now, const Facts& facts
     member->advance(now, own, &entries);
     for (SharedEntry& entry : entries) committed.push_back({&member->group(), std::move(entry)});
     entries.clear();
+    send(now, member->take_messages());
     has_moved |= member->take_moved();
     const SharedTenure& tenure = member->serving();
     has_news_ |= tenure != nullptr ? !contains(serving_->all, tenure) : own.is_announced;
   }
+  for (const SharedDraft& draft : orphans) {
+    if (draft->is_inherited() || context_.store.undo(draft->frames(), /*keeps_actor=*/false)) {
+      draft->close();
+    }
+  }
+  // Its members may have written records.
+  is_due_ |= context_.shared.has_written();
   publish(now);
   if (!has_moved) return committed;
   context_.shared.messages().release();
@@ -369,6 +448,7 @@ bool Consensus::decide(View* view, uint16_t own_rank) {
     leaders->elections += member->elections();
     leaders->undone += member->undone();
     leaders->log_bytes += member->bytes();
+    leaders->open_transactions += member->open_transactions();
     leaders->has_heirs |= member->has_heir();
   }
   const bool has_stopped = std::ranges::any_of(

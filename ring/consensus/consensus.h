@@ -86,6 +86,13 @@ class Consensus {
   [[nodiscard]] bool has_ended(GroupId id) const { return groups_->find(id) == Groups::kNone; }
   [[nodiscard]] Handled handle_in(GroupMember& member, Now now, LinkId link, NodeIndex from,
                                   const PeerMessage& message);
+  // The aborted drafts of groups that have ended while this node was deposed. The members learn
+  // what they are about to lack.
+  [[nodiscard]] std::vector<SharedDraft> take_orphans();
+  // Those of transactions; some are for this node.
+  void send(Now now, TransactionResolver::Messages messages);
+  // Null if the group has ended for all its members, or has yet to begin.
+  [[nodiscard]] const Group* find_anywhere(GroupId id) const;
   [[nodiscard]] Leads own_leads() const;
   void publish(Now now);
   void assess(const Group& group, Leaders::OfGroup* of);
@@ -98,7 +105,8 @@ class Consensus {
   std::map<GroupId, KeptLog> kept_;  // Until it has begun.
   bool has_begun_ = false;
   SharedGroups groups_;
-  std::vector<Group> former_;  // Of this data center, while the layout switches.
+  std::vector<Group> former_;      // Of this data center, while the layout switches.
+  std::vector<Group> unswitched_;  // All groups from before that.
   std::map<GroupId, std::unique_ptr<GroupMember>> members_;
   std::map<NodeIndex, Leads> leads_;
   std::map<NodeIndex, int64_t> distrusted_us_;  // Since when, of nodes that are up.
@@ -109,6 +117,7 @@ class Consensus {
   SharedTenures ending_;
   int64_t expiry_limit_ms_ = INT64_MAX;
   bool has_been_sound_ = false;
+  bool has_orphans_ = false;  // Perhaps.
   bool has_news_ = false;
   bool is_due_ = true;
 };

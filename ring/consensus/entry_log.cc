@@ -47,7 +47,7 @@ void EntryLog::append(SharedEntry entry) {
   DYNO_CHECK(entry->index == last() + 1 && entry->term >= last_term());
   if (entry->term != last_term()) history_.push_back({entry->term, entry->index});
   const uint64_t bytes = bytes_through(last()) + sizeof(LogEntry) + entry->frames.capacity() +
-                         entry->outcomes.capacity();
+                         entry->outcomes.capacity() + entry->records.capacity();
   held_.push_back({std::move(entry), bytes});
 }
 

@@ -5,6 +5,8 @@
 #include <span>
 #include <utility>
 
+#include "ring/consensus/participant.h"
+
 namespace dyno {
 
 EntryWriter::Part& EntryWriter::add_to(Tenure& tenure, Stamp stamp, std::string_view frame) {
@@ -30,24 +32,17 @@ bool EntryWriter::add(Token token, Stamp stamp, std::string_view frame) {
   return true;
 }
 
-void EntryWriter::add_flush(Stamp stamp, std::string_view frame) {
-  if (receipt_ == nullptr) return;
-  receipt_->note_lasting_effect();
-  for (const SharedTenure& tenure : receipt_->tenures()->all) {
-    add_to(*tenure, stamp, frame).has_flush = true;
-  }
-}
-
 void EntryWriter::write_from(size_t first, const std::function<void()>& store) {
   const Part& part = parts_[first];
-  const Tenure::Written written{.tokens = part.has_flush ? std::span<const Token>() : part.tokens,
-                                .stamp = part.stamp,
-                                .frames = part.frames,
-                                .ticket = receipt_->take_ticket()};
-  const uint64_t index = first + 1 == count_
-                             ? part.tenure->write(written, store)
-                             : part.tenure->write(written, [&] { write_from(first + 1, store); });
-  receipt_->note_written(*part.tenure, index);
+  Tenure::Written written{.tokens = part.has_flush ? std::span<const Token>() : part.tokens,
+                          .stamp = part.stamp,
+                          .frames = part.frames};
+  const auto write = [&](const std::function<void()>& then) {
+    if (part.draft != nullptr) return part.draft->write(written, then);
+    written.ticket = receipt_->take_ticket();
+    receipt_->note_written(*part.tenure, part.tenure->write(written, then));
+  };
+  first + 1 == count_ ? write(store) : write([&] { write_from(first + 1, store); });
 }
 
 void EntryWriter::commit(const std::function<void()>& store) {
@@ -56,8 +51,12 @@ void EntryWriter::commit(const std::function<void()>& store) {
   const std::span used = std::span(parts_).first(count_);
   // All threads lock tenures in this order.
   if (count_ > 1) std::ranges::sort(used, std::less(), &Part::tenure);
+  if (Participant* participant = receipt_->participant()) [[unlikely]] {
+    for (Part& part : used) part.draft = participant->draft_in(*part.tenure);
+  }
   write_from(0, store);
   for (Part& part : used) {
+    part.draft = nullptr;
     part.has_flush = false;
     part.tokens.clear();
     part.frames.clear();

@@ -18,11 +18,14 @@ class EntryWriter {
   // The following commands run in the tenures of this receipt, which learns what they write. Null:
   // in none.
   void use(Receipt* receipt) { receipt_ = receipt; }
+  [[nodiscard]] Receipt* receipt() const { return receipt_; }
 
   // False: the frame is for no log, and has to go through the streams.
   [[nodiscard]] bool add(Token token, Stamp stamp, std::string_view frame);
-  // It cannot be undone, so it goes through the streams in any case.
-  void add_flush(Stamp stamp, std::string_view frame);
+  // It concerns all keys of the tenure's group.
+  void add_flush(Tenure& tenure, Stamp stamp, std::string_view frame) {
+    add_to(tenure, stamp, frame).has_flush = true;
+  }
   [[nodiscard]] bool empty() const { return count_ == 0; }
   // The command has ended, and still has its slots. See Tenure::write() for `store`.
   void commit(const std::function<void()>& store);
@@ -30,6 +33,7 @@ class EntryWriter {
  private:
   struct Part {
     Tenure* tenure = nullptr;
+    std::shared_ptr<Draft> draft;  // If it is withheld.
     Stamp stamp = 0;
     bool has_flush = false;
     std::vector<Token> tokens;

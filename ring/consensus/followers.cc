@@ -81,22 +81,25 @@ bool Followers::has_room(const Follower& follower, uint64_t commit) const {
 void Followers::add_pieces(Follower& follower, Append* message) const {
   for (uint64_t bytes = 0; bytes < kMessageBytes && follower.next <= log_.last();) {
     const LogEntry& entry = *log_.at(follower.next);
-    const std::string_view piece =
-        std::string_view(entry.frames).substr(follower.offset, kMessageBytes);
-    const bool is_last = follower.offset + piece.size() == entry.frames.size();
-    message->pieces.push_back(
-        {entry.term, entry.stamp, entry.seal, follower.offset, is_last, piece});
-    if (is_last) message->pieces.back().outcomes = entry.outcomes;
-    follower.offset = is_last ? 0 : follower.offset + piece.size();
-    follower.next += is_last ? 1 : 0;
-    const uint64_t size = kPieceHeadBytes + piece.size() + message->pieces.back().outcomes.size();
+    const uint64_t of_frames = std::min<uint64_t>(follower.offset, entry.frames.size());
+    EntryPiece piece{entry.term, entry.stamp, entry.seal, follower.offset};
+    piece.frames = std::string_view(entry.frames).substr(of_frames, kMessageBytes);
+    piece.records = std::string_view(entry.records)
+                        .substr(follower.offset - of_frames, kMessageBytes - piece.frames.size());
+    const uint64_t end = follower.offset + piece.frames.size() + piece.records.size();
+    piece.is_last = end == entry.frames.size() + entry.records.size();
+    if (piece.is_last) piece.outcomes = entry.outcomes;
+    const uint64_t size = kPieceHeadBytes + end - follower.offset + piece.outcomes.size();
+    message->pieces.push_back(piece);
+    follower.offset = piece.is_last ? 0 : end;
+    follower.next += piece.is_last ? 1 : 0;
     follower.serial += size;
     bytes += size;
   }
 }
 
-void Followers::send(Now now, uint64_t commit, const std::vector<uint64_t>& settled,
-                     uint32_t seal) {
+void Followers::send(Now now, uint64_t commit, const std::vector<uint64_t>& settled, uint32_t seal,
+                     bool is_bereft) {
   for (Follower& each : followers_) {
     if (!links_.peers[each.node].may_be_asked()) continue;
     if (each.is_matched && each.told_commit < commit) {
@@ -107,6 +110,7 @@ void Followers::send(Now now, uint64_t commit, const std::vector<uint64_t>& sett
       message.last = log_.last();
       message.unix_ms = now.unix_ms;
       message.settled = settled;
+      message.is_bereft = is_bereft;
       const bool begins_anew = each.next <= log_.base();
       if (begins_anew) {
         each.next = log_.base() + 1;

@@ -50,8 +50,9 @@ class Followers {
   void link_up(NodeIndex node);
   // REQUIRES: it is of this term.
   void handle_appended(Now now, NodeIndex from, const Appended& answer);
-  // Sends what is due. `settled` and `seal`: see Append.
-  void send(Now now, uint64_t commit, const std::vector<uint64_t>& settled, uint32_t seal = 0);
+  // Sends what is due. The last three: see Append.
+  void send(Now now, uint64_t commit, const std::vector<uint64_t>& settled, uint32_t seal = 0,
+            bool is_bereft = false);
   [[nodiscard]] int64_t next_timeout() const;
 
   // The last index that a majority has stored, if this member has stored up to `own`.

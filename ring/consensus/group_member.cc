@@ -35,6 +35,7 @@ GroupMember::GroupMember(Now now, Group group, const MemberContext& context, Kep
       records_(group_.id, log_, context.disk),
       catch_up_(group_, links_, context.repair, context.draw + group_.id),
       applier_(log_, context.store, catch_up_),
+      cleanup_(group_.id, context.shared.drafts(), context.store, catch_up_, applier_),
       election_(group_, links_, log_, restore(kept, is_new),
                 now.mono_us + (kept == nullptr && !is_planted(PlantedFault::kForgetfulVotes)
                                    ? 0
@@ -46,12 +47,16 @@ Election::Kept GroupMember::restore(KeptLog* kept, bool is_new) {
     if (!is_planted(PlantedFault::kForgetfulVotes)) catch_up_.lack(nullptr, 0, !is_new);
     return {.has_forgotten = !is_new};
   }
+  std::string withheld = withheld_frames(kept->entries);
   std::vector<SharedEntry> strays = records_.restore(kept, &log_);
   const KeptState& state = kept->state;
   commit_ = state.applied;
   applier_.begin_at(state.applied, state.seal);
   if (!state.is_whole) catch_up_.lack(nullptr, state.applied, state.has_lost);
   restore_tenures();
+  if (!withheld.empty() && !is_planted(PlantedFault::kRestartKeepsDrafts)) {
+    applier_.reject(std::move(withheld));
+  }
   for (SharedEntry& entry : strays) {
     if (!entry->is_own) {
       records_.erase(*entry);
@@ -75,7 +80,9 @@ void GroupMember::restore_tenures() {
     if (tenures_.empty() || tenures_.back()->term() != entry.term) {
       tenures_.push_back(Tenure::begin(group_, entry.term, index, context_.shared));
     }
-    tenures_.back()->restore(index, context_.store.tokens_in(entry.frames));
+    Store& store = context_.store;
+    tenures_.back()->restore(index, store.has_flush(entry.frames) ? std::vector<Token>()
+                                                                  : store.tokens_in(entry.frames));
   }
   for (const SharedTenure& tenure : tenures_) (void)tenure->end();
 }
@@ -106,21 +113,25 @@ void GroupMember::handle_append(Now now, LinkId link, NodeIndex from, const Appe
   if (changes.reset_at) {
     const uint64_t kept = std::min(applied, *changes.reset_at);
     records_.truncate(kept);
+    owed_.truncate(*changes.reset_at);
+    open_.begin_anew();
     applier_.begin_at(std::max(log_.base(), kept), applier_.seal());
     catch_up_.lack(nullptr, applier_.applied(), /*has_lost=*/false);
   }
-  drop(std::move(changes.removed), applied, changes.reset_at && *changes.reset_at < commit);
+  const bool is_refounded = changes.reset_at && *changes.reset_at < commit;
+  const bool salvages = is_refounded || (message.is_bereft && !changes.removed.empty());
+  drop(std::move(changes.removed), applied, salvages);
   if (changes.has_all && applier_.applied() >= message.commit) applier_.note_seal(message.seal);
   if (changes.has_all) election_.note_whole_log();
   if (log_.last() >= message.last && log_.last_term() == message.term) leader_ms_ = message.unix_ms;
   if (message.settled.size() == settled_.size()) settled_ = message.settled;
 }
 
-void GroupMember::drop(std::vector<SharedEntry> removed, uint64_t applied, bool is_refounded) {
+void GroupMember::drop(std::vector<SharedEntry> removed, uint64_t applied, bool salvages) {
   for (SharedEntry& entry : removed) {
     records_.truncate(entry->index - 1);
     owed_.truncate(entry->index - 1);
-    if (entry->index > applied && is_refounded) {
+    if (entry->index > applied && salvages) {
       applier_.salvage(std::move(entry));
     } else if (entry->index > applied && entry->is_own) {
       applier_.reject(std::move(entry));
@@ -128,7 +139,7 @@ void GroupMember::drop(std::vector<SharedEntry> removed, uint64_t applied, bool 
       records_.erase(*entry);
     }
   }
-  if (!is_refounded) return;
+  if (!salvages) return;
   for (const SharedTenure& tenure : tenures_) {
     tenure->lose_from(tenure->last() + 1, /*is_doubtful=*/true);
   }
@@ -143,6 +154,7 @@ void GroupMember::handle_appended(Now now, NodeIndex from, const Appended& answe
 void GroupMember::handle_ballot(Now now, LinkId link, NodeIndex from, const Ballot& ballot) {
   constexpr size_t kHeldVotesMax = 64;
   Vote vote = election_.handle_ballot(now, from, ballot);
+  vote.has_lost = catch_up_.has_lost();
   if (vote.is_trial || !vote.is_granted) {
     links_.answer(link, MessageKind::kVote, group_.id, vote);
   } else if (votes_.size() < kHeldVotesMax) {
@@ -151,6 +163,9 @@ void GroupMember::handle_ballot(Now now, LinkId link, NodeIndex from, const Ball
 }
 
 void GroupMember::handle_vote(Now now, NodeIndex from, const Vote& vote) {
+  if (vote.is_granted && !vote.is_trial && !vote.has_lost) {
+    term_with_keys_ = std::max(term_with_keys_, vote.ballot_term);
+  }
   election_.handle_vote(now, from, vote);
   take_part(now);
 }
@@ -161,11 +176,18 @@ void GroupMember::handle_status(Now now, NodeIndex from, GroupId group, const Lo
   }
 }
 
+void GroupMember::handle_answer(Now now, const TransactionAnswer& answer) {
+  if (!resolver_ || !resolver_->handle_answer(now, answer)) return;
+  append_own(tenure_->take_entries());
+  applier_.doubt_own();
+}
+
 // --- Tenures ------------------------------------------------------------------------------------
 
 void GroupMember::take_part(Now now) {
   if (followers_ && !(election_.leads() && tenure_->term() == election_.term())) {
     followers_.reset();
+    resolver_.reset();
     handover_.reset();
     serving_ = nullptr;
     has_heir_ = false;
@@ -259,9 +281,9 @@ void GroupMember::hand_over(Now now, const Facts& facts) {
   has_heir_ = heir != nullptr;
   // Its own links may keep its lease alive while it is of use to nobody else.
   const auto reaches = [this](NodeIndex node) { return !links_.peers[node].cannot_reach; };
-  const bool is_of_use =
-      catch_up_.is_whole() && std::cmp_greater_equal(std::ranges::count_if(group_.members, reaches),
-                                                     group_.quorum(links_.topology));
+  const bool is_of_use = catch_up_.may_serve() &&
+                         std::cmp_greater_equal(std::ranges::count_if(group_.members, reaches),
+                                                group_.quorum(links_.topology));
   const uint16_t rank = is_of_use ? links_.peers[links_.self].rank : LogLinks::kNoRank;
   if (!handover_) {
     const bool may_go = now.mono_us >= stays_until_us_ || rank == LogLinks::kNoRank;
@@ -285,13 +307,25 @@ void GroupMember::hand_over(Now now, const Facts& facts) {
   }
 }
 
+void GroupMember::resolve(Now now) {
+  if (!followers_ || commit_ < tenure_->first()) return;
+  if (!resolver_) resolver_.emplace(tenure_, log_, open_, context_.shared, context_.store);
+  resolver_->advance(now, commit_, applier_.applied(), &messages_);
+}
+
+bool GroupMember::has_no_transactions() const {
+  return commit_ == tenure_->last() && open_.all().empty() &&
+         context_.shared.drafts().of(group_.id).empty();
+}
+
 void GroupMember::lead(Now now, const Facts& facts) {
   if (now.mono_us - kUnheardUs > followers_->heard_us()) {
     election_.step_down(now);
     return take_part(now);
   }
+  if (!catch_up_.has_lost()) term_with_keys_ = tenure_->term();
   // Locks that were granted in an earlier tenure have not kept out the other leaders.
-  const bool is_ready = catch_up_.is_whole() && applier_.applied() >= tenure_->first() &&
+  const bool is_ready = catch_up_.may_serve() && applier_.applied() >= tenure_->first() &&
                         facts.is_filled && !facts.has_ended &&
                         (served_ == nullptr || served_ == tenure_);
   settled_[group_.place_of(links_.self)] = catch_up_.is_whole() ? applier_.applied() : 0;
@@ -304,7 +338,8 @@ void GroupMember::lead(Now now, const Facts& facts) {
   }
   tenure_->set_uncommitted_bytes(log_.bytes_between(commit_, log_.last()));
   const int64_t clock_ms = std::max(now.unix_ms, stamp_ms(context_.store.clock()));
-  followers_->send({now.mono_us, clock_ms}, commit_, settled_, applier_.seal());
+  followers_->send({now.mono_us, clock_ms}, commit_, settled_, applier_.seal(),
+                   catch_up_.has_lost() && term_with_keys_ != tenure_->term());
   hand_over(now, facts);
   serving_ = is_ready && followers_ && !handover_ ? tenure_ : nullptr;
   if (serving_ == nullptr) return;
@@ -320,8 +355,12 @@ void GroupMember::advance(Now now, const Facts& facts, std::vector<SharedEntry>*
   if (!facts.is_announced && facts.is_idle && serving_ == nullptr) served_ = nullptr;
   election_.handle_timeout(now, may_serve);
   take_part(now);
-  if (followers_ && facts.seal > sealed_) write_empty({.seal = sealed_ = facts.seal});
+  if (followers_ && facts.seal > sealed_ && has_no_transactions()) {
+    write_empty({.seal = sealed_ = facts.seal});
+  }
+  has_moved_ |= cleanup_.look(followers_ ? tenure_.get() : nullptr);
   save(now);
+  cleanup_.undo();
   if (followers_) {
     const uint64_t stored = followers_->stored_by_majority(records_.stored());
     if (stored >= tenure_->first()) commit_ = std::max(commit_, stored);
@@ -330,13 +369,17 @@ void GroupMember::advance(Now now, const Facts& facts, std::vector<SharedEntry>*
     records_.erase(*entry);
     undone_ += entry->frames.empty() ? 0 : 1;
   }
+  open_.read_through(commit_);
   std::ranges::move(applier_.apply(now, commit_), std::back_inserter(*committed));
   decide_tenures();
   if (!catch_up_.is_whole()) {
-    const bool has_log = !election_.kept().has_forgotten && !applier_.has_rejected();
+    const bool has_log =
+        !election_.kept().has_forgotten && !applier_.has_rejected() && !cleanup_.is_undoing();
     catch_up_.advance(now, {election_.leads(), has_log && facts.is_filled, facts.former});
     if (catch_up_.is_whole()) receiver_.hurry();
   }
+  cleanup_.close();
+  resolve(now);
   followers_ ? lead(now, facts) : answer_leader(now);
   save(now);
   send_votes();
@@ -353,7 +396,7 @@ void GroupMember::save(Now now) {
                  .seal = applier_.seal(),
                  .is_whole = catch_up_.is_whole(),
                  .has_lost = catch_up_.has_lost()},
-                trimmed());
+                trimmed(), first_needed());
 }
 
 void GroupMember::send_votes() {
@@ -391,24 +434,31 @@ uint64_t GroupMember::settled_by_all() const {
   return least;
 }
 
+uint64_t GroupMember::first_needed() const {
+  if (applier_.has_rejected() || cleanup_.has_deposed()) return log_.base() + 1;
+  return is_planted(PlantedFault::kTrimsOpen) ? UINT64_MAX : open_.first_needed();
+}
+
 uint64_t GroupMember::trimmed() const {
   const uint64_t applied = applier_.applied();
   uint64_t index = std::max(log_.base(), std::min(settled_by_all(), applied));
   while (log_.bytes_between(index, applied) > context_.kept_bytes_max) ++index;
-  return index;
+  return std::min(index, first_needed() - 1);
 }
 
 int64_t GroupMember::next_timeout() const {
   int64_t next = std::min({election_.next_timeout(), applier_.next_timeout(),
                            catch_up_.next_timeout(), records_.next_timeout()});
   if (followers_) next = std::min(next, followers_->next_timeout());
+  if (resolver_) next = std::min(next, resolver_->next_timeout());
   return handover_ ? std::min(next, handover_->until_us) : next;
 }
 
 // --- What others see ----------------------------------------------------------------------------
 
 void GroupMember::summarize(SharedLogs::Summary* summary) const {
-  summary->unshipped = std::min(summary->unshipped, owed_.oldest_after(applier_.applied()));
+  summary->unshipped =
+      std::min({summary->unshipped, owed_.oldest_after(applier_.applied()), open_.oldest_stamp()});
   for (size_t i = 0; i < settled_.size(); ++i) {
     const Stamp oldest = owed_.oldest_after(settled_[i]);
     const NodeIndex node = group_.members[i];
@@ -420,15 +470,18 @@ void GroupMember::summarize(SharedLogs::Summary* summary) const {
 }
 
 int64_t GroupMember::expiry_limit_ms(Now now) const {
-  if (log_.last() == 0 || serving_ != nullptr) return INT64_MAX;
+  const Stamp withheld = open_.oldest_stamp();
+  const int64_t withheld_ms = withheld == UINT64_MAX ? INT64_MAX : stamp_ms(withheld) - kCommandMs;
+  // A new leader's keys lack what it has inherited, until it has merged that.
+  if (log_.last() == 0 || (serving_ != nullptr && !resolver_->is_merging())) return withheld_ms;
   // An extension that this log lacks is in that of a majority, which keeps the key for it.
   int64_t limit_ms = std::max(leader_ms_, now.unix_ms - kExpiryDelayMs);
   for (uint64_t index = applier_.applied() + 1; index <= log_.last(); ++index) {
-    if (log_.at(index)->frames.empty()) continue;
+    if (!log_.at(index)->has_writes() || log_.at(index)->stamp == 0) continue;
     limit_ms = std::min(limit_ms, stamp_ms(log_.at(index)->stamp));
     break;
   }
-  return limit_ms - kCommandMs;
+  return std::min(limit_ms - kCommandMs, withheld_ms);
 }
 
 LogStatus GroupMember::status() const {
@@ -458,6 +511,7 @@ std::string GroupMember::describe() const {
           " to " + std::to_string(log_.last()) + ", committed " + std::to_string(commit_) +
           ", applied " + std::to_string(applier_.applied());
   if (serving_ != nullptr) text += ", serves";
+  if (!open_.all().empty()) text += ", " + std::to_string(open_.all().size()) + " transactions";
   if (applier_.seal() != 0) text += ", sealed";
   if (election_.kept().has_forgotten) text += ", has forgotten";
   if (!catch_up_.is_whole()) text += catch_up_.has_lost() ? ", has lost keys" : ", lacks keys";

@@ -9,6 +9,7 @@
 //   LogRecords    what the disk has
 //   LogApplier    what the keys have
 //   KeyCatchUp    what they lack
+//   OpenTransactions, TransactionResolver, DraftCleanup    transactions over several groups
 //
 // A leader serves once it is whole, and has applied the first entry of its term. It hands over to a
 // member with a better rank: it stops serving, and once its commands have ended and that member has
@@ -21,6 +22,7 @@
 #include <vector>
 
 #include "ring/consensus/catch_up.h"
+#include "ring/consensus/draft_cleanup.h"
 #include "ring/consensus/election.h"
 #include "ring/consensus/followers.h"
 #include "ring/consensus/log_applier.h"
@@ -28,6 +30,7 @@
 #include "ring/consensus/log_records.h"
 #include "ring/consensus/owed_writes.h"
 #include "ring/consensus/shared_logs.h"
+#include "ring/consensus/transaction_resolver.h"
 
 namespace dyno {
 
@@ -68,10 +71,16 @@ class GroupMember {
   void handle_take_over(Now now, const TakeOver& order) { election_.handle_take_over(now, order); }
   // Of this group, or of a former one.
   void handle_status(Now now, NodeIndex from, GroupId group, const LogStatus& status);
+  void handle_question(NodeIndex from, const TransactionQuestion& question) {
+    if (resolver_) resolver_->handle_question(from, question);
+  }
+  void handle_answer(Now now, const TransactionAnswer& answer);
   // One of its tenures has new entries.
   void collect(const SharedTenure& tenure);
   // The node has dropped its data.
   void lose_keys() { catch_up_.lack(nullptr, applier_.applied(), /*has_lost=*/true); }
+  // It is about to forget some keys of these slots.
+  void lose_keys(const SlotSet& slots) { catch_up_.lack_undone(slots, applier_.applied()); }
   [[nodiscard]] KeyCatchUp& catch_up() { return catch_up_; }
   // The group has ended for all its members.
   void dissolve(Now now);
@@ -79,6 +88,9 @@ class GroupMember {
   // Does all that is due. Appends the own entries that have turned out to be committed.
   void advance(Now now, const Facts& facts, std::vector<SharedEntry>* committed);
   [[nodiscard]] int64_t next_timeout() const;
+  [[nodiscard]] TransactionResolver::Messages take_messages() {
+    return std::exchange(messages_, {});
+  }
   // True once when the fate of a receipt may have changed.
   [[nodiscard]] bool take_moved() { return std::exchange(has_moved_, false); }
   void summarize(SharedLogs::Summary* summary) const;
@@ -96,6 +108,7 @@ class GroupMember {
   [[nodiscard]] bool has_heir() const { return has_heir_; }
   [[nodiscard]] uint64_t elections() const { return elections_; }
   [[nodiscard]] uint64_t undone() const { return undone_; }
+  [[nodiscard]] size_t open_transactions() const { return open_.all().size(); }
   [[nodiscard]] uint64_t bytes() const { return log_.bytes_between(0, log_.last()); }
   [[nodiscard]] std::string describe() const;
 
@@ -116,10 +129,13 @@ class GroupMember {
   void end_tenure();
   void append_own(std::vector<SharedEntry> entries);
   void write_empty(const Tenure::Written& written);
-  // `is_refounded`: a majority has lost committed entries, so that this member may have the last
+  // `salvages`: a majority has lost keys or committed entries, so that this member may have the last
   // copy of any key, and of entries that it does not know to be committed.
-  void drop(std::vector<SharedEntry> removed, uint64_t applied, bool is_refounded);
+  void drop(std::vector<SharedEntry> removed, uint64_t applied, bool salvages);
   void decide_tenures();
+  void resolve(Now now);
+  // No transaction is open in its log, or on its way there. REQUIRES: it leads.
+  [[nodiscard]] bool has_no_transactions() const;
   void lead(Now now, const Facts& facts);
   [[nodiscard]] const Followers::Follower* find_heir(Now now) const;
   void hand_over(Now now, const Facts& facts);
@@ -127,6 +143,7 @@ class GroupMember {
   void send_votes();
   void answer_leader(Now now);
   [[nodiscard]] uint64_t settled_by_all() const;
+  [[nodiscard]] uint64_t first_needed() const;
   [[nodiscard]] uint64_t trimmed() const;
 
   const Group group_;
@@ -138,6 +155,10 @@ class GroupMember {
   KeyCatchUp catch_up_;
   LogApplier applier_;
   OwedWrites owed_;
+  OpenTransactions open_{log_};
+  DraftCleanup cleanup_;
+  std::optional<TransactionResolver> resolver_;
+  TransactionResolver::Messages messages_;
   std::vector<SharedTenure> tenures_;  // Those that are undecided, or have something to undo.
   Election election_;
   LogReceiver receiver_{log_};
@@ -147,6 +168,7 @@ class GroupMember {
   SharedTenure served_;
   uint32_t sealed_ = 0;  // In that tenure.
   bool has_inherited_ = false;
+  uint64_t term_with_keys_ = 0;  // The last in which it, or one of its voters, has lost none.
   std::optional<Handover> handover_;
   int64_t stays_until_us_ = 0;     // After a handover has failed.
   std::vector<uint64_t> settled_;  // See Append.

@@ -4,9 +4,12 @@
 #include <algorithm>
 #include <utility>
 
+#include "ring/consensus/participant.h"
+
 namespace dyno {
 
 void HeldPublications::hold(Receipt receipt, int64_t now_us, std::vector<Send> sends) {
+  if (Participant* participant = receipt.participant()) return participant->hold(std::move(sends));
   {
     const std::lock_guard lock(mutex_);
     // So each depends on all that the one before it does.

@@ -49,6 +49,8 @@ class HeldPublications {
     is_holding() ? current->sends_.push_back(std::move(send)) : send();
   }
 
+  // Until the receipt is confirmed, or until its participant commits.
+  void hold(Receipt receipt, int64_t now_us, std::vector<Send> sends);
   // Sends what is due, in the order of the commands.
   void release() {
     if (has_any_.load()) release_some();
@@ -60,7 +62,6 @@ class HeldPublications {
     std::vector<Send> sends;
   };
 
-  void hold(Receipt receipt, int64_t now_us, std::vector<Send> sends);
   void release_some();
 
   static inline constinit thread_local Scope* current = nullptr;

@@ -42,6 +42,7 @@ struct Leaders {
   uint64_t elections = 0;  // That this process has won.
   uint64_t undone = 0;     // Its entries that were not committed.
   uint64_t log_bytes = 0;
+  uint64_t open_transactions = 0;  // In its logs.
   bool has_older_nodes = false;  // In this data center, without logs; not those that are given up.
   bool has_been_sound = false;   // See Consensus::is_sound().
   bool has_heirs = false;        // Some group that this node leads could be led by another.

@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "ring/consensus/transaction_records.h"
 #include "ring/core/planted_fault.h"
 
 namespace dyno {
@@ -62,34 +63,42 @@ std::vector<SharedEntry> LogApplier::apply(Now now, uint64_t commit) {
 }
 
 void LogApplier::reject(SharedEntry entry) {
+  reject(entry->frames + withheld_frames({&entry, 1}));
+  rejected_.back().entry = std::move(entry);
+}
+
+void LogApplier::reject(std::string frames) {
   SlotSet slots;
-  const std::vector<Token> tokens = store_.tokens_in(entry->frames);
-  if (!tokens.empty() && !is_planted(PlantedFault::kKeepsRejected)) {
-    slots.insert_tokens(tokens);
+  slots.insert_tokens(store_.tokens_in(frames));
+  if (store_.has_flush(frames)) slots.insert_all();
+  if (!slots.empty() && !is_planted(PlantedFault::kKeepsRejected)) {
     catch_up_.lack_undone(slots, std::max(applied_, log_.base()));
   }
-  rejected_.push_back({std::move(entry)});
+  rejected_.push_back({nullptr, std::move(frames)});
   due_us_ = 0;
 }
 
 void LogApplier::salvage(SharedEntry entry) {
-  rejected_.push_back({std::move(entry), /*is_salvaged=*/true});
+  rejected_.push_back({std::move(entry), {}, /*is_salvaged=*/true});
   merged_bytes_ = 0;
   due_us_ = 0;
 }
 
 std::vector<SharedEntry> LogApplier::undo(Now now) {
   std::vector<SharedEntry> undone;
+  // Each new actor puts the process a tenth of a second ahead of the next one's first.
+  bool has_new_actor = false;
   for (; has_rejected(); rejected_.pop_front()) {
-    auto& [entry, is_salvaged] = rejected_.front();
+    auto& [entry, frames, is_salvaged] = rejected_.front();
     if (size_t bytes_left = kTurnBytes; is_salvaged) {
       if (!merge(now, *entry, &bytes_left)) break;
-    } else if (!is_planted(PlantedFault::kKeepsRejected) && !store_.undo(entry->frames)) {
+    } else if (!frames.empty() && !is_planted(PlantedFault::kKeepsRejected) &&
+               !store_.undo(frames, std::exchange(has_new_actor, true))) {
       due_us_ = now.mono_us + kMergeAgainUs;
       break;
     }
     begin_at(applied_, seal_);
-    undone.push_back(std::move(entry));
+    if (entry != nullptr) undone.push_back(std::move(entry));
   }
   return undone;
 }

@@ -32,11 +32,15 @@ class LogApplier {
   // entries that it has now.
   void begin_at(uint64_t applied, uint32_t seal);
   void note_seal(uint32_t seal) { seal_ = std::max(seal_, seal); }
+  // They lack one of the own entries that the log has now.
+  void doubt_own() { doubted_ = log_.last(); }
   // Does a turn's share of the work. Returns the own entries that it has passed.
   [[nodiscard]] std::vector<SharedEntry> apply(Now now, uint64_t commit);
 
   // Tells `catch_up` at once. The disk must have that before undo().
   void reject(SharedEntry entry);
+  // The same for frames that the keys have, and no entry.
+  void reject(std::string frames);
   // It has left the log too, but may have been committed, and is merged.
   void salvage(SharedEntry entry);
   [[nodiscard]] bool has_rejected() const { return !rejected_.empty(); }
@@ -48,6 +52,7 @@ class LogApplier {
  private:
   struct Rejected {
     SharedEntry entry;
+    std::string frames;  // To be undone.
     bool is_salvaged = false;
   };
 

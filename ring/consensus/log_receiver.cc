@@ -41,9 +41,11 @@ bool LogReceiver::add_pieces(const Append& message, uint64_t* commit, Changes* c
         partial_ = std::make_shared<LogEntry>(LogEntry{piece.term, index, piece.stamp, piece.seal});
       }
       const bool fits = partial_ != nullptr && partial_->index == index &&
-                        partial_->term == piece.term && partial_->frames.size() == piece.offset;
+                        partial_->term == piece.term &&
+                        partial_->frames.size() + partial_->records.size() == piece.offset;
       if (!fits) return false;
       partial_->frames += piece.frames;
+      partial_->records += piece.records;
       if (piece.is_last) {
         partial_->outcomes = piece.outcomes;
         truncate(index - 1, commit, changes);

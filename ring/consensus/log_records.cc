@@ -31,8 +31,9 @@ struct EntryBody {
   bool is_own = false;
   std::string_view frames;
   std::string_view outcomes;
+  std::string_view records;
 
-  void visit(auto& codec) { codec(stamp, seal, is_own, frames, outcomes); }
+  void visit(auto& codec) { codec(stamp, seal, is_own, frames, outcomes, records); }
 };
 
 std::string record_name(auto name) {
@@ -42,9 +43,9 @@ std::string record_name(auto name) {
 }  // namespace
 
 std::pair<std::string, std::string> record_of(GroupId group, const LogEntry& entry) {
-  return {
-      record_name(EntryName{group, entry.term, entry.index}),
-      body_bytes(EntryBody{entry.stamp, entry.seal, entry.is_own, entry.frames, entry.outcomes})};
+  return {record_name(EntryName{group, entry.term, entry.index}),
+          body_bytes(EntryBody{entry.stamp, entry.seal, entry.is_own, entry.frames, entry.outcomes,
+                               entry.records})};
 }
 
 std::map<GroupId, KeptLog> read_logs(const Records& records) {
@@ -58,7 +59,7 @@ std::map<GroupId, KeptLog> read_logs(const Records& records) {
     if (read_body(rest, &entry) && read_body(bytes, &body)) {
       logs[entry.group].entries.push_back(std::make_shared<LogEntry>(
           LogEntry{entry.term, entry.index, body.stamp, body.seal, std::string(body.frames),
-                   body.is_own, std::string(body.outcomes)}));
+                   body.is_own, std::string(body.outcomes), std::string(body.records)}));
     } else if (read_body(rest, &group) && read_body(bytes, &state)) {
       logs[group.group].state = std::move(state);
     }
@@ -111,7 +112,7 @@ void LogRecords::put(const LogEntry& entry) {
   disk_->put(name, bytes);
 }
 
-void LogRecords::save(Now now, KeptState state, uint64_t trimmed) {
+void LogRecords::save(Now now, KeptState state, uint64_t trimmed, uint64_t needed) {
   if (disk_ == nullptr) return;
   const uint64_t recoveries = disk_->recoveries();
   const bool rewrites = std::exchange(recoveries_, recoveries) != recoveries;
@@ -141,13 +142,14 @@ void LogRecords::save(Now now, KeptState state, uint64_t trimmed) {
   }
   while (last_written_ < log_.last()) {
     const LogEntry& entry = *log_.at(++last_written_);
-    if (!entry.is_own || entry.frames.empty() || rewrites) put(entry);
+    if (!entry.is_own || !entry.has_writes() || rewrites) put(entry);
     written_.emplace_back(entry.index, entry.term);
   }
   if (rewrites) unstored_.clear();
   unstored_.emplace_back(last_written_, disk_->end());
-  erase_through(std::max(trimmed, applied - std::min(applied, kAppliedEntriesMax)));
-  while (!written_.empty() &&
+  const uint64_t old = applied - std::min(applied, kAppliedEntriesMax);
+  erase_through(std::max(trimmed, std::min(old, needed - 1)));
+  while (!written_.empty() && written_.front().first < needed &&
          log_.bytes_between(written_.front().first - 1, applied) > kAppliedBytesMax) {
     erase_through(written_.front().first);
   }

@@ -80,8 +80,8 @@ class LogRecords {
   // promises out of `kept->state` that the disk may not have kept.
   [[nodiscard]] std::vector<SharedEntry> restore(KeptLog* kept, EntryLog* log);
   // Writes the state and the new entries, and erases those that are no longer needed. Call it
-  // before the log is trimmed.
-  void save(Now now, KeptState state, uint64_t trimmed);
+  // before the log is trimmed. The entries from `needed` on stay in any case.
+  void save(Now now, KeptState state, uint64_t trimmed, uint64_t needed = UINT64_MAX);
   // The entry has left the log, and the keys.
   void erase(const LogEntry& entry);
   // The log has no entries after this one any more.

@@ -1,6 +1,8 @@
 ring_sources += files(
   'catch_up.cc',
   'consensus.cc',
+  'draft.cc',
+  'draft_cleanup.cc',
   'election.cc',
   'entry_log.cc',
   'entry_writer.cc',
@@ -13,7 +15,10 @@ ring_sources += files(
   'log_receiver.cc',
   'log_records.cc',
   'outcomes.cc',
+  'participant.cc',
   'receipt.cc',
   'shared_logs.cc',
   'tenure.cc',
+  'transaction_records.cc',
+  'transaction_resolver.cc',
 )

@@ -4,6 +4,7 @@
 #include <algorithm>
 
 #include "protocol/check.h"
+#include "ring/consensus/draft.h"
 #include "ring/core/planted_fault.h"
 
 namespace dyno {
@@ -60,7 +61,7 @@ void Receipt::note_served(std::span<const Token> tokens) {
 }
 
 void Receipt::add(const Receipt& other) {
-  DYNO_CHECK(other.tenures_ == tenures_);
+  DYNO_CHECK(other.tenures_ == tenures_ && other.drafts_.empty());
   has_lasting_effect_ |= other.has_lasting_effect_;
   for (const Claim& each : other.claims_) {
     Claim& claim = claim_on(*each.tenure);
@@ -86,6 +87,13 @@ Receipt::Fate Receipt::fate() const {
         !has_written && claim.read_us != INT64_MIN && !tenure.has_lease_at(claim.read_us);
     has_failed |= tenure.is_lost(claim.index) || (lacks_lease && !is_leading);
     is_pending |= lacks_lease || !tenure.is_committed(claim.index);
+  }
+  for (const std::shared_ptr<const Draft>& draft : drafts_) {
+    const Draft::State state = draft->state();
+    const bool has_entry = state == Draft::State::kCommitted;
+    has_failed |=
+        state == Draft::State::kAborted || (has_entry && draft->tenure().is_lost(draft->index()));
+    is_pending |= !has_entry || !draft->tenure().is_committed(draft->index());
   }
   if (has_failed) return may_have_effect ? Fate::kUnknown : Fate::kVoid;
   return is_pending ? Fate::kPending : Fate::kConfirmed;

@@ -5,6 +5,7 @@
 #pragma once
 
 #include <cstdint>
+#include <memory>
 #include <span>
 #include <utility>
 #include <vector>
@@ -12,6 +13,9 @@
 #include "ring/consensus/tenure.h"
 
 namespace dyno {
+
+class Draft;
+class Participant;
 
 class Receipt {
  public:
@@ -28,22 +32,29 @@ class Receipt {
     ticket_ = ticket;
     if (tenures_ != tenures) tenures_ = tenures;
     claims_.clear();
+    drafts_.clear();
+    participant_ = nullptr;
     has_lasting_effect_ = false;
   }
   [[nodiscard]] const SharedTenures& tenures() const { return tenures_; }
   // Not 0: the next write is the first of a request with this ticket.
   [[nodiscard]] uint64_t take_ticket() { return std::exchange(ticket_, 0); }
+  // Not null: what the commands write and publish is withheld, in the drafts of this one.
+  [[nodiscard]] Participant* participant() const { return participant_; }
+  void withhold_in(Participant* participant) { participant_ = participant; }
   // Nothing is to be waited for.
-  [[nodiscard]] bool empty() const { return claims_.empty(); }
+  [[nodiscard]] bool empty() const { return claims_.empty() && drafts_.empty(); }
   [[nodiscard]] bool has_written() const;
 
   void note_written(Tenure& tenure, uint64_t index);
-  // They have done something that cannot be undone, such as a flush.
+  // They have done something that cannot be undone, since it is in no log.
   void note_lasting_effect() { has_lasting_effect_ = true; }
   // The commands have used keys with these tokens, or any if there are none. `now_us` is later.
   void note_read(std::span<const Token> tokens, int64_t now_us);
+  void note_read(Tenure& tenure, uint64_t index, int64_t now_us);
   // The same without a lease: for state that is passed on.
   void note_seen(Tenure& tenure, uint64_t index);
+  void note_seen(std::shared_ptr<const Draft> draft) { drafts_.push_back(std::move(draft)); }
   // Some entry so far may have written for them, as for a pop that has waited.
   void note_served(std::span<const Token> tokens);
   // REQUIRES: the same tenures.
@@ -60,10 +71,11 @@ class Receipt {
   };
 
   [[nodiscard]] Claim& claim_on(Tenure& tenure);
-  void note_read(Tenure& tenure, uint64_t index, int64_t now_us);
 
   SharedTenures tenures_;
   std::vector<Claim> claims_;
+  std::vector<std::shared_ptr<const Draft>> drafts_;
+  Participant* participant_ = nullptr;
   uint64_t ticket_ = 0;
   bool has_lasting_effect_ = false;
 };

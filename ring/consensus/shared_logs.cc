@@ -23,7 +23,7 @@ void SharedLogs::note_opened(SharedTenure tenure, Stamp stamp) {
 }
 
 void SharedLogs::note_closed(GroupId group, const SharedEntry& entry) {
-  if (!is_durable_ || entry->frames.empty()) return;
+  if (!is_durable_ || !entry->has_writes()) return;
   const std::lock_guard lock(mutex_);
   unstored_.emplace_back(group, entry);
 }
@@ -53,9 +53,15 @@ Stamp SharedLogs::limit_watermark(NodeIndex to, Stamp watermark) const {
 Receipt SharedLogs::receipt_for(std::span<const TokenRange> ranges) const {
   Receipt receipt;
   if (is_planted(PlantedFault::kExportsUncommitted)) return receipt;
+  // First, since a draft that is committed leaves marks.
+  const std::vector<SharedDraft> drafts = drafts_.all();
   std::unique_lock lock(mutex_);
   receipt.begin(std::make_shared<const Tenures>(Tenures{summary_.undecided}));
   lock.unlock();
+  for (const SharedDraft& draft : drafts) {
+    if (draft->touches(ranges) && !is_planted(PlantedFault::kExportsDrafts))
+      receipt.note_seen(draft);
+  }
   for (const SharedTenure& tenure : receipt.tenures()->all) {
     for (const TokenRange& range : intersected(ranges, tenure->group().ranges)) {
       const bool is_one_slot = slot_of(range.first) == slot_of(range.last);

@@ -12,6 +12,7 @@
 #include <utility>
 #include <vector>
 
+#include "ring/consensus/draft.h"
 #include "ring/consensus/held_publications.h"
 #include "ring/consensus/log_records.h"
 #include "ring/consensus/receipt.h"
@@ -53,6 +54,17 @@ class SharedLogs final : public Tenure::Keeper {
   // What must be confirmed before another node gets the state of these tokens, which was just read.
   [[nodiscard]] Receipt receipt_for(std::span<const TokenRange> ranges) const;
   [[nodiscard]] HeldPublications& messages() { return messages_; }
+  [[nodiscard]] Drafts& drafts() { return drafts_; }
+  // Null unless the node grants locks. To be set before lane 0 begins.
+  void set_locks(DraftLocks* locks) { locks_ = locks; }
+  [[nodiscard]] DraftLocks* locks() const { return locks_; }
+  // A client's write is about to run outside the logs, so that this node alone may have it.
+  void note_unlogged() {
+    if (!has_unlogged_.load(std::memory_order_relaxed)) has_unlogged_.store(true);
+  }
+  [[nodiscard]] bool take_unlogged() { return has_unlogged_.exchange(false); }
+  // See take_wake().
+  void wake_steward() { is_due_.store(true); }
 
   // For lane 0.
   [[nodiscard]] bool has_written() const { return has_written_.load(); }
@@ -71,7 +83,10 @@ class SharedLogs final : public Tenure::Keeper {
   std::atomic<uint64_t> moves_{0};
   std::atomic<bool> is_due_{false};
   std::atomic<bool> has_written_{false};
+  std::atomic<bool> has_unlogged_{false};
   HeldPublications messages_;
+  Drafts drafts_;
+  DraftLocks* locks_ = nullptr;
   mutable std::mutex mutex_;  // Guards the rest, and is locked after that of a tenure.
   std::vector<SharedTenure> written_;
   Stamp oldest_written_ = kNoLimit;

@@ -36,8 +36,9 @@ void Tenure::mark(uint64_t index, std::span<const Token> tokens) {
 
 uint64_t Tenure::write(const Written& written, const std::function<void()>& store) {
   const std::lock_guard lock(mutex_);
-  if (open_ != nullptr && open_->frames.size() + open_->outcomes.size() >= kFullEntryBytes)
-    close_locked();
+  const size_t bytes =
+      open_ == nullptr ? 0 : open_->frames.size() + open_->outcomes.size() + open_->records.size();
+  if (bytes >= kFullEntryBytes || written.is_apart) close_locked();
   const bool opens = open_ == nullptr;
   if (opens) {
     open_ = std::make_shared<LogEntry>(
@@ -50,10 +51,12 @@ uint64_t Tenure::write(const Written& written, const std::function<void()>& stor
   }
   open_->seal = std::max(open_->seal, written.seal);
   open_->frames += written.frames;
+  open_->records += written.records;
   if (written.ticket != 0) append_outcome(written.ticket, written.reply, &open_->outcomes);
   if (!written.frames.empty()) mark(open_->index, written.tokens);
   store();
-  return open_->index;
+  if (written.is_apart) close_locked();
+  return last();
 }
 
 void Tenure::close_locked() {

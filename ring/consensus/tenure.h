@@ -49,6 +49,8 @@ class Tenure {
     uint32_t seal = 0;
     uint64_t ticket = 0;  // Not 0: see append_outcome().
     std::string_view reply = {};
+    std::string_view records = {};
+    bool is_apart = false;  // It gets an entry of its own.
   };
 
   // Its first entry gets the index `first`.
@@ -71,6 +73,7 @@ class Tenure {
   [[nodiscard]] bool is_doubtful() const { return is_doubtful_.load(); }
   // No other leader can have been elected until then.
   [[nodiscard]] bool has_lease_at(int64_t mono_us) const { return mono_us < lease_us_.load(); }
+  [[nodiscard]] int64_t lease_us() const { return lease_us_.load(); }
   // False: the node has stepped down, and its lease will not grow.
   [[nodiscard]] bool is_leading() const { return is_leading_.load(); }
   [[nodiscard]] bool is_full() const { return uncommitted_bytes_.load() > kUncommittedBytesMax; }

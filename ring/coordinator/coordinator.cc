@@ -19,7 +19,8 @@ namespace {
 // How long a command that had no deadline, or ran past it, may wait for other nodes.
 constexpr int64_t kAfterRunUs = 1000 * kMicrosPerMs;
 
-// A flush cannot be undone. With so much of its lease left, no later leader's clock is behind it.
+// A flush cannot be undone where the node holds keys that it does not lead. With so much of its
+// lease left, no later leader's clock is behind it.
 bool may_flush(const Tenures& tenures, Now now) {
   return !tenures.all.empty() && std::ranges::all_of(tenures.all, [now](const SharedTenure& each) {
     return each->has_lease_at(now.mono_us + Followers::kLeaseUs / 2);
@@ -31,7 +32,8 @@ bool may_flush(const Tenures& tenures, Now now) {
 Coordinator::Coordinator(const Topology& topology, NodeIndex self, uint16_t lane,
                          const CoordinatorOptions& options, Store& store, SharedLogs& logs,
                          Streams& streams, LogDisk* log, Outbox& outbox)
-    : streams_(streams),
+    : logs_(logs),
+      streams_(streams),
       outbox_(outbox),
       replicas_(topology, self, options, streams),
       operations_(options),
@@ -110,9 +112,17 @@ NextStep Coordinator::route(Now now, Operation& op) {
   if (has_come_apart(op)) return op.conclude(Outcome::kNotApplied, std::string(kMovedError));
   // It may have been parked while there was a choice of racks.
   op.request.level = replicas_.level_of(op.request);
+  if (op.forward.is_in_doubt() && has_decision(op.request.context)) {
+    // The next leader's log says whether the transaction is committed.
+    op.request.only_node = kNoNode;
+    op.request.is_under_locks = false;
+  }
   if (has_one_runner(op)) return route_to_runner(now, op);
   if (op.forward.is_in_doubt()) return op.conclude_unknown();
-  if (op.requester.is_client) op.request.ticket = {};
+  if (op.requester.is_client) {
+    op.request.ticket = {};
+    if (has_decision(op.request.context)) (void)tickets_.issue(now, op, op.request.only_node);
+  }
   if (!op.requester.is_client) {
     if (replicas_.accepts(replicas_.self(), op.request)) return dispatch(now, op, replicas_.self());
     return op.conclude(Outcome::kElsewhere, replicas_.refusal_for(op.tokens));
@@ -142,7 +152,8 @@ NextStep Coordinator::try_elsewhere(Now now, Operation& op) {
       throttle_.leave(op);
       return primaries_.park(now, op);
     }
-    if (op.request.ticket.id != 0) return NextStep::kRoute;
+    const bool may_repeat = op.request.only_node == kNoNode || op.forward.is_in_doubt();
+    if (op.request.ticket.id != 0 && may_repeat) return NextStep::kRoute;
     const NodeIndex node = replicas_.next_node(op.request, op.tokens, op.forward.tried);
     if (node != kNoNode) return dispatch(now, op, node);
   }
@@ -200,6 +211,12 @@ NextStep Coordinator::begin_here(Now now, Operation& op) {
   const LevelRule& rule = replicas_.rule(request.level);
   if (const std::optional<NextStep> step = tickets_.redeem(op)) return *step;
   op.write.has_lock_order = has_lock_order(request.context);
+  // The layout has switched since it was planned.
+  if (!op.write.has_lock_order && request.only_node == kNoNode &&
+      replicas_.spans_logs(op.tokens, request.write, request.level)) {
+    return op.conclude(op.requester.is_client ? Outcome::kNotApplied : Outcome::kElsewhere,
+                       std::string(kMovedError));
+  }
   if (request.write && !request.is_under_locks && !acks_.may_reach_enough(op)) {
     return op.conclude(Outcome::kNotApplied, refusal_without_quorum(request.level, true, 0, 0));
   }
@@ -215,6 +232,7 @@ NextStep Coordinator::begin_here(Now now, Operation& op) {
   }
   op.epoch = replicas_.topology().epoch();
   op.receipt.begin(nullptr);
+  if (!rule.has_leader() && request.write) logs_.note_unlogged();
   if (!rule.has_leader()) return NextStep::kRun;
   if (request.only_node != kNoNode && !request.is_under_locks) {
     const bool leads = request.is_flush() ? may_flush(*replicas_.tenures(), now)
@@ -307,9 +325,11 @@ NextStep Coordinator::go_on(Now now, Operation& op, Receipt::Fate fate) {
     const bool awaits_acks = request.write && replicas_.rule(request.level).awaits_streams(true);
     return awaits_acks ? acks_.send(op) : op.conclude(Outcome::kDone);
   }
-  // Other owners may have committed their parts of a transaction.
-  if (request.write && (fate == Receipt::Fate::kUnknown || request.only_node != kNoNode)) {
+  // Other groups may have committed their parts of a flush.
+  if ((request.write && fate == Receipt::Fate::kUnknown) || request.is_flush())
     return op.conclude_unknown();
+  if (request.write && request.only_node != kNoNode) {
+    return op.conclude(Outcome::kNotApplied, std::string(kNoLeaderError));
   }
   if (op.is_withdrawn) return op.conclude_withdrawn();
   if (!op.requester.is_client) return op.conclude(Outcome::kElsewhere, std::string(kNoLeaderError));

@@ -190,6 +190,7 @@ class Coordinator {
   }
   NextStep expire(Operation& op);
 
+  SharedLogs& logs_;
   Streams& streams_;
   Outbox& outbox_;
   CoordinatorCounts counts_;

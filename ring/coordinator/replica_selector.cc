@@ -50,12 +50,8 @@ void ReplicaSelector::set_view(SharedView view) {
   if (view_->leaders == nullptr) return;
   const Leaders& leaders = *view_->leaders;
   has_older_nodes_ = leaders.has_older_nodes;
-  sole_leader_ = leader_of(0).node;
-  for (const Group& group : leaders.groups->all()) {
-    if (group.dc == dc_ && leader_of(group.ranges.front().first).node != sole_leader_) {
-      sole_leader_ = kNoNode;
-    }
-  }
+  const bool has_one_group = std::ranges::count(leaders.groups->all(), dc_, &Group::dc) == 1;
+  sole_leader_ = has_one_group ? leader_of(0).node : kNoNode;
 }
 
 void ReplicaSelector::link_up(Now now, NodeIndex node, uint32_t incarnation) {
@@ -102,6 +98,11 @@ bool ReplicaSelector::belong_together(std::span<const Token> tokens) const {
   return std::ranges::all_of(topology_.dcs()[dc_].racks, [&](RackNumber rack) {
     return owner_of_all(rack, tokens) != kNoNode;
   });
+}
+
+bool ReplicaSelector::spans_logs(std::span<const Token> tokens, bool write, Level level) const {
+  return tokens.size() > 1 && write && rule(level).has_leader() && sole_leader_ == kNoNode &&
+         !has_older_nodes_ && !belong_together(tokens);
 }
 
 NodeIndex ReplicaSelector::owner_of_all(RackNumber rack, std::span<const Token> tokens) const {
@@ -266,7 +267,11 @@ Plan ReplicaSelector::plan(std::span<const Token> tokens, bool write, bool may_s
 Plan ReplicaSelector::plan_at_runner(std::span<const Token> tokens, bool write, bool may_split,
                                      Level level) const {
   Plan plan;
-  const bool is_here = is_runner(tokens, write, level);
+  if (!may_split && spans_logs(tokens, write, level)) {
+    plan.refusal = resp_error(kCrossSlot);
+    return plan;
+  }
+  const bool is_here = is_runner(tokens, write, level) && !spans_logs(tokens, write, level);
   // The coordinator refuses a write that too few could store.
   const auto lacks_disk = [this](NodeIndex node) {
     return view_->nodes[node].state == NodeState::kFenced && !takes_part(node, /*write=*/true);
@@ -292,7 +297,8 @@ NodeIndex ReplicaSelector::part_of(Token token, bool write, Level level) const {
 
 Plan ReplicaSelector::split(std::span<const Token> tokens, bool write, Level level) const {
   Plan plan;
-  std::vector<NodeIndex> nodes;
+  const bool is_by_group = spans_logs(tokens, write, level);
+  std::vector<std::pair<NodeIndex, size_t>> nodes;
   for (uint32_t i = 0; i < tokens.size(); ++i) {
     NodeIndex node = part_of(tokens[i], write, level);
     if (node == kNoNode) {
@@ -300,10 +306,11 @@ Plan ReplicaSelector::split(std::span<const Token> tokens, bool write, Level lev
       plan.refusal = refusal_for(tokens.subspan(i, 1), write, level);
       return plan;
     }
-    auto found = std::find(nodes.begin(), nodes.end(), node);
+    const std::pair place(node, is_by_group ? view_->leaders->groups->find(dc_, tokens[i]) : 0);
+    auto found = std::find(nodes.begin(), nodes.end(), place);
     auto group = static_cast<size_t>(found - nodes.begin());
     if (found == nodes.end()) {
-      nodes.push_back(node);
+      nodes.push_back(place);
       plan.groups.emplace_back();
     }
     plan.groups[group].push_back(i);

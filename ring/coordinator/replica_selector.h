@@ -102,6 +102,9 @@ class ReplicaSelector {
   [[nodiscard]] bool awaits_handoff(std::span<const Token> tokens, bool of_all_racks) const;
   // The tokens have the same owner in each rack of this data center.
   [[nodiscard]] bool belong_together(std::span<const Token> tokens) const;
+  // Whether the request would write to the logs of several groups, which only a transaction can do
+  // as a whole, even if one node leads them all.
+  [[nodiscard]] bool spans_logs(std::span<const Token> tokens, bool write, Level level) const;
 
   [[nodiscard]] const LevelRule& rule(Level level) const { return rules_.of(level); }
   [[nodiscard]] Level in_force(Level level) const { return rules_.in_force(level); }

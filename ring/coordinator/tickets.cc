@@ -19,26 +19,23 @@ constexpr int64_t kInDoubtUs = 1500 * kMicrosPerMs;
 
 }  // namespace
 
-size_t Tickets::group_of(const Operation& op, NodeIndex leader) const {
+size_t Tickets::group_of(const Operation& op) const {
   const LevelRule& rule = replicas_.rule(op.request.level);
   if (!rule.has_leader() || rule.awaits_other_dcs) return Groups::kNone;
   const Groups& groups = *replicas_.view().leaders->groups;
   const size_t found = groups.find(replicas_.dc(), op.tokens.front());
   if (found == Groups::kNone) return found;
   const Group& group = groups.all()[found];
-  // At a node with all keys, a script may use some that it has not named.
-  const bool may_reach_others =
-      replicas_.topology().owns_all(leader) && group.ranges.front() != kAllTokens;
   const bool covers =
       std::ranges::all_of(op.tokens, [&](Token each) { return group.covers(each); });
-  return covers && !may_reach_others ? found : Groups::kNone;
+  return covers ? found : Groups::kNone;
 }
 
 Tickets::Way Tickets::issue(Now now, Operation& op, NodeIndex node) const {
   if (!op.request.runs_once() || op.request.is_withdrawable) return Way::kGo;
   Ticket& ticket = op.request.ticket;
   const Leaders& leaders = *replicas_.view().leaders;
-  const size_t group = group_of(op, node);
+  const size_t group = group_of(op);
   const bool is_leader = group != Groups::kNone && leaders.by_group[group].node == node;
   if (!op.forward.is_in_doubt()) {
     ticket = {};
@@ -81,7 +78,9 @@ bool Tickets::abandon(Now now, Operation& op) const {
 std::optional<NextStep> Tickets::redeem(Operation& op) const {
   const Ticket& ticket = op.request.ticket;
   if (ticket.id == 0) return std::nullopt;
-  const Tenure* tenure = replicas_.tenures()->of(op.tokens.front());
+  const Leaders& leaders = *replicas_.view().leaders;
+  const Tenures& tenures = op.request.is_under_locks ? *leaders.ending : *leaders.serving;
+  const Tenure* tenure = tenures.of(op.tokens.front());
   if (tenure == nullptr || tenure->group().id != ticket.group || tenure->term() != ticket.term ||
       !replicas_.rule(op.request.level).has_leader()) {
     return op.conclude(op.requester.is_client ? Outcome::kNotApplied : Outcome::kElsewhere,

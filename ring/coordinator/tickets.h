@@ -37,7 +37,7 @@ class Tickets {
 
  private:
   // The place of the one group that the write can change, or Groups::kNone.
-  [[nodiscard]] size_t group_of(const Operation& op, NodeIndex leader) const;
+  [[nodiscard]] size_t group_of(const Operation& op) const;
 
   const uint16_t lane_;
   const ReplicaSelector& replicas_;

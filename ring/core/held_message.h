@@ -66,6 +66,8 @@ class HeldMessages {
       case MessageKind::kTakeOver:
       case MessageKind::kLogStatus:
       case MessageKind::kLeads:
+      case MessageKind::kTransactionQuestion:
+      case MessageKind::kTransactionAnswer:
         return true;
       default:
         return false;

@@ -83,6 +83,15 @@ enum class PlantedFault : uint8_t {
   kRepeatsBlindly,       // A write in doubt runs again, whatever the log has.
   kIgnoresSeal,          // A new group serves before the former one has ended.
   kKeepsRejected,        // A deposed leader keeps the writes that were not committed.
+  kDecidesUnprepared,    // A transaction is decided although a participant has not prepared it.
+  kInheritsNoLocks,      // A new leader leaves the keys of prepared transactions unlocked.
+  kForgetsDecisions,     // A decision is forgotten before all participants have finished.
+  kAbsentWhileHeld,      // A group calls a transaction absent that it may still decide.
+  kKeepsAborted,         // A leader keeps what an aborted transaction has written.
+  kExportsDrafts,        // Repair passes on what an undecided transaction has written.
+  kTrimsOpen,            // A log is trimmed beyond the records of an open transaction.
+  kTrustsOldLocks,       // A transaction does not check that its leaders still lead.
+  kRestartKeepsDrafts,   // A restarted leader keeps what undecided transactions have written.
 };
 
 #ifdef DYNO_PLANTED_FAULTS

@@ -114,7 +114,7 @@ class Store {
   // were written, which was at `stamp` or later.
   [[nodiscard]] virtual Committed apply_committed(std::string_view frames, Stamp stamp,
                                                   size_t bytes_max) = 0;
-  // As frames for streams, without the flushes, which streams get at once.
+  // As frames for streams.
   [[nodiscard]] virtual std::vector<Frame> split(std::string_view frames, Stamp stamp) = 0;
   [[nodiscard]] std::vector<Token> tokens_in(std::string_view frames) {
     std::vector<Token> tokens;
@@ -123,8 +123,14 @@ class Store {
     }
     return tokens;
   }
-  // Forgets their keys without a trace. False: a long command has one, and it must be repeated.
-  [[nodiscard]] virtual bool undo(std::string_view frames) = 0;
+  [[nodiscard]] bool has_flush(std::string_view frames) {
+    return std::ranges::any_of(split(frames, 0),
+                               [](const Frame& each) { return each.tokens.empty(); });
+  }
+  // Forgets their keys without a trace; for a flush, all keys and flushes of its tokens. False: it is
+  // not done, and must be repeated.
+  // Unless it `keeps_actor`, the node adds to counters as a new actor, since it has lost totals.
+  [[nodiscard]] virtual bool undo(std::string_view frames, bool keeps_actor) = 0;
 
   // Zero for a key that never existed. With `tombstones`, the version covers tombstones;
   // without, it need not.

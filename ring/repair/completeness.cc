@@ -54,6 +54,12 @@ void Completeness::published(Stamp stamp) {
   sound_ = is_known ? published_ : std::max(sound_, published_);
 }
 
+void Completeness::note_unlogged(Stamp clock) {
+  // It gets its stamps later, and may be a long script.
+  constexpr int64_t kLongestCommandMs = 60'000;
+  unlogged_until_ = first_stamp_of(stamp_ms(clock) + kLongestCommandMs);
+}
+
 void Completeness::joins(Stamp clock) {
   if (joined_ == kAll) joined_ = std::max(clock, horizon_);
 }
@@ -198,7 +204,8 @@ Stamp Completeness::stale_until() const {
   if (is_planted(PlantedFault::kTrustsOldData)) return 0;
   if (sound_ >= horizon_) return 0;
   // Rules 10 and 6.
-  return published_ == 0 ? std::min(horizon_, serves_since_) : std::max<Stamp>(known_by_all_, 1);
+  if (published_ == 0) return std::min(horizon_, serves_since_);
+  return unlogged_until_ <= known_by_all_ ? horizon_ : std::max<Stamp>(known_by_all_, 1);
 }
 
 Stamp Completeness::reported_horizon() const {

@@ -27,9 +27,10 @@
 // 5. A node is as complete as the peers it was filled from were when it began to pull. It reports
 //    their horizon: they may all have restarted, and forgotten it, when a node with old data
 //    returns. After it dropped data, it is filled from peers that are complete up to there.
-// 6. A node that was given up may have been cut off with others, and only they may have what they
-//    wrote. So it drops no more than what all nodes are known to have had. As a result, some data
-//    returns that was written just before the cut and removed since.
+// 6. A node that was given up may have the only copy of what it wrote outside the logs. If there is
+//    any, it drops no more than what all nodes are known to have had. As a result, some data returns
+//    that was written just before the cut and removed since. What a log has committed, the others
+//    have, or else they report a gap (gaps.h).
 // 7. What a node reports holds for its own keys only, which matters where racks have different
 //    tokens. Its horizon does not wait for nodes that share no keys with it, and so must not reach
 //    them under rule 5. And a node is only as complete as the least complete part of its keys.
@@ -108,6 +109,8 @@ class Completeness {
   void serves(Stamp clock) { serves_since_ = std::min(serves_since_, std::max<Stamp>(clock, 1)); }
   // The node knows all writes up to this stamp, and would after a restart.
   void published(Stamp stamp);
+  // Rule 6: such a write has begun before this stamp.
+  void note_unlogged(Stamp clock);
   // This node's horizon, and the stamp up to which all nodes that it waits for have every write.
   void set_horizon(Stamp horizon, Stamp known_by_all);
   // What a peer reports. peer_seen(): a new process has its place, and has not reported yet.
@@ -218,6 +221,7 @@ class Completeness {
   Stamp horizon_ = 0;  // The largest of this node and its peers.
   Stamp own_horizon_ = 0;
   Stamp known_by_all_ = 0;
+  Stamp unlogged_until_ = 0;
   Stamp dropped_ = 0;
   Stamp joined_ = kAll;
   Stamp borrowed_ = kAll;

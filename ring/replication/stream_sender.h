@@ -84,6 +84,11 @@ class StreamSender {
   void begin_anew() {
     if (last() != 0) start_over();
   }
+  // The peer has to pull these tokens' slots, whose writes no frame can bring.
+  void skip(std::span<const Token> tokens) {
+    collapse();
+    dirty_.insert_tokens(tokens);
+  }
   [[nodiscard]] Acknowledged acknowledge(const Ack& ack);
   // The peer will never apply this frame, and has applied all before it. The slots of the frame
   // become dirty. The frames that this acknowledges count as skipped: they lie before `first`.

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "ring/transactions/lock_order.h"
 
+#include <algorithm>
 #include <cstring>
 #include <utility>
 
@@ -31,12 +32,20 @@ struct OrderBody {
     codec(verb, order.id.process, order.id.number, order.is_exclusive, order.is_whole,
           order.is_patient, order.prepares, order.extends, level, order.age, order.timeout_us,
           others);
-    codec.require(verb <= static_cast<uint8_t>(LockOrder::Verb::kResolve) && is_level(level) &&
-                  order.timeout_us > 0 && order.timeout_us <= kLockTimeoutMaxUs);
+    if (order.is_atomic) codec(order.patience_us, order.tenures);
+    const auto last = order.is_atomic ? LockOrder::Verb::kFinish : LockOrder::Verb::kResolve;
+    codec.require(verb <= static_cast<uint8_t>(last) && is_level(level) && order.timeout_us > 0 &&
+                  order.timeout_us <= kLockTimeoutMaxUs && order.patience_us >= 0 &&
+                  order.patience_us <= kLockTimeoutMaxUs);
   }
 };
 
 }  // namespace
+
+bool has_decision(std::string_view context) {
+  return context.starts_with('\3') && context.size() > kOrderHeadBytes &&
+         context[kOrderHeadBytes] == static_cast<char>(LockOrder::Verb::kDecide);
+}
 
 std::string with_lock_order(const LockOrder& order, std::string_view context) {
   LockOrder fields = order;
@@ -44,7 +53,7 @@ std::string with_lock_order(const LockOrder& order, std::string_view context) {
   for (const Owner& other : order.others) {
     body.others.push_back({other.node, other.key.token, other.key.name});
   }
-  std::string out(kOrderHeadBytes, '\2');
+  std::string out(kOrderHeadBytes, order.is_atomic ? '\3' : '\2');
   BodyWriter writer(&out);
   body.visit(writer);
   const auto size = static_cast<uint32_t>(out.size() - kOrderHeadBytes);
@@ -58,6 +67,7 @@ std::optional<LockOrder> take_lock_order(std::string* context) {
   std::memcpy(&size, &(*context)[1], sizeof size);
   if (size > context->size() - kOrderHeadBytes) return std::nullopt;
   LockOrder order;
+  order.is_atomic = context->front() == '\3';
   OrderBody body{order};
   if (!read_body(std::string_view(*context).substr(kOrderHeadBytes, size), &body)) {
     return std::nullopt;
@@ -77,6 +87,13 @@ std::string with_verdict(LockVerdict verdict, NodeIndex node, std::string_view r
   return out.append(replies);
 }
 
+std::string with_standing(LockStanding standing, NodeIndex node, std::string_view replies) {
+  std::string out = with_verdict(LockVerdict::kStands, node, {});
+  BodyWriter writer(&out);
+  writer(standing, replies);
+  return out;
+}
+
 LockReply read_verdict(std::string answer) {
   const auto verdict =
       answer.size() < kVerdictBytes ? LockVerdict::kUnknown : LockVerdict{answer.front()};
@@ -86,14 +103,23 @@ LockReply read_verdict(std::string answer) {
     const bool is_unknown = answer.starts_with("-UNKNOWN") || answer.starts_with("-ERR Dynomite");
     return {is_unknown ? LockVerdict::kUnknown : LockVerdict::kRefused, kNoNode, std::move(answer)};
   }
-  if (verdict != LockVerdict::kDone && verdict != LockVerdict::kBusy &&
-      verdict != LockVerdict::kGone && verdict != LockVerdict::kCommitted) {
+  LockReply reply{verdict};
+  std::string_view replies =
+      std::string_view(answer).substr(std::min(kVerdictBytes, answer.size()));
+  bool is_understood = verdict == LockVerdict::kDone || verdict == LockVerdict::kBusy ||
+                       verdict == LockVerdict::kGone || verdict == LockVerdict::kCommitted;
+  if (verdict == LockVerdict::kStands) {
+    BodyReader reader(replies);
+    reader(reply.standing, replies);
+    is_understood = reader.finish();
+    reply.verdict = LockVerdict::kDone;
+  }
+  if (!is_understood) {
     return {LockVerdict::kUnknown, kNoNode, "-UNKNOWN an owner's answer cannot be understood\r\n"};
   }
-  NodeIndex node = kNoNode;
-  std::memcpy(&node, &answer[1], sizeof node);
-  answer.erase(0, kVerdictBytes);
-  return {verdict, node, std::move(answer)};
+  std::memcpy(&reply.node, &answer[1], sizeof reply.node);
+  reply.bytes = std::move(answer.erase(0, answer.size() - replies.size()));
+  return reply;
 }
 
 }  // namespace dyno

@@ -2,7 +2,7 @@
 //
 // What the coordinator of a transaction over several owners asks of one of them, and the answer.
 // An order travels in front of the context of an ordinary request, and its verdict in front of the
-// reply (docs/internals/peer-protocol.md, Locks).
+// reply. Where groups have logs, transactions are *atomic*: docs/internals/transactions.md.
 #pragma once
 
 #include <cstdint>
@@ -11,17 +11,10 @@
 #include <string_view>
 #include <vector>
 
+#include "ring/consensus/participant.h"
 #include "ring/core/request.h"
 
 namespace dyno {
-
-// Each attempt to get the locks has a new one.
-struct TransactionId {
-  uint64_t process = 0;
-  uint64_t number = 0;
-
-  auto operator<=>(const TransactionId&) const = default;
-};
 
 // A node, and a key by which requests get there.
 struct Owner {
@@ -39,12 +32,21 @@ struct LockOrder {
     kRenew = 4,
     kAsk = 5,      // Another owner is in doubt. After kGone, no kCommit is accepted.
     kResolve = 6,  // As kCommit, from the owner itself, which has learnt that another has.
+    // In the place of kCommit if it is atomic. The first two run what kLock has brought.
+    kPrepare = 7,  // All drafts but that in the decider's group. Releases, unless it has that one.
+    kDecide = 8,   // Commits that draft, and releases.
+    kFinish = 9,   // Commits the prepared drafts.
   };
+
+  // It runs the commands that an earlier kLock has brought.
+  [[nodiscard]] bool runs_prepared() const {
+    return verb == Verb::kCommit || (verb >= Verb::kResolve && verb <= Verb::kDecide);
+  }
 
   Verb verb = Verb::kLock;
   TransactionId id;
-  // The rest is for kLock and kStep.
   bool is_exclusive = false;
+  // The rest is for kLock and kStep.
   bool is_whole = false;    // It concerns all keys of the node.
   bool is_patient = false;  // It waits for older transactions too.
   bool prepares = false;
@@ -53,11 +55,17 @@ struct LockOrder {
   uint64_t age = 0;  // Smaller is older.
   int64_t timeout_us = 0;
   std::vector<Owner> others;  // If it prepares: the other owners.
+  // The rest is sent only if it is atomic.
+  bool is_atomic = false;
+  int64_t patience_us = 0;               // Not 0: how long kLock may wait.
+  std::vector<TenureName> tenures = {};  // The decider for kPrepare, the participants for kDecide.
 };
 
 [[nodiscard]] inline bool has_lock_order(std::string_view context) {
-  return context.starts_with('\2');
+  return context.starts_with('\2') || context.starts_with('\3');
 }
+// Whether it is kDecide.
+[[nodiscard]] bool has_decision(std::string_view context);
 [[nodiscard]] std::string with_lock_order(const LockOrder& order, std::string_view context);
 // Removes the order from the context. Nothing if it is malformed. REQUIRES: has_lock_order().
 [[nodiscard]] std::optional<LockOrder> take_lock_order(std::string* context);
@@ -65,6 +73,7 @@ struct LockOrder {
 // The first byte of a reply.
 enum class LockVerdict : char {
   kDone = 'D',
+  kStands = 'S',     // Is read as kDone, with a LockStanding.
   kBusy = 'B',       // Others have the locks.
   kGone = 'G',       // The transaction has no locks here, and has committed nothing.
   kCommitted = 'C',  // Before this order.
@@ -77,10 +86,13 @@ struct LockReply {
   LockVerdict verdict = LockVerdict::kRefused;
   NodeIndex node = kNoNode;  // That has given it.
   std::string bytes;         // The replies of the commands, or the error.
+  LockStanding standing = {};
 };
 
 [[nodiscard]] std::string with_verdict(LockVerdict verdict, NodeIndex node,
                                        std::string_view replies);
+[[nodiscard]] std::string with_standing(LockStanding standing, NodeIndex node,
+                                        std::string_view replies);
 // `answer` is that of the request which had the order.
 [[nodiscard]] LockReply read_verdict(std::string answer);
 

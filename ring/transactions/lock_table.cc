@@ -20,10 +20,11 @@ class LockTable::Change {
     const bool is_active = !table_.locks_.empty() || !table_.whole_.is_unused();
     // A script that may use any key waits until there is no lock at all.
     table_.has_changed_ |= table_.is_active_.exchange(is_active) && !is_active;
-    if (!std::exchange(table_.has_changed_, false)) return;
-    table_.epoch_.fetch_add(1);
+    const bool has_changed = std::exchange(table_.has_changed_, false);
+    if (has_changed) table_.epoch_.fetch_add(1);
+    const auto leaving = std::exchange(table_.leaving_, {});
     guard_.unlock();
-    if (table_.changed_) table_.changed_();
+    if (has_changed && table_.changed_) table_.changed_();
   }
   Change(const Change&) = delete;
   Change& operator=(const Change&) = delete;
@@ -39,7 +40,9 @@ bool LockTable::Lock::excludes(bool writes) const {
 
 int64_t LockTable::Holder::due_us() const {
   if (state == State::kFenced) return 0;
-  return heard_us + (prepared && state == State::kHolding ? timeout_us / 2 : timeout_us);
+  if (state == State::kPinned) return kNever;
+  const bool may_doubt = prepared && !is_atomic && state == State::kHolding;
+  return heard_us + (may_doubt ? timeout_us / 2 : timeout_us);
 }
 
 std::optional<LockVerdict> LockTable::admit(int64_t now_us, const LockOrder& order,
@@ -48,6 +51,7 @@ std::optional<LockVerdict> LockTable::admit(int64_t now_us, const LockOrder& ord
   using Verb = LockOrder::Verb;
   using State = Holder::State;
   const Change change(*this);
+  now_us_ = now_us;
   if (const auto ended = ended_.find(order.id); ended != ended_.end()) {
     return ended->second ? LockVerdict::kCommitted : LockVerdict::kGone;
   }
@@ -81,6 +85,17 @@ std::optional<LockVerdict> LockTable::admit(int64_t now_us, const LockOrder& ord
       *context = std::move(holder->prepared->context);
       *commands = std::move(holder->prepared->commands);
       return LockVerdict::kDone;
+    case Verb::kPrepare:
+    case Verb::kDecide:
+      if (!is_holding) break;
+      holder->heard_us = now_us;
+      if (auto prepared = std::exchange(holder->prepared, std::nullopt)) {
+        *context = std::move(prepared->context);
+        *commands = std::move(prepared->commands);
+      }
+      return LockVerdict::kDone;
+    case Verb::kFinish:
+      break;
     case Verb::kAsk:
       if (holder == nullptr) end(now_us, order.id, order.timeout_us);
       if (is_holding && holder->prepared) {
@@ -155,6 +170,7 @@ void LockTable::grant(int64_t now_us, const LockOrder& order, std::span<const To
   holder.age = is_new ? order.age : std::min(holder.age, order.age);
   holder.heard_us = now_us;
   holder.timeout_us = order.timeout_us;
+  holder.is_atomic = order.is_atomic;
   look_at(holder.due_us());
   if (order.is_whole) whole_.holders[order.id] |= order.is_exclusive;
   for (const Token token : tokens) {
@@ -171,7 +187,8 @@ void LockTable::add_want(int64_t now_us, const LockOrder& order, std::vector<Tok
   if (order.is_whole) whole_.wants[rank] = order.is_exclusive;
   for (const Token token : tokens) locks_[token].wants[rank] = order.is_exclusive;
   // Its request must not time out first. One that holds other locks gives them up sooner.
-  const int64_t until_us = now_us + order.timeout_us / (order.is_patient ? 2 : 8);
+  const int64_t usual_us = order.timeout_us / (order.is_patient ? 2 : 8);
+  const int64_t until_us = now_us + (order.patience_us != 0 ? order.patience_us : usual_us);
   wants_[order.id] = {order.age, std::move(tokens), until_us};
   look_at(until_us);
   ++counts_.waits;
@@ -200,13 +217,22 @@ bool LockTable::has_locks(const LockOrder& order, std::span<const RequestKey> ke
 
 void LockTable::end(int64_t now_us, TransactionId id, int64_t timeout_us) {
   drop_want(id);
-  const auto holder = holders_.extract(id);
-  const bool has_committed = holder && holder.mapped().state == Holder::State::kCommitting;
-  if (ended_.emplace(id, has_committed).second) {
+  const auto found = holders_.find(id);
+  const bool is_known = found != holders_.end();
+  if (ended_.emplace(id, is_known && found->second.state == Holder::State::kCommitting).second) {
     forgotten_at_.emplace_back(now_us + 2 * timeout_us, id);
     look_at(now_us + 3 * timeout_us);
   }
-  if (holder.empty()) return;
+  if (!is_known) return;
+  Holder& holder = found->second;
+  if (holder.pin.expired()) return drop(now_us, id);
+  holder.state = Holder::State::kPinned;
+  holder.prepared.reset();
+  leaving_.push_back(std::move(holder.participant));
+}
+
+void LockTable::drop(int64_t now_us, TransactionId id) {
+  const auto holder = holders_.extract(id);
   whole_.holders.erase(id);
   for (const Token token : holder.mapped().tokens) {
     const auto found = locks_.find(token);
@@ -225,6 +251,60 @@ void LockTable::committed(int64_t now_us, TransactionId id) {
   const Change change(*this);
   const auto found = holders_.find(id);
   if (found != holders_.end()) end(now_us, id, found->second.timeout_us);
+}
+
+void LockTable::release(int64_t now_us, const LockOrder& order) {
+  const Change change(*this);
+  end(now_us_ = now_us, order.id, order.timeout_us);
+}
+
+LockPin LockTable::pin(TransactionId id, Holder& holder) {
+  LockPin pin = holder.pin.lock();
+  if (pin != nullptr) return pin;
+  pin = LockPin(this, [table = std::weak_ptr(self_), id](void*) {
+    if (const auto alive = table.lock()) (*alive)->unpinned(id);
+  });
+  holder.pin = pin;
+  return pin;
+}
+
+void LockTable::unpinned(TransactionId id) {
+  const Change change(*this);
+  const auto found = holders_.find(id);
+  const bool is_over = found != holders_.end() && found->second.pin.expired() &&
+                       found->second.state == Holder::State::kPinned;
+  if (is_over) drop(now_us_, id);
+}
+
+std::shared_ptr<Participant> LockTable::participant(TransactionId id, SharedLogs& logs) {
+  const Change change(*this);
+  const auto found = holders_.find(id);
+  if (found == holders_.end() || found->second.state != Holder::State::kHolding) return nullptr;
+  Holder& holder = found->second;
+  if (holder.participant == nullptr) {
+    holder.kept = holder.participant = std::make_shared<Participant>(id, logs, pin(id, holder));
+  }
+  return holder.participant;
+}
+
+bool LockTable::may_decide(TransactionId id) const {
+  const std::lock_guard guard(mutex_);
+  const auto found = holders_.find(id);
+  return found != holders_.end() && !found->second.kept.expired();
+}
+
+LockPin LockTable::seize(TransactionId id, std::span<const Token> tokens) {
+  const Change change(*this);
+  const auto [at, is_new] = holders_.try_emplace(id);
+  Holder& holder = at->second;
+  if (is_new) {
+    holder.number = ++last_holder_;
+    holder.state = Holder::State::kPinned;
+  }
+  for (const Token token : tokens) {
+    if (locks_[token].holders.insert_or_assign(id, true).second) holder.tokens.push_back(token);
+  }
+  return pin(id, holder);
 }
 
 void LockTable::abort(int64_t now_us, TransactionId id) {
@@ -298,10 +378,12 @@ void LockTable::look_at(int64_t at_us) {
 std::vector<Doubt> LockTable::handle_timeout(int64_t now_us) {
   const Change change(*this);
   next_timeout_us_.store(kNever);
+  now_us_ = now_us;
   std::vector<Doubt> doubts;
   for (auto next = holders_.begin(); next != holders_.end();) {
     auto& [id, holder] = *next++;
-    const bool may_doubt = holder.prepared && holder.state <= Holder::State::kFenced;
+    const bool may_doubt =
+        holder.prepared && !holder.is_atomic && holder.state <= Holder::State::kFenced;
     if (may_doubt && holder.due_us() <= now_us) {
       holder.state = Holder::State::kInDoubt;
       doubts.push_back(holder.prepared->doubt);

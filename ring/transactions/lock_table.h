@@ -11,7 +11,8 @@
 // Nobody waits in here. Whoever is told to wait asks again when the epoch has grown.
 //
 // Locks expire `timeout_us` after their coordinator was last heard. After half of that, a prepared
-// transaction is in doubt: it accepts no commit any more, and goes to a DoubtResolver.
+// transaction is in doubt: it accepts no commit any more, and goes to a DoubtResolver. The locks
+// of an atomic one outlast its end for as long as they are pinned (ring/consensus/draft.h).
 #pragma once
 
 #include <atomic>
@@ -19,6 +20,7 @@
 #include <deque>
 #include <functional>
 #include <map>
+#include <memory>
 #include <mutex>
 #include <optional>
 #include <span>
@@ -38,7 +40,7 @@ struct Doubt {
   std::vector<RequestKey> keys;
 };
 
-class LockTable {
+class LockTable final : public DraftLocks {
  public:
   struct Counts {
     uint64_t holders = 0;  // At present.
@@ -57,6 +59,14 @@ class LockTable {
                                                  std::span<const RequestKey> keys,
                                                  std::string* context, std::string* commands);
   void committed(int64_t now_us, TransactionId id);
+  // Of an atomic transaction that has locks here; else null.
+  [[nodiscard]] std::shared_ptr<Participant> participant(TransactionId id, SharedLogs& logs);
+  // As the order kRelease.
+  void release(int64_t now_us, const LockOrder& order);
+
+  // DraftLocks.
+  [[nodiscard]] bool may_decide(TransactionId id) const override;
+  [[nodiscard]] LockPin seize(TransactionId id, std::span<const Token> tokens) override;
 
   // Whether a command of no transaction has to wait.
   [[nodiscard]] bool holds_up(std::span<const Token> tokens, bool writes);
@@ -99,7 +109,7 @@ class LockTable {
     std::string commands;
   };
   struct Holder {
-    enum class State : uint8_t { kHolding, kFenced, kInDoubt, kCommitting };
+    enum class State : uint8_t { kHolding, kFenced, kInDoubt, kCommitting, kPinned };
 
     [[nodiscard]] int64_t due_us() const;
 
@@ -110,6 +120,10 @@ class LockTable {
     State state = State::kHolding;
     std::vector<Token> tokens;
     std::optional<Prepared> prepared;
+    bool is_atomic = false;
+    std::shared_ptr<Participant> participant;  // Until it ends. An order may keep it for longer.
+    std::weak_ptr<Participant> kept;
+    std::weak_ptr<void> pin;
   };
   struct Want {
     uint64_t age = 0;
@@ -131,6 +145,10 @@ class LockTable {
   [[nodiscard]] bool has_locks(const LockOrder& order, std::span<const RequestKey> keys) const;
   // The transaction loses its locks, and gets no others.
   void end(int64_t now_us, TransactionId id, int64_t timeout_us);
+  [[nodiscard]] LockPin pin(TransactionId id, Holder& holder);
+  void unpinned(TransactionId id);
+  // Takes its locks away.
+  void drop(int64_t now_us, TransactionId id);
   void look_at(int64_t at_us);
 
   const std::function<void()> changed_;
@@ -147,7 +165,12 @@ class LockTable {
   std::deque<std::pair<int64_t, TransactionId>> forgotten_at_;
   uint64_t last_holder_ = 0;
   bool has_changed_ = false;
+  int64_t now_us_ = 0;
+  // Their ends come back to the table, and so wait until it is unlocked.
+  std::vector<std::shared_ptr<Participant>> leaving_;
   Counts counts_;
+  // Pins may outlive the table.
+  const std::shared_ptr<LockTable*> self_ = std::make_shared<LockTable*>(this);
 };
 
 }  // namespace dyno

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "protocol/check.h"
+#include "ring/core/planted_fault.h"
 
 namespace dyno {
 namespace {
@@ -15,6 +16,14 @@ constexpr uint64_t kWriterAge = 1;
 // How often ring.timeout a transaction waits for others, whose locks may last for one.
 constexpr int64_t kBusyTimeouts = 5;
 constexpr int64_t kTroublePauseUs = 10 * kMicrosPerMs;
+
+// How long an atomic transaction waits for a lock while it holds others. In a deadlock, one that has
+// nothing to undo gives way first.
+constexpr int64_t kReaderPatienceUs = 25 * kMicrosPerMs;
+constexpr int64_t kWriterPatienceUs = 100 * kMicrosPerMs;
+constexpr int kDefeatsWithoutTurn = 3;
+constexpr int kRestartsMax = 16;
+constexpr size_t kExtendedKeysMax = 1024;
 
 constexpr std::string_view kStaysBusy = "-TRYAGAIN other transactions keep the keys locked\r\n";
 constexpr std::string_view kLocksLost = "-TRYAGAIN an owner of the keys has lost their locks\r\n";
@@ -60,7 +69,11 @@ Transaction::Transaction(TransactionHost& host, Level level, uint64_t client)
       counts_(host.counts()),
       level_(level),
       client_(client),
+      is_atomic_(host.has_leader(level) && host.leaders() != nullptr &&
+                 !host.leaders()->has_older_nodes),
       timeout_us_(host.timeout_us()),
+      lock_us_(is_atomic_ ? timeout_us_ / 2 : timeout_us_),
+      born_us_(host.now().mono_us),
       age_(std::max(static_cast<uint64_t>(host.now().unix_ms), kWriterAge + 1)) {
   ++counts_.begun;
   ++counts_.running;
@@ -75,15 +88,34 @@ NodeIndex Transaction::node_of(Token token) const {
   return found == placed_.end() ? kNoNode : found->second;
 }
 
+const RequestKey* Transaction::any_key() const {
+  const auto is_locked = [this](const RequestKey& key) { return placed_.contains(key.token); };
+  const auto found = std::ranges::find_if(extended_, is_locked);
+  if (!parts_.empty()) return &parts_.front().keys.front();
+  return found == extended_.end() ? nullptr : &*found;
+}
+
+bool Transaction::needs_turn() const {
+  return !is_atomic_ || defeats_ >= kDefeatsWithoutTurn;
+}
+
 LockOrder Transaction::order(LockOrder::Verb verb) const {
-  return {.verb = verb, .id = id_, .level = level_, .timeout_us = timeout_us_};
+  return {.verb = verb,
+          .id = id_,
+          .is_exclusive = wish_.writes,
+          .level = level_,
+          .timeout_us = lock_us_,
+          .is_atomic = is_atomic_};
 }
 
 LockOrder Transaction::lock_order(bool is_patient) const {
   LockOrder lock = order(LockOrder::Verb::kLock);
-  lock.is_exclusive = wish_.writes;
-  lock.is_patient = is_patient || has_turn_ || has_written_;
-  lock.age = has_turn_ ? kTurnAge : has_written_ ? kWriterAge : age_;
+  const bool is_writer = has_written_ || has_drafts_;
+  lock.is_patient = is_patient || has_turn_ || is_writer;
+  lock.age = has_turn_ ? kTurnAge : is_writer ? kWriterAge : age_;
+  if (is_atomic_ && !is_patient && !has_turn_ && !has_written_) {
+    lock.patience_us = has_drafts_ ? kWriterPatienceUs : kReaderPatienceUs;
+  }
   return lock;
 }
 
@@ -92,6 +124,10 @@ LockOrder Transaction::lock_order(bool is_patient) const {
 void Transaction::lock(Wish wish, Then then) {
   DYNO_CHECK(!has_written_ && (!wish.prepares || !wish.turn));
   wish_ = std::move(wish);
+  if (is_atomic_) {
+    name_once(&extended_);
+    wish_.keys.insert(wish_.keys.end(), extended_.begin(), extended_.end());
+  }
   locked_ = std::move(then);
   began_us_ = host_.now().mono_us;
   attempt();
@@ -100,6 +136,7 @@ void Transaction::lock(Wish wish, Then then) {
 void Transaction::attempt() {
   release();
   id_ = host_.next_id();
+  switched_ = host_.topology().document().switched;
   renew_later();
   if (!wish_.turn) return lock_parts();
   further_ = place({*wish_.turn});
@@ -147,8 +184,9 @@ void Transaction::end_attempt(LockReply reply) {
   if (!is_busy && !has_moved) troubled_us_ = std::min(troubled_us_, now_us);
   const bool is_final =
       reply.verdict == LockVerdict::kRefused && !reply.bytes.starts_with("-TRYAGAIN");
-  const int64_t until_us = is_busy || has_moved ? began_us_ + kBusyTimeouts * timeout_us_
-                                                : troubled_us_ + timeout_us_ / 2;
+  const int64_t until_us = is_busy || has_moved
+                               ? began_us_ + kBusyTimeouts * timeout_us_
+                               : troubled_us_ + (is_atomic_ ? timeout_us_ : timeout_us_ / 2);
   if (is_final || now_us >= until_us) return std::exchange(locked_, {})(error_of(std::move(reply)));
   ++counts_.retries;
   if (is_busy) {
@@ -175,16 +213,8 @@ NodeIndex Transaction::runner_of(Token token) const {
 NodeIndex Transaction::awaited_owner(NodeIndex owner, Token token) const {
   const Topology& topology = host_.topology();
   if (topology.phase() != ChangePhase::kSwitch || owner == kNoNode || !has_written_) return kNoNode;
+  if (host_.has_leader(level_)) return kNoNode;
   const Topology before = before_switch(topology);
-  if (host_.has_leader(level_)) {
-    // The former group does not end while its leader has locks.
-    for (const auto& [node, asked] : asked_) {
-      if (asked.sure_until_us != kNever && asked.switched != topology.document().switched &&
-          have_same_owners(before, asked.key.token, token))
-        return node;
-    }
-    return kNoNode;
-  }
   const NodeIndex former = before.owner(topology.node(owner).rack_number, token);
   const auto holds_up_handoff = [&](const std::pair<Token, NodeIndex>& lock) {
     const auto [locked, node] = lock;
@@ -226,16 +256,21 @@ void Transaction::begin_round(const Parts& parts, LockOrder order, bool has_work
   const auto round = std::make_shared<Round>(Round{
       std::move(order), has_work, parts.size(), now_us + timeouts * timeout_us_, std::move(then)});
   ++counts_.round_trips;
+  is_locking_ = true;
+  interrupt_ = [weak = std::weak_ptr(round)] {
+    const std::shared_ptr<Round> open = weak.lock();
+    if (open != nullptr && open->then) std::exchange(open->then, {})({LockVerdict::kGone});
+  };
   for (Part* part : parts) ask(round, part);
 }
 
 void Transaction::ask(const std::shared_ptr<Round>& round, Part* part) {
   LockOrder lock = round->order;
   for (const Part& other : parts_) {
-    if (lock.prepares && &other != part) lock.others.push_back({other.node, other.keys.front()});
+    if (lock.prepares && !is_atomic_ && &other != part)
+      lock.others.push_back({other.node, other.keys.front()});
   }
-  const Asked anew{.key = part->keys.front(), .switched = host_.topology().document().switched};
-  const Asked& asked = asked_.try_emplace(part->node, anew).first->second;
+  const Asked& asked = asked_.try_emplace(part->node, Asked{part->keys.front()}).first->second;
   // See runner_of(). Any other request goes wherever the keys' writes run by now.
   const Token first = part->keys.front().token;
   const bool is_of_former_layout =
@@ -276,9 +311,10 @@ void Transaction::answered(const std::shared_ptr<Round>& round, Part* part, cons
     return ask(round, part);
   }
   if (reply.verdict == LockVerdict::kDone) {
-    const Asked anew{.key = part->keys.front(), .switched = host_.topology().document().switched};
-    Asked& asked = asked_.try_emplace(reply.node, anew).first->second;
-    asked.sure_until_us = asked_us + timeout_us_;
+    Asked& asked = asked_.try_emplace(reply.node, Asked{part->keys.front()}).first->second;
+    asked.sure_until_us = asked_us + lock_us_;
+    if (is_atomic_ && asked.standing.groups.empty()) asked.key = part->keys.front();
+    note_standing(reply.node, asked_us, std::move(reply.standing));
     part->reply = std::move(reply.bytes);
   }
   if (reply.verdict == LockVerdict::kDone && reply.node != part->node) {
@@ -289,11 +325,14 @@ void Transaction::answered(const std::shared_ptr<Round>& round, Part* part, cons
   }
   reply.node = part->node;
   if (reply.verdict != LockVerdict::kDone || --round->missing == 0) {
+    is_locking_ = false;
     std::exchange(round->then, {})(std::move(reply));
   }
 }
 
 void Transaction::extend(std::vector<RequestKey> keys, Then then) {
+  if (extended_.size() < kExtendedKeysMax)
+    extended_.insert(extended_.end(), keys.begin(), keys.end());
   lock_further(place(keys), lock_order(/*is_patient=*/false), std::move(then));
 }
 
@@ -313,16 +352,16 @@ void Transaction::lock_further(std::vector<Part> parts, LockOrder order, Then th
     const int64_t now_us = host_.now().mono_us;
     troubled_us_ = reply.verdict == LockVerdict::kDone ? kNever : std::min(troubled_us_, now_us);
     if (reply.verdict == LockVerdict::kDone) return then({});
+    if (is_atomic_ && !has_written_) {
+      const bool is_defeated = reply.verdict == LockVerdict::kBusy;
+      defeats_ += is_defeated ? 1 : 0;
+      has_deadlocked_ |= is_defeated && has_drafts_;
+      return then(failure(error_of(std::move(reply))));
+    }
     const bool has_moved = reply.bytes == kMovedError;
-    if (!has_written_ && (!has_turn_ || has_moved)) return then(std::string(kNeedsTurn));
+    if (!has_written_ && (!has_turn_ || has_moved)) return then(std::string(kStartAgain));
     const bool may_have_moved = reply.bytes.starts_with("-TRYAGAIN") && !order.is_whole;
-    // The group that it waits for may wait for its locks, and with it all clients of that group.
-    const auto is_of_former_group = [this](const auto& each) {
-      return host_.has_leader(level_) &&
-             each.second.switched != host_.topology().document().switched;
-    };
-    const bool may_wait = has_moved && std::ranges::none_of(asked_, is_of_former_group);
-    const int64_t patience_us = may_wait ? kBusyTimeouts * timeout_us_ : timeout_us_ / 2;
+    const int64_t patience_us = has_moved ? kBusyTimeouts * timeout_us_ : timeout_us_ / 2;
     if (!may_have_moved || now_us >= troubled_us_ + patience_us) {
       return then(failure(error_of(std::move(reply))));
     }
@@ -338,7 +377,46 @@ void Transaction::lock_further(std::vector<Part> parts, LockOrder order, Then th
 // --- Under the locks ----------------------------------------------------------------------------
 
 void Transaction::commit(Then then) {
-  DYNO_CHECK(wish_.prepares && !parts_.empty());
+  if (is_atomic_) return commit_atomically(std::move(then));
+  wish_.prepares ? commit_prepared(std::move(then)) : then({});
+}
+
+void Transaction::commit_atomically(Then then) {
+  if (has_lost_locks()) return then(failure(std::string(kLocksLost)));
+  const int64_t now_us = host_.now().mono_us;
+  std::vector<AtomicCommit::Member> members;
+  for (auto& [node, asked] : asked_) {
+    if (asked.sure_until_us == kNever) continue;
+    const auto part = std::ranges::find(parts_, node, &Part::node);
+    const bool has_commands = wish_.prepares && part != parts_.end();
+    const bool is_leased =
+        now_us < asked.leased_until_us || is_planted(PlantedFault::kTrustsOldLocks);
+    members.push_back({node, has_commands ? part->keys : std::vector{asked.key}, asked.standing,
+                       has_commands, is_leased});
+  }
+  const auto commit = std::make_shared<AtomicCommit>(host_, order(LockOrder::Verb::kPrepare),
+                                                     client_, std::move(members));
+  commit_ = commit;
+  interrupt_ = [weak = commit_] {
+    if (const std::shared_ptr<AtomicCommit> open = weak.lock()) open->interrupt();
+  };
+  commit->run([self = shared_from_this(), &ended = *commit, then](LockReply reply) {
+    for (AtomicCommit::Member& member : ended.members()) {
+      if (member.is_released) self->asked_.erase(member.node);
+      const auto part = std::ranges::find(self->parts_, member.node, &Part::node);
+      if (self->wish_.prepares && part != self->parts_.end()) part->reply = std::move(member.reply);
+    }
+    if (reply.verdict == LockVerdict::kDone) return then({});
+    if (reply.verdict != LockVerdict::kUnknown || self->has_written_) {
+      return then(self->failure(error_of(std::move(reply))));
+    }
+    ++self->counts_.unknown;
+    then(std::string(kUndecidedError));
+  });
+}
+
+void Transaction::commit_prepared(Then then) {
+  DYNO_CHECK(!parts_.empty());
   const auto replies = std::make_shared<std::vector<LockReply>>(parts_.size());
   const auto missing = std::make_shared<size_t>(parts_.size());
   ++counts_.round_trips;
@@ -387,26 +465,53 @@ void Transaction::step(Step step, std::function<void(LockReply)> then) {
   request.keys = std::move(step.keys);
   request.write = true;
   request.repeatable = false;
-  request.level = step.is_whole ? Level::kDcOne : level_;
+  // Other data centers get nothing of a draft.
+  request.level = step.is_whole ? Level::kDcOne : is_atomic_ ? Level::kDcQuorum : level_;
   request.context += step.work.context;
   request.command = std::move(step.work.commands);
   ++counts_.round_trips;
-  host_.send({std::move(request), step.writes ? client_ : 0},
-             [self = shared_from_this(), writes = step.writes,
-              then = std::move(then)](std::string answer) {
-               LockReply reply = read_verdict(std::move(answer));
-               const bool is_done = reply.verdict == LockVerdict::kDone;
-               const bool has_run = is_done && reply.bytes != kMovedError;
-               self->has_written_ |= writes && (has_run || reply.verdict == LockVerdict::kUnknown);
-               if (!is_done) reply.bytes = self->failure(error_of(reply));
-               then(std::move(reply));
-             });
+  const bool is_withheld = is_atomic_ && !step.is_whole;
+  has_drafts_ |= step.writes && is_withheld;
+  const bool lasts = step.writes && !is_withheld;
+  const auto ended = std::make_shared<std::function<void(LockReply)>>(
+      [self = shared_from_this(), lasts, node = step.node, asked_us = host_.now().mono_us,
+       then = std::move(then)](LockReply reply) {
+        const bool is_done = reply.verdict == LockVerdict::kDone;
+        const bool has_run = is_done && reply.bytes != kMovedError;
+        self->has_written_ |= lasts && (has_run || reply.verdict == LockVerdict::kUnknown);
+        if (is_done) self->note_standing(node, asked_us, std::move(reply.standing));
+        if (!is_done) reply.bytes = self->failure(error_of(reply));
+        then(std::move(reply));
+      });
+  interrupt_ = [weak = std::weak_ptr(ended)] {
+    const auto open = weak.lock();
+    if (open != nullptr && *open) std::exchange(*open, {})({LockVerdict::kUnknown});
+  };
+  host_.send({std::move(request), lasts ? client_ : 0}, [ended](std::string answer) {
+    if (*ended) std::exchange(*ended, {})(read_verdict(std::move(answer)));
+  });
+}
+
+void Transaction::note_standing(NodeIndex node, int64_t asked_us, LockStanding standing) {
+  const auto found = asked_.find(node);
+  if (!is_atomic_ || found == asked_.end()) return;
+  // Two clocks may differ by a tenth.
+  found->second.leased_until_us = asked_us + std::min(standing.lease_us, lock_us_) / 10 * 9;
+  found->second.standing = std::move(standing);
 }
 
 std::string Transaction::failure(std::string cause) {
-  if (!has_written_) return cause;
-  ++counts_.unknown;
-  return std::string(kUnknownError);
+  if (has_written_) {
+    ++counts_.unknown;
+    return std::string(kUnknownError);
+  }
+  const bool starts_again = is_atomic_ && cause.starts_with("-TRYAGAIN") &&
+                            restarts_ < kRestartsMax &&
+                            host_.now().mono_us < born_us_ + kBusyTimeouts * timeout_us_;
+  if (!starts_again) return cause;
+  ++restarts_;
+  ++counts_.restarts;
+  return std::string(kStartAgain);
 }
 
 void Transaction::release() {
@@ -416,15 +521,21 @@ void Transaction::release() {
                [](const std::string&) {});
   }
   id_ = {};
-  has_turn_ = false;
+  has_turn_ = has_drafts_ = is_locking_ = false;
+  interrupt_ = {};
+  commit_.reset();
   placed_.clear();
 }
 
 void Transaction::renew_later() {
-  host_.call_at(host_.now().mono_us + timeout_us_ / 8, [weak = weak_from_this(), id = id_] {
+  host_.call_at(host_.now().mono_us + lock_us_ / 8, [weak = weak_from_this(), id = id_] {
     const std::shared_ptr<Transaction> self = weak.lock();
     if (self == nullptr || self->id_ != id) return;
-    const int64_t until_us = self->host_.now().mono_us + self->timeout_us_;
+    if (self->is_atomic_ && self->interrupt_ && (self->is_overtaken() || self->has_lost_locks())) {
+      std::exchange(self->interrupt_, {})();
+      if (self->id_ != id) return;
+    }
+    const int64_t until_us = self->host_.now().mono_us + self->lock_us_;
     for (const auto& [node, asked] : self->asked_) {
       if (asked.sure_until_us == kNever) continue;
       self->host_.send({request_to({node, asked.key}, self->order(LockOrder::Verb::kRenew))},
@@ -443,7 +554,22 @@ void Transaction::renew_later() {
   });
 }
 
+bool Transaction::is_overtaken() const {
+  const Leaders& leaders = *host_.leaders();
+  for (const auto& [node, asked] : asked_) {
+    for (const auto& [tenure, has_draft] : asked.standing.groups) {
+      const size_t group = leaders.groups->find(tenure.group);
+      if (group != Groups::kNone && leaders.by_group[group].term > tenure.term) return true;
+      // The group that it waits for may wait for its locks.
+      if (is_locking_ && switched_ != host_.topology().document().switched) return true;
+    }
+  }
+  return false;
+}
+
 bool Transaction::has_lost_locks() const {
+  // An owner that has prepared needs no more of the coordinator, and its answers say so.
+  if (!commit_.expired()) return false;
   const int64_t now_us = host_.now().mono_us;
   return std::ranges::any_of(asked_,
                              [&](const auto& each) { return each.second.sure_until_us <= now_us; });

@@ -4,15 +4,16 @@
 // where a write of it would run (lock_table.h). Commands and their contexts are opaque.
 //
 // lock() asks all owners at once. If one is busy, it releases the others, waits for that one, and
-// then asks the others again. It keeps its age, so it is the oldest in the end. Then one of these:
+// then asks the others again. It keeps its age, so it is the oldest in the end. Then come any steps,
+// and commit(). Commands may also come with the requests for the locks: they run at once if they
+// only read, and else in commit().
 //
-//   release()            the commands only read, and ran when their locks were granted
-//   commit()             they were prepared, and run now
-//   step()... release()  each command depends on earlier replies; extend() locks further keys
+// Where groups have logs, it is *atomic*: its writes are withheld until atomic_commit.h has decided,
+// so it can start again whenever it meets a deadlock, a failure or a move.
 //
-// A transaction that has written cannot start again, so it has to wait while it holds locks. One
+// Any other cannot start again once it has written, so it has to wait while it holds locks. One
 // that may come to this first takes the *turn*, a lock that only one can have, and then counts as
-// the oldest of all.
+// the oldest of all. So does an atomic one that keeps giving way.
 #pragma once
 
 #include <cstdint>
@@ -24,6 +25,7 @@
 #include <string_view>
 #include <vector>
 
+#include "ring/transactions/atomic_commit.h"
 #include "ring/transactions/transaction_host.h"
 
 namespace dyno {
@@ -33,10 +35,12 @@ class Transaction : public std::enable_shared_from_this<Transaction> {
  public:
   // The name of the key whose token stands for the turn.
   static constexpr std::string_view kTurnKey = "dyno:turn";
-  // The error of extend() if the transaction has to start again, with the turn.
-  static constexpr std::string_view kNeedsTurn = "-TRYAGAIN the transaction needs the turn\r\n";
+  // The error of any call but lock() if the transaction has had no effect, and is to begin anew.
+  static constexpr std::string_view kStartAgain = "-TRYAGAIN the transaction starts again\r\n";
   static constexpr std::string_view kUnknownError =
       "-UNKNOWN a command on several owners was interrupted; a part may have been applied\r\n";
+  static constexpr std::string_view kUndecidedError =
+      "-UNKNOWN a command on several owners was interrupted; it is applied whole or not at all\r\n";
 
   // The keys of one owner.
   struct Part {
@@ -64,14 +68,24 @@ class Transaction : public std::enable_shared_from_this<Transaction> {
   Transaction(const Transaction&) = delete;
   Transaction& operator=(const Transaction&) = delete;
 
-  // Releases any earlier locks first. After an error nothing is locked. REQUIRES: !has_written().
+  [[nodiscard]] bool is_atomic() const { return is_atomic_; }
+  // After kStartAgain: whether the next lock() has to take the turn.
+  [[nodiscard]] bool needs_turn() const;
+  // It has had to undo writes, since it waited for another transaction.
+  [[nodiscard]] bool has_deadlocked() const { return has_deadlocked_; }
+
+  // Releases any earlier locks first, and adds the keys to which those were extended. After an error
+  // nothing is locked. REQUIRES: !has_written().
   void lock(Wish wish, Then then);
   // Those of lock(), with the replies to it or to commit().
   [[nodiscard]] const std::vector<Part>& parts() const { return parts_; }
   // kNoNode: the token is not locked.
   [[nodiscard]] NodeIndex node_of(Token token) const;
 
-  // Ends the transaction. REQUIRES: it has prepared.
+  // A key that is locked; null if there is none.
+  [[nodiscard]] const RequestKey* any_key() const;
+
+  // Ends the transaction. Calls `then` before it returns if nobody has to be asked.
   void commit(Then then);
 
   void extend(std::vector<RequestKey> keys, Then then);
@@ -86,7 +100,7 @@ class Transaction : public std::enable_shared_from_this<Transaction> {
   };
   // The verdict is kDone, or else `bytes` is the error for the whole transaction.
   void step(Step step, std::function<void(LockReply)> then);
-  // Whether a step that writes may have run.
+  // Whether a step may have written what cannot be undone.
   [[nodiscard]] bool has_written() const { return has_written_; }
   // It has had an effect by other means.
   void note_written() { has_written_ = true; }
@@ -101,8 +115,9 @@ class Transaction : public std::enable_shared_from_this<Transaction> {
   struct Asked {
     RequestKey key;
     int64_t sure_until_us =
-        kNever;             // Its locks hold at least so long; kNever: it has granted none.
-    uint32_t switched = 0;  // RingDocument::switched when it was first asked.
+        kNever;  // Its locks hold at least so long; kNever: it has granted none.
+    LockStanding standing = {};
+    int64_t leased_until_us = 0;
   };
   // Requests for locks that are on their way together.
   struct Round;
@@ -126,6 +141,12 @@ class Transaction : public std::enable_shared_from_this<Transaction> {
   void answered(const std::shared_ptr<Round>& round, Part* part, const Owner& expected,
                 int64_t asked_us, LockReply reply);
   void lock_further(std::vector<Part> parts, LockOrder order, Then then);
+  void commit_atomically(Then then);
+  void commit_prepared(Then then);
+  // What a node has answered to an order that was sent at that time.
+  void note_standing(NodeIndex node, int64_t asked_us, LockStanding standing);
+  // A later leader serves one of its groups, or the layout has switched while it waits for locks.
+  [[nodiscard]] bool is_overtaken() const;
   void end_commit(const std::vector<LockReply>& replies, const Then& then);
   void renew_later();
   [[nodiscard]] bool has_lost_locks() const;
@@ -134,7 +155,10 @@ class Transaction : public std::enable_shared_from_this<Transaction> {
   TransactionCounts& counts_;  // They outlive the host.
   const Level level_;
   const uint64_t client_;
+  const bool is_atomic_;
   const int64_t timeout_us_;
+  const int64_t lock_us_;  // How long its locks outlast it.
+  const int64_t born_us_;
   const uint64_t age_;
   Wish wish_;
   Then locked_;
@@ -143,9 +167,18 @@ class Transaction : public std::enable_shared_from_this<Transaction> {
   NodeIndex busy_node_ = kNoNode;           // The last attempt has given way there.
   std::map<NodeIndex, NodeIndex> detours_;  // Requests for these nodes have run at others.
   bool has_written_ = false;
+  int restarts_ = 0;
+  int defeats_ = 0;  // Those of them for which others had its keys.
+  bool has_deadlocked_ = false;
+  std::vector<RequestKey> extended_;
 
   // Of the present attempt.
   TransactionId id_;
+  uint32_t switched_ = 0;  // RingDocument::switched.
+  bool has_drafts_ = false;
+  std::function<void()> interrupt_;  // Ends with kGone what it waits for.
+  std::weak_ptr<AtomicCommit> commit_;
+  bool is_locking_ = false;
   bool has_turn_ = false;
   NodeIndex turn_node_ = kNoNode;
   std::vector<Part> parts_;

@@ -9,6 +9,7 @@
 #include <functional>
 #include <string>
 
+#include "ring/consensus/leaders.h"
 #include "ring/core/machine.h"
 #include "ring/transactions/lock_order.h"
 
@@ -20,6 +21,7 @@ struct TransactionCounts {
   std::atomic<uint64_t> running{0};
   std::atomic<uint64_t> round_trips{0};  // That clients have waited for.
   std::atomic<uint64_t> retries{0};      // Further attempts to get the locks.
+  std::atomic<uint64_t> restarts{0};     // Further runs, after one whose writes were undone.
   std::atomic<uint64_t> unknown{0};
   std::atomic<uint64_t> resolved{0};  // Committed here without the coordinator.
 };
@@ -38,7 +40,11 @@ class TransactionHost {
   [[nodiscard]] virtual TransactionCounts& counts() = 0;
   // See Coordinator::runner_of().
   [[nodiscard]] virtual NodeIndex runner_of(Token token, Level level) const = 0;
-  // Both as in LevelRule.
+  [[nodiscard]] virtual NodeIndex self() const = 0;
+  // Null before the first view.
+  [[nodiscard]] virtual const Leaders* leaders() const = 0;
+  // These three as in LevelRule.
+  [[nodiscard]] virtual bool awaits_other_dcs(Level level) const = 0;
   [[nodiscard]] virtual bool has_one_runner(Level level) const = 0;
   [[nodiscard]] virtual bool has_leader(Level level) const = 0;
   [[nodiscard]] virtual const Topology& topology() const = 0;

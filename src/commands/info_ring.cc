@@ -102,6 +102,7 @@ void add_transactions(NodeLocks& locks, Section* s) {
   s->add("ring_cross_owner_running", counts.running.load());
   s->add("ring_cross_owner_round_trips", counts.round_trips.load());
   s->add("ring_cross_owner_retries", counts.retries.load());
+  s->add("ring_cross_owner_restarts", counts.restarts.load());
   s->add("ring_cross_owner_unknown", counts.unknown.load());
   s->add("ring_cross_owner_resolved", counts.resolved.load());
   const LockTable::Counts table = locks.table().counts();

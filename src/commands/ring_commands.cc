@@ -160,15 +160,34 @@ void drain(Context& c) {
   c.reply.simple("drain begun; RING HINTS tells what others have not acknowledged yet");
 }
 
+// Whether the node is away with most owners of one of its ranges.
+bool leaves_minority(const Topology& topology, const View& view, NodeIndex node) {
+  return std::ranges::any_of(topology.node(node).ranges, [&](const TokenRange& range) {
+    const auto is_left_out = [&](const Topology::Rack& rack) {
+      const NodeIndex owner = topology.owner(rack.number, range.first);
+      return owner == node || view.nodes[owner].state == NodeState::kDown;
+    };
+    return 2 * std::ranges::count_if(topology.racks(), is_left_out) > std::ssize(topology.racks());
+  });
+}
+
 // Takes the node's address as RING STATUS shows it.
 void forget(Context& c) {
   RingNode* node = ring_of(c);
   if (node == nullptr) return;
+  const bool is_forced = c.args.size() == 4 && is_word(c.args[3], "FORCE");
+  if (c.args.size() > 3 && !is_forced) return c.error(errors::kSyntax);
   const std::vector<PeerAddress> addresses = node->addresses();
   for (NodeIndex index = 0; index < addresses.size(); ++index) {
     if (addresses[index].text() != c.args[2] || node->topology()->is_retired(index)) continue;
     if (node->view()->nodes[index].state != NodeState::kDown) {
       return c.error("ERR that node is there");
+    }
+    if (!is_forced && leaves_minority(*node->topology(), *node->view(), index)) {
+      return c.error(
+          "ERR most replicas of that node are away too, and may have gone on together: if they "
+          "return, writes can be lost and deleted keys can come back. Empty their disks, and "
+          "repeat this with FORCE");
     }
     node->forget(index);
     return c.reply.simple("all nodes will forget it within seconds; RING STATUS tells when");
@@ -307,8 +326,8 @@ const CommandSpec kRows[] = {
     {"RING|DRAIN", 2, kAny | kAdmin, {}, kGroup, "7.2.0", "O(1)",
      "Drains this node, so that other nodes run its requests and it can be stopped.",
      "", drain},
-    {"RING|FORGET", 3, kAny | kAdmin, {}, kGroup, "7.2.0", "O(N) with N the number of nodes",
-     "Tells the ring that a down node will not return with its data.", "host:port",
+    {"RING|FORGET", -3, kAny | kAdmin, {}, kGroup, "7.2.0", "O(N) with N the number of nodes",
+     "Tells the ring that a down node will not return with its data.", "host:port [FORCE]",
      forget},
     {"RING|CONSISTENCY", -4, kAny | kAdmin | kDangerous | kNoMulti, {}, kGroup, "7.2.0",
      "O(N) with N the number of nodes", "Sets the read or write consistency level on all nodes.",

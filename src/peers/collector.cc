@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "src/peers/collector.h"
 
+#include <utility>
+
 #include "engine/base/system_clock.h"
 
 namespace dyno {
@@ -30,6 +32,17 @@ void Collector::look(Stamp horizon, int64_t unix_ms) {
     if (replica_.history_count() != 0) replica_.end_idle_histories(slot);
   }
   if (next_ >= kSlotCount) next_ = lane_;
+}
+
+std::optional<std::string> Collector::take_refusal() {
+  const Limits& limits = replica_.executor().limits();
+  const int64_t machine_bytes = limits.machine_bytes;
+  const bool refuses = limits.maxmemory_bytes == 0 && machine_bytes != 0 &&
+                       replica_.counts().tombstone_bytes.load() > machine_bytes / 2;
+  if (std::exchange(refuses_, refuses) == refuses) return std::nullopt;
+  return refuses ? "OOM half of the memory holds deletions for replicas that are away. Bring those "
+                   "back, or give them up with RING FORGET"
+                 : "";
 }
 
 void Collector::go_on_with_unfinished(Stamp horizon, int64_t unix_ms) {

@@ -10,6 +10,8 @@
 
 #include <cstdint>
 #include <deque>
+#include <optional>
+#include <string>
 
 #include "engine/replica/replica.h"
 #include "ring/core/slot_set.h"
@@ -26,6 +28,9 @@ class Collector {
 
   // Ten times a second.
   void look(Stamp horizon, int64_t unix_ms);
+  // Without maxmemory, nothing else keeps tombstones from taking all memory. Gives the error for
+  // writes when they begin to take half of it, and an empty one when they no longer do.
+  [[nodiscard]] std::optional<std::string> take_refusal();
 
  private:
   void go_on_with_unfinished(Stamp horizon, int64_t unix_ms);
@@ -39,6 +44,7 @@ class Collector {
   bool collects_ = false;  // In this pass.
   std::deque<SlotIndex> turns_;
   SlotSet unfinished_;  // The same slots.
+  bool refuses_ = false;
 };
 
 }  // namespace dyno

@@ -38,13 +38,13 @@ size_t ForeignKeys::erase_part(SlotIndex slot, const RangeSet& foreign) {
   return count;
 }
 
-bool ForeignKeys::erase_some(int64_t unix_ms) {
+bool ForeignKeys::erase_some(int64_t unix_ms, const RangeSet& held) {
   constexpr size_t kKeysAtOnce = 256;
   // A long command may have the slot, and this thread must go on answering heartbeats.
   constexpr int64_t kSlotPatienceUs = 5000;
   Keyspace& keyspace = replica_.keyspace();
   size_t erased = 0;
-  const RangeSet all_foreign = without({&kAllTokens, 1}, replica_.ranges());
+  const RangeSet all_foreign = without({&kAllTokens, 1}, held);
   for (; next_slot_ < kSlotCount; ++next_slot_) {
     const auto slot = static_cast<SlotIndex>(next_slot_);
     const TokenRange tokens = tokens_of(slot);
@@ -53,7 +53,7 @@ bool ForeignKeys::erase_some(int64_t unix_ms) {
     if (erased >= kKeysAtOnce || is_full) return false;
     const SlotLock::Guard guard = keyspace.slot(slot).lock.guard_within(kSlotPatienceUs);
     if (!guard) return false;
-    const bool is_split = intersect(replica_.ranges(), {&tokens, 1});
+    const bool is_split = intersect(held, {&tokens, 1});
     const std::optional<size_t> count =
         is_split ? erase_part(slot, all_foreign) : erase_slot(slot, unix_ms);
     if (!count) return false;
@@ -67,9 +67,9 @@ bool ForeignKeys::erase_some(int64_t unix_ms) {
     flushes = replica_.flushes();
   }
   // Each flush spreads over all tokens again, so clipping cannot count as work that is left.
-  if (flushes.keep_only(replica_.ranges()) && !is_planted(PlantedFault::kFlushesUnclipped)) {
+  if (flushes.keep_only(held) && !is_planted(PlantedFault::kFlushesUnclipped)) {
     keyspace.lock_all();
-    (void)replica_.clip_flushes();
+    (void)replica_.clip_flushes(held);
     keyspace.unlock_all();
   }
   return erased == 0;

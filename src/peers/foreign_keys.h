@@ -18,13 +18,13 @@ class ForeignKeys {
  public:
   explicit ForeignKeys(Replica& replica) : replica_(replica) {}
 
-  // Replica::ranges() has changed, or nothing is known yet.
+  // What is held has changed, or nothing is known yet.
   void look_again() {
     next_slot_ = 0;
     drop_.reset();
   }
   // Erases some hundred keys, or one slot. True if there was nothing left to erase.
-  [[nodiscard]] bool erase_some(int64_t unix_ms);
+  [[nodiscard]] bool erase_some(int64_t unix_ms, const RangeSet& held);
 
  private:
   // The slot is locked. Both return how many keys they have erased; none if the slot is not done.

@@ -14,6 +14,7 @@
 #include "src/peers/ring_node.h"
 #include "src/peers/written_frames.h"
 #include "src/storage/storage.h"
+#include "src/storage/write_refusals.h"
 
 namespace dyno {
 namespace {
@@ -498,6 +499,10 @@ void LaneDriver::collect_some() {
   if (!view_ || (storage != nullptr && storage->log().is_failing())) return;
   node_.replica().set_lag_ms(node_.backlog().lag_ms(monotonic_us()));
   collector_.look(node_.horizon(), unix_time_ms());
+  if (number_ != 0) return;
+  if (auto refusal = collector_.take_refusal()) {
+    node_.context().refusals.set_for_tombstones(std::move(*refusal));
+  }
 }
 
 }  // namespace dyno

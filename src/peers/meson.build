@@ -24,6 +24,7 @@ dyno_server_sources += files(
   'link_encryption.cc',
   'link_proof.cc',
   'log_record_disk.cc',
+  'logged_flush.cc',
   'node_locks.cc',
   'own_keys.cc',
   'peer_link.cc',

@@ -131,9 +131,10 @@ void RemoteRuns::start(Outbox::Run& run) {
   if (!current_) current_ = std::make_unique<Job>();
   current_->run = std::move(run);
   current_->order.reset();
-  current_->is_admitted = false;
-  if (has_lock_order(current_->run.context)) [[unlikely]]
-    current_->order = take_lock_order(&current_->run.context);
+  if (has_lock_order(current_->run.context)) [[unlikely]] {
+    if (auto order = take_lock_order(&current_->run.context))
+      current_->order.emplace(std::move(*order));
+  }
   if (awaits_link(*current_)) {
     note_needs(*current_);
     return park_for_link(std::move(current_));
@@ -156,7 +157,7 @@ void RemoteRuns::retry(std::unique_ptr<Job> job) {
   }
   const bool is_late = ring_now().mono_us > job->run.begins_by_us;
   if (!is_late && awaits_link(*job)) return park_for_link(std::move(job));
-  if (job->progress.replies.empty() && !job->is_admitted &&
+  if (job->progress.replies.empty() && !(job->order && job->order->is_admitted()) &&
       has_too_many_replies(windows_.unsent(job->run.link))) {
     // Keys may have been evicted for its first command.
     lane_.publish(std::move(job->progress.frames));
@@ -269,7 +270,7 @@ void RemoteRuns::try_current(bool is_late) {
   auto facts = decode_session_facts(job.run.context);
   session.queues_for_ring = false;
   session.owns_locks = job.order.has_value();
-  if (facts && job.order) apply_order(*job.order, session, &*facts);
+  if (facts && job.order) apply_order(job.order->order(), session, &*facts);
   if (!facts) {
     session.reply.error("ERR the forwarded request cannot be read");
   } else if (facts->only_node != kNoNode && facts->only_node != node_.self()) {
@@ -282,8 +283,10 @@ void RemoteRuns::try_current(bool is_late) {
     attempt.keeps_loop = facts->scripts_reach_keys && job.run.tenures == nullptr;
     job.bars_all = facts->scripts_reach_keys;
     made.receipt.begin(job.run.tenures, job.run.ticket);
+    if (job.order) job.order->begin(&made.receipt);
     const WrittenFrames::InTenures scope(
-        &node_.logs().messages(), job.run.tenures ? &made.receipt : nullptr, job.run.keeps_frames);
+        &node_.logs().messages(), job.run.tenures ? &made.receipt : nullptr,
+        job.run.keeps_frames && made.receipt.participant() == nullptr);
     run_requests(session, *facts, job, &attempt);
   }
   made.replies = session.out.view();
@@ -334,7 +337,10 @@ bool RemoteRuns::conclude(Job& job, Attempt attempt, std::unique_ptr<Client>& se
   if (earlier.receipt.tenures() != nullptr) made.receipt.add(earlier.receipt);
   made.uses_any_key |= earlier.uses_any_key;
   if (attempt.ran == Ran::kDone) {
-    if (job.order) made.replies = conclude_order(*job.order, made.replies);
+    if (auto order = std::exchange(job.order, std::nullopt)) {
+      made.replies =
+          order->conclude(order_place(), job.run, made.replies, &made.receipt, &made.frames);
+    }
     lane_.ran(ring_now(), job.run.run,
               {std::move(made.replies), std::move(made.frames), made.is_logged ? log_->end() : 0,
                std::move(made.receipt), made.uses_any_key});
@@ -344,6 +350,7 @@ bool RemoteRuns::conclude(Job& job, Attempt attempt, std::unique_ptr<Client>& se
     // Before every command, keys may be evicted.
     lane_.publish(std::move(made.frames));
     begin_wait(job.run.run, std::move(session));
+    job.order.reset();
     return true;
   }
   if (made.frames.empty()) made.before = 0;

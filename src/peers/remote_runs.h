@@ -44,7 +44,7 @@
 #include <vector>
 
 #include "ring/lane.h"
-#include "ring/transactions/lock_order.h"
+#include "ring/transactions/order_run.h"
 #include "src/clients/client.h"
 #include "src/peers/lane_host.h"
 #include "src/peers/reply_windows.h"
@@ -121,9 +121,8 @@ class RemoteRuns {
     Outbox::Run run;
     Progress progress;
     std::optional<Away> away;
-    std::optional<LockOrder> order;
-    bool is_admitted = false;  // The lock table has carried out the order.
-    bool bars_all = false;     // While it is away, no other run begins.
+    std::optional<OrderRun> order;
+    bool bars_all = false;  // While it is away, no other run begins.
     // These are set by note_needs().
     std::vector<SlotIndex> slots;
     bool needs_memory = false;
@@ -151,8 +150,7 @@ class RemoteRuns {
   // False if current_ was answered or parked instead.
   [[nodiscard]] bool passes_locks(bool* is_late);
   static void apply_order(const LockOrder& order, Session& session, SessionFacts* facts);
-  // The answer to an order whose commands have run.
-  [[nodiscard]] std::string conclude_order(const LockOrder& order, std::string_view replies);
+  [[nodiscard]] OrderRun::Place order_place();
   // The node owns what that layout says, and has the writes of the former owners.
   [[nodiscard]] bool serves_layout(uint32_t switched) const;
   // Tells the lane the result. False: the job keeps the commands that have not run, and must wait.

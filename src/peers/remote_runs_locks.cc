@@ -12,10 +12,6 @@
 namespace dyno {
 namespace {
 
-bool commits(const LockOrder& order) {
-  return order.verb == LockOrder::Verb::kCommit || order.verb == LockOrder::Verb::kResolve;
-}
-
 // An owner that would refuse prepared commands must say so before any commits. So those that it
 // might refuse are queued in a transaction that never runs.
 std::string trial_of(const Executor& executor, std::string_view commands) {
@@ -52,39 +48,38 @@ bool RemoteRuns::passes_locks(bool* is_late) {
     for (const RequestKey& key : job.run.keys) tokens.push_back(key.token);
     return !table.holds_up(tokens, job.run.write) || wait();
   }
-  const LockOrder& order = *job.order;
-  if (job.is_admitted) {
-    *is_late &= !commits(order);
+  const LockOrder& order = job.order->order();
+  if (job.order->is_admitted()) {
+    // Other owners have committed it.
+    *is_late &= !order.runs_prepared() || order.is_atomic;
     return true;
   }
-  std::optional<LockVerdict> verdict = LockVerdict::kGone;
-  if (!*is_late || !job.run.write) {
-    verdict =
-        table.admit(ring_now().mono_us, order, job.run.keys, &job.run.context, &job.run.command);
-  }
-  if (!verdict) return wait();
-  if (verdict == LockVerdict::kDone && !job.run.context.empty()) {
-    // A step that has waited for the disk must still have its locks.
-    job.is_admitted = order.verb != LockOrder::Verb::kStep;
+  const OrderRun::Next next = job.order->admit(order_place(), *is_late, &job.run);
+  if (next == OrderRun::Next::kWait) return wait();
+  if (next == OrderRun::Next::kRun) {
     if (order.prepares) job.run.command = trial_of(node_.context().executor, job.run.command);
     return true;
   }
   job.progress = {};
-  lane_.ran(ring_now(), std::exchange(job.run, {}).run, {with_verdict(*verdict, node_.self(), {})});
+  Coordinator::Ran ran;
+  ran.receipt.begin(job.run.tenures);
+  ran.reply = job.order->conclude(order_place(), job.run, {}, &ran.receipt, &ran.frames);
+  job.order.reset();
+  lane_.ran(ring_now(), std::exchange(job.run, {}).run, std::move(ran));
   return false;
+}
+
+OrderRun::Place RemoteRuns::order_place() {
+  return {node_.locks().table(),    node_.logs(),      store_, node_.self(),
+          lane_.topology().epoch(), ring_now().mono_us};
 }
 
 void RemoteRuns::apply_order(const LockOrder& order, Session& session, SessionFacts* facts) {
   session.queues_for_ring = !order.prepares;
   // They were checked when the locks were granted.
-  if (commits(order)) facts->watched.clear();
+  if (order.runs_prepared()) facts->watched.clear();
   // Each reply of the trial counts.
   if (order.prepares) facts->is_transaction = false;
-}
-
-std::string RemoteRuns::conclude_order(const LockOrder& order, std::string_view replies) {
-  if (commits(order)) node_.locks().table().committed(ring_now().mono_us, order.id);
-  return with_verdict(LockVerdict::kDone, node_.self(), replies);
 }
 
 }  // namespace dyno

@@ -19,6 +19,7 @@ class Channels;
 class DiskTier;
 class Evictor;
 class MemoryBudget;
+class WriteRefusals;
 
 struct RingContext {
   Config& config;
@@ -31,6 +32,7 @@ struct RingContext {
   Certificates& certificates;
   Acl& acl;
   Channels& channels;
+  WriteRefusals& refusals;
   // Any thread: ends the process, for this reason.
   std::function<void(std::string_view why, int exit_code)> fail;
   // Called at the start, and by the steward's thread before any lane knows another epoch.

@@ -130,6 +130,7 @@ RingNode::RingNode(RingContext context, RingMembership membership, int lanes)
   replica_.set_ranges(topology.flushed_ranges(self()));
   replica_.set_sink(&sink_);
   context_.executor.set_key_locks(&locks_);
+  logs_.set_locks(&locks_.table());
   replica_.type_refusal = [this](Type type) {
     const SharedView now = view();
     return type_support_.of(type).refusal(*now->epoch, *now, replica_.has_had(type));

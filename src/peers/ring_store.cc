@@ -347,7 +347,7 @@ void RingStore::adapt(bool gains) {
   replica_.keyspace().lock_all();
   // A start spreads the flushes over all tokens (Replica::restore_flushes()).
   if (!without(ranges, replica_.ranges()).empty() && !is_planted(PlantedFault::kFlushesUnclipped)) {
-    (void)replica_.clip_flushes();
+    (void)replica_.clip_flushes(replica_.ranges());
   }
   replica_.set_ranges(ranges);
   replica_.keyspace().unlock_all();

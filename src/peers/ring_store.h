@@ -7,6 +7,7 @@
 
 #include <cstdint>
 #include <functional>
+#include <map>
 #include <optional>
 #include <set>
 #include <span>
@@ -68,7 +69,7 @@ class RingStore : public Store {
   [[nodiscard]] Committed apply_committed(std::string_view frames, Stamp stamp,
                                           size_t bytes_max) override;
   [[nodiscard]] std::vector<Frame> split(std::string_view frames, Stamp stamp) override;
-  [[nodiscard]] bool undo(std::string_view frames) override;
+  [[nodiscard]] bool undo(std::string_view frames, bool keeps_actor) override;
   [[nodiscard]] Version version(const RequestKey& key, bool tombstones) override;
   [[nodiscard]] bool export_key(const RequestKey& key, std::string* frames) override;
   [[nodiscard]] Exported export_rest(const RequestKey& key, Stamp since, HistoryPlace* place,
@@ -114,7 +115,9 @@ class RingStore : public Store {
   void follow(const SharedTopology& topology) override;
   void adapt(bool gains) override;
   void limit_expiry(int64_t unix_ms) override { replica_.keyspace().limit_expiry(unix_ms); }
-  [[nodiscard]] bool drop_foreign() override { return foreign_.erase_some(unix_ms_()); }
+  [[nodiscard]] bool drop_foreign() override {
+    return foreign_.erase_some(unix_ms_(), replica_.ranges());
+  }
   [[nodiscard]] bool is_crowded() const override;
   [[nodiscard]] uint64_t type_features() const override;
   [[nodiscard]] bool may_have_further_databases() const override {
@@ -174,6 +177,7 @@ class RingStore : public Store {
   void ask_for_slots(uint32_t first, Stamp limit);
   // False: the frame has to wait.
   [[nodiscard]] bool merge_committed(std::string_view frame, Stamp stamp, Committed* done);
+  [[nodiscard]] bool undo_flushes(std::string_view frames);
   [[nodiscard]] Refusal read_next(std::string_view frame, RackNumber writer);
   [[nodiscard]] Applied merge_all(std::string_view frames, RackNumber writer, int64_t unix_ms);
   [[nodiscard]] bool needs_taken_slot(std::string_view frames);
@@ -187,6 +191,7 @@ class RingStore : public Store {
   std::vector<std::string_view> keys_;  // Applied::keys.
   WaitingFrames waiting_{replica_};
   ForeignKeys foreign_{replica_};
+  std::map<Token, ForeignKeys> flushed_;  // Flushes that are being undone, by their first token.
   std::optional<int64_t> budget_us_;
   int64_t turn_ends_us_ = 0;
   uint32_t merged_ = 0;        // Frames in this turn.

@@ -65,18 +65,37 @@ std::vector<Frame> RingStore::split(std::string_view frames, Stamp stamp) {
     const std::string_view frame = rest;
     const std::string_view key = take_first_key(&rest);
     const bool may_be_flush = key.empty() && read_frame(frame, &deltas_).empty();
-    if (may_be_flush && std::ranges::any_of(deltas_, is_flush)) continue;
+    if (may_be_flush && std::ranges::any_of(deltas_, is_flush)) {
+      joined.add_everywhere(stamp, frame);
+      continue;
+    }
     const Token token = replica_.keyspace().hash(key).token;
     joined.add(topology_->owner_set(slot_of(token)), token, stamp, frame);
   }
   return joined.take();
 }
 
-bool RingStore::undo(std::string_view frames) {
+bool RingStore::undo_flushes(std::string_view frames) {
+  RangeSet kept = {kAllTokens};
+  while (!frames.empty()) {
+    if (!read_frame(take_frame(&frames), &deltas_).empty()) continue;
+    for (const Delta& delta : deltas_) {
+      if (is_flush(delta)) kept = without(kept, flush_of(delta).ranges);
+    }
+  }
+  if (kept == RangeSet{kAllTokens}) return true;
+  // Several groups may be at it.
+  const auto first = without({&kAllTokens, 1}, kept).front().first;
+  if (!flushed_.try_emplace(first, replica_).first->second.erase_some(unix_ms_(), kept))
+    return false;
+  flushed_.erase(first);
+  return true;
+}
+
+bool RingStore::undo(std::string_view frames, bool keeps_actor) {
   Keyspace& keyspace = replica_.keyspace();
-  if (needs_taken_slot(frames)) return false;
-  // Its totals would go on from ones that nobody else has.
-  replica_.become_new_actor();
+  if (!undo_flushes(frames) || needs_taken_slot(frames)) return false;
+  if (!keeps_actor) replica_.become_new_actor();
   while (!frames.empty()) {
     if (!read_frame(take_frame(&frames), &deltas_).empty()) continue;
     for (const Delta& delta : deltas_) {

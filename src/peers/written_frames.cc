@@ -3,6 +3,7 @@
 
 #include "ring/consensus/entry_writer.h"
 #include "ring/replication/joined_frames.h"
+#include "src/peers/logged_flush.h"
 
 namespace dyno {
 namespace {
@@ -39,8 +40,12 @@ void WrittenFrames::emit(Token token, Stamp stamp, std::string_view frame) {
 }
 
 void WrittenFrames::emit_everywhere(Stamp stamp, std::string_view frame) {
-  written().entries.add_flush(stamp, frame);
-  written().frames.add_everywhere(stamp, frame);
+  Written& mine = written();
+  if (!log_flush(mine.entries, stamp, frame)) {
+    mine.frames.add_everywhere(stamp, frame);
+  } else if (mine.keeps_logged) {
+    mine.logged.add_everywhere(stamp, frame);
+  }
 }
 
 void WrittenFrames::commit(const std::function<void()>& store) {

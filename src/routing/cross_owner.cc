@@ -48,10 +48,12 @@ struct CrossOwner::Job {
   Session watcher;  // Has the keys that the client has watched on this node.
   std::shared_ptr<const Permissions> permissions;
   std::shared_ptr<Transaction> transaction;
+  bool takes_turn = false;
   std::optional<PreparedCommands> prepared;  // Unless it runs by steps.
   // Of a run by steps.
   std::unique_ptr<Client> session;
   std::string reply;
+  std::string failure;
   std::string key_across;
 };
 
@@ -79,7 +81,10 @@ bool CrossOwner::spans_owners(std::span<const Token> tokens, Route route) const 
   const auto runner = [&](Token token) { return host_.runner_of(token, route.level); };
   const bool has_one =
       std::ranges::adjacent_find(tokens, std::not_equal_to(), runner) == tokens.end();
-  if (has_one && route.level != Level::kDcOne && runner(tokens.front()) != kNoNode) return false;
+  // One leader may have several logs.
+  const bool suffices =
+      route.level != Level::kDcOne && !(route.write && host_.has_leader(route.level));
+  if (has_one && suffices && runner(tokens.front()) != kNoNode) return false;
   return planner_.plan_of(tokens, route.write, false, route.level).kind == Plan::Kind::kRefuse;
 }
 
@@ -113,11 +118,24 @@ bool CrossOwner::needs_steps(const QueuedCommand& command) const {
   return script != nullptr && script->keys_used.load() != ScriptKeys::kDeclared;
 }
 
-bool CrossOwner::needs_turn(const QueuedCommand& command) const {
+bool CrossOwner::needs_turn(const QueuedCommand& command, bool is_atomic) const {
   const CommandSpec& spec = *command.spec;
   if ((spec.flags & kRunsScript) == 0) return specials_.is_wide(spec, command.args);
   const auto script = script_of(spec, command.args, executor_.commands());
-  return script != nullptr && !keeps_to_keys(*script, /*is_tagged=*/true);
+  if (script == nullptr) return false;
+  const ScriptKeys use = script->keys_used.load();
+  if (!is_atomic) return use != ScriptKeys::kDeclared;
+  return use == ScriptKeys::kWide || host_.now().mono_us < script->takes_turn_until_us.load();
+}
+
+void CrossOwner::note_deadlock(const Job& job) const {
+  // Undoing costs as much as the values are large.
+  constexpr int64_t kTurnsUs = 10'000 * kMicrosPerMs;
+  for (const QueuedCommand& command : job.commands) {
+    if ((command.spec->flags & kRunsScript) == 0) continue;
+    const auto script = script_of(*command.spec, command.args, executor_.commands());
+    if (script != nullptr) script->takes_turn_until_us.store(host_.now().mono_us + kTurnsUs);
+  }
 }
 
 // --- Jobs ---------------------------------------------------------------------------------------
@@ -169,15 +187,18 @@ void CrossOwner::begin(Job& job) {
     const auto runner = [&](Token token) { return host_.runner_of(token, job.request.level); };
     if (!job.prepared->fit(runner)) job.prepared.reset();
   }
-  lock(job, !job.request.only_reads && !job.prepared &&
-                std::ranges::any_of(job.commands,
-                                    [this](const auto& each) { return needs_turn(each); }));
+  const auto needs_it = [&](const QueuedCommand& each) {
+    return needs_turn(each, job.transaction->is_atomic());
+  };
+  job.takes_turn =
+      !job.request.only_reads && !job.prepared && std::ranges::any_of(job.commands, needs_it);
+  lock(job);
 }
 
-void CrossOwner::lock(Job& job, bool takes_turn) {
+void CrossOwner::lock(Job& job) {
   Transaction::Wish wish{.keys = job.request.keys, .writes = !job.request.only_reads};
   wish.prepares = wish.writes && job.prepared;
-  if (takes_turn) {
+  if (job.takes_turn) {
     wish.turn = {0, std::string(Transaction::kTurnKey), planner_.token_of(Transaction::kTurnKey)};
   }
   wish.work = [this, &job](const Transaction::Part& part) { return work_of(job, part.node); };
@@ -185,11 +206,11 @@ void CrossOwner::lock(Job& job, bool takes_turn) {
     const auto owner = [&](Token token) { return job.transaction->node_of(token); };
     if (error.empty() && job.prepared && !job.prepared->fit(owner)) {
       job.prepared.reset();
-      return lock(job, /*takes_turn=*/false);
+      return lock(job);
     }
     if (error.empty()) error = obstacle(job);
     if (!error.empty()) return finish(job, std::move(error));
-    job.prepared ? run_prepared(job) : run_steps(job);
+    job.prepared ? commit(job) : run_steps(job);
   });
 }
 
@@ -224,15 +245,23 @@ std::string CrossOwner::obstacle(const Job& job) const {
   return job.request.facts.protocol == 3 ? "_\r\n" : "*-1\r\n";
 }
 
-void CrossOwner::run_prepared(Job& job) {
-  const auto answer = [this, &job](std::string error) {
+void CrossOwner::commit(Job& job) {
+  job.transaction->commit([this, &job](std::string error) {
+    if (!error.empty()) return fail(job, std::move(error));
+    if (!job.prepared) return finish(job, std::move(job.reply));
     for (const Transaction::Part& part : job.transaction->parts()) {
       // The owner has refused at last what it had accepted.
-      if (error.empty() && is_error_reply(part.reply)) error = job.transaction->failure(part.reply);
+      if (is_error_reply(part.reply)) return fail(job, job.transaction->failure(part.reply));
     }
-    finish(job, error.empty() ? job.reply_of(job.prepared->replies(*job.transaction)) : error);
-  };
-  job.request.only_reads ? answer({}) : job.transaction->commit(answer);
+    finish(job, job.reply_of(job.prepared->replies(*job.transaction)));
+  });
+}
+
+void CrossOwner::fail(Job& job, std::string error) {
+  if (error != Transaction::kStartAgain) return finish(job, std::move(error));
+  if (job.transaction->has_deadlocked()) note_deadlock(job);
+  job.takes_turn |= !job.prepared && job.transaction->needs_turn();
+  lock(job);
 }
 
 void CrossOwner::run_steps(Job& job) {
@@ -245,9 +274,9 @@ void CrossOwner::run_steps(Job& job) {
   session.permissions = job.permissions;
   workers_.run([this, &job](StepWorkers::Worker& worker) { run_program(job, worker); },
                [this, &job] {
-                 if (job.reply == Transaction::kNeedsTurn) return lock(job, /*takes_turn=*/true);
+                 if (!job.failure.empty()) return fail(job, std::move(job.failure));
                  if (!job.key_across.empty()) locks_.note_script_across(job.key_across);
-                 finish(job, std::move(job.reply));
+                 commit(job);
                });
 }
 
@@ -264,7 +293,8 @@ void CrossOwner::run_program(Job& job, StepWorkers::Worker& worker) const {
                                       : resp_error(refusal));
     if (!steps.failure().empty()) break;
   }
-  job.reply = steps.failure().empty() ? job.reply_of(std::move(replies)) : steps.failure();
+  job.failure = steps.failure();
+  if (job.failure.empty()) job.reply = job.reply_of(std::move(replies));
   job.key_across = program.key_across();
 }
 

@@ -3,8 +3,7 @@
 // Commands, scripts and transactions whose keys no single node runs. They lock their keys at the
 // owners (ring/transactions/transaction.h), and then run in one of two ways:
 //
-//   prepared   each owner gets its share with the request for the locks (prepared_commands.h). That
-//              takes two round trips, or one if nothing is written.
+//   prepared   each owner gets its share with the request for the locks (prepared_commands.h).
 //   by steps   a worker thread runs them here, one call after another (step_program.h).
 #pragma once
 
@@ -60,16 +59,19 @@ class CrossOwner {
 
   [[nodiscard]] bool is_tagged(const CommandSpec& spec, Args args) const;
   [[nodiscard]] bool needs_steps(const QueuedCommand& command) const;
-  [[nodiscard]] bool needs_turn(const QueuedCommand& command) const;
+  [[nodiscard]] bool needs_turn(const QueuedCommand& command, bool is_atomic) const;
+  void note_deadlock(const Job& job) const;
   Job& add_job(const Client& client, RoutedRequest request, Then then);
   void begin(Job& job);
-  void lock(Job& job, bool takes_turn);
+  void lock(Job& job);
   [[nodiscard]] Transaction::Work work_of(const Job& job, NodeIndex node) const;
   // The reply if the owners' answers to the locks end the job; else empty.
   [[nodiscard]] std::string obstacle(const Job& job) const;
-  void run_prepared(Job& job);
   void run_steps(Job& job);
   void run_program(Job& job, StepWorkers::Worker& worker) const;  // On the worker's thread.
+  void commit(Job& job);
+  // It starts again, if the error says so.
+  void fail(Job& job, std::string error);
   void finish(Job& job, std::string reply);
 
   const RingState& ring_;

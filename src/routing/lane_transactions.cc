@@ -4,6 +4,7 @@
 #include <algorithm>
 
 #include "engine/base/system_clock.h"
+#include "src/peers/written_frames.h"
 
 namespace dyno {
 
@@ -19,7 +20,13 @@ int64_t LaneTransactions::next_look_us() const {
 void LaneTransactions::look(int64_t now_us) {
   alarms_.call_due(now_us);
   if (locks_.table().next_timeout() <= now_us) resolver_.handle_timeout();
-  if (executor_.has_deferred_waiters()) executor_.serve_deferred_waiters(unix_time_ms());
+  if (!executor_.has_deferred_waiters()) return;
+  // The pops of a leader belong into its logs. Their replies wait for the marks.
+  Receipt receipt;
+  if (leaders() != nullptr) receipt.begin(leaders()->ending);
+  const bool leads = receipt.tenures() != nullptr && !receipt.tenures()->all.empty();
+  const WrittenFrames::InTenures scope(&lane_.logs().messages(), leads ? &receipt : nullptr);
+  executor_.serve_deferred_waiters(unix_time_ms());
 }
 
 }  // namespace dyno

@@ -36,6 +36,13 @@ class LaneTransactions final : public TransactionHost {
   [[nodiscard]] NodeIndex runner_of(Token token, Level level) const override {
     return lane_.coordinator().runner_of(token, level);
   }
+  [[nodiscard]] NodeIndex self() const override { return lane_.replicas().self(); }
+  [[nodiscard]] const Leaders* leaders() const override {
+    return lane_.replicas().view().leaders.get();
+  }
+  [[nodiscard]] bool awaits_other_dcs(Level level) const override {
+    return lane_.replicas().rule(level).awaits_other_dcs;
+  }
   [[nodiscard]] bool has_one_runner(Level level) const override {
     return lane_.replicas().rule(level).has_one_runner();
   }

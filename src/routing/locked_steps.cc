@@ -77,6 +77,13 @@ std::string LockedSteps::run(const StepWords& words) {
     return std::move(run_all({words}).front());
   }
   Transaction::Step step{.keys = keys_of(spec, words), .writes = (spec.flags & kWrite) != 0};
+  // A message is withheld with the writes, at any owner.
+  if (step.keys.empty() && may_replicate(spec) && transaction_.is_atomic()) {
+    const RequestKey* locked = transaction_.any_key();
+    const Token token = context_.executor.keyspace().hash(words[1]).token;
+    step.keys = {locked != nullptr ? *locked : RequestKey{0, std::string(words[1]), token}};
+    step.writes = true;
+  }
   if (step.keys.empty()) return run_keyless(spec, words);
   const std::vector<NodeIndex> owners = lock(step.keys);
   if (owners.empty()) return failure_;
@@ -129,7 +136,7 @@ std::string LockedSteps::run_keyless(const CommandSpec& spec, const StepWords& w
     request.facts.is_transaction = true;
     request.blocks_us = 0;
     request.kind = RoutedRequest::Kind::kInquiry;
-    if ((spec.flags & kPubSub) != 0) transaction_.note_written();
+    if (may_replicate(spec)) transaction_.note_written();
     context_.in_flight.ask(0, std::move(request), [this, &bytes, done](std::string reply) {
       std::vector<std::string> given = replies_of_exec(reply);
       const bool has_run = !given.empty() || reply.starts_with("-EXECABORT");
@@ -187,8 +194,9 @@ std::string LockedSteps::run_at(const Owner& owner, const StepWords& words, bool
   append_request(&step.work.commands, words);
   std::string reply = take_step(std::move(step));
   if (reply != kMovedError) return reply;
-  return failure_ = transaction_.has_written() ? transaction_.failure(std::move(reply))
-                                               : std::string(Transaction::kNeedsTurn);
+  const bool is_bound = transaction_.has_written() || transaction_.is_atomic();
+  return failure_ = is_bound ? transaction_.failure(std::move(reply))
+                             : std::string(Transaction::kStartAgain);
 }
 
 void LockedSteps::keep_keys_of(NodeIndex node, std::vector<std::string_view>* names) {

@@ -65,10 +65,10 @@ void Server::make_ring() {
     follow_ring(topology, self);
   };
   certificates_.name_own(membership_.topology.member(membership_.self).founded_with);
-  ring_node_ =
-      std::make_unique<RingNode>(RingContext{config_, log_, executor_, keyspace_, evictor_, memory_,
-                                             disks_, certificates_, acl_, channels_, end, follow},
-                                 std::move(membership_), static_cast<int>(threads_.all().size()));
+  ring_node_ = std::make_unique<RingNode>(
+      RingContext{config_, log_, executor_, keyspace_, evictor_, memory_, disks_, certificates_,
+                  acl_, channels_, refusals_, end, follow},
+      std::move(membership_), static_cast<int>(threads_.all().size()));
   for (const auto& thread : threads_.all()) thread->join_ring(*ring_node_);
   ring_.set(ring_node_.get());
   housekeeping_.join_ring(*ring_);

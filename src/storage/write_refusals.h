@@ -32,10 +32,18 @@ class WriteRefusals {
     for_role_ = std::move(error);
     apply();
   }
+  void set_for_tombstones(std::string error) {
+    const std::lock_guard lock(mutex_);
+    for_tombstones_ = std::move(error);
+    apply();
+  }
 
  private:
   void apply() {
     const std::string& other = for_role_.empty() ? for_rdb_ : for_role_;
+    if (other.empty() && for_disk_.empty()) {
+      return executor_.set_write_refusal(for_tombstones_, /*spares_removals=*/true);
+    }
     executor_.set_write_refusal(other.empty() ? for_disk_ : other,
                                 spares_removals_ && other.empty());
   }
@@ -45,6 +53,7 @@ class WriteRefusals {
   std::string for_disk_;  // Guarded by mutex_, as is what follows.
   std::string for_rdb_;
   std::string for_role_;
+  std::string for_tombstones_;
   bool spares_removals_ = false;
 };
 

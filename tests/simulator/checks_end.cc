@@ -111,6 +111,8 @@ bool World::is_settled(std::string* why) const {
     }
   }
   *why = has_rotten() ? "a damaged value has not been replaced" : difference();
+  if (why->empty() && lock_hosts_) *why = lock_hosts_->unrest();
+  if (why->empty() && appends_) *why = appends_->difference();
   return why->empty();
 }
 

@@ -59,6 +59,18 @@ void set_leaders(Conditions& c, Random& random) {
   c.pops_wait = random.percent(30);
 }
 
+void set_atomic(Conditions& c, Random& random) {
+  set_leaders(c, random);
+  c.racks = {random.percent(90) ? 3 : 5};
+  if (random.percent(20)) c.racks.push_back(1);
+  c.op_every_us = 100 * kMs;
+  c.lanes = static_cast<int>(random.between(1, 2));
+  c.wan_rate = 0;
+  c.has_streams = c.pops_wait = false;
+  c.reset_per_million = random.percent(30) ? random.between(10, 300) : 0;
+  if (random.percent(40)) c.log_bytes_max = static_cast<size_t>(random.between(500, 5000));
+}
+
 void set_uneven(Conditions& c, Random& random) {
   c.hurry = 10;
   c.op_every_us = 10 * kMs;
@@ -318,6 +330,7 @@ constexpr SceneSetting kSettings[] = {
     {Scene::kCalmChanges, "calm-changes", set_calm_changes, 3, 0xca13},
     {Scene::kLaggards, "laggards", set_laggards, 3, 0x1a66},
     {Scene::kLeaders, "leaders", set_leaders, 20, 0x1ead},
+    {Scene::kAtomic, "atomic", set_atomic, 15, 0xa703},
 };
 
 }  // namespace

@@ -111,6 +111,7 @@ enum class Scene : uint8_t {
   kCalmChanges,
   kLaggards,
   kLeaders,
+  kAtomic,
 };
 
 struct SceneSetting {

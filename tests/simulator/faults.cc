@@ -312,7 +312,7 @@ void World::make_outage() {
 void World::end_drained(NodeIndex node) {
   Process& process = processes_[node];
   if (calm_ || process.steward->own_state() != NodeState::kLeaving || !blocked_.empty()) return;
-  if (transfers_ && transfers_->is_busy(node)) return;
+  if (lock_hosts_ && lock_hosts_->is_busy(node)) return;
   if (process.steward->view()->leaders->has_heirs || !are_logs_sound()) return;
   for (NodeIndex peer : process.topology->node(node).sharers) {
     if (process.lanes.back()->topology().epoch() != topology_.epoch()) return;

@@ -90,7 +90,8 @@ void World::note_committed(std::string_view frames) {
     if (found == uncommitted_.end()) continue;
     WrittenFrame frame = std::move(uncommitted_.extract(found).mapped().frame);
     const auto earlier = ledger_.by_op.find(frame.op);
-    if (earlier != ledger_.by_op.end() &&
+    // Too many faults may have hidden its first entry from the next leader.
+    if (earlier != ledger_.by_op.end() && ledger_.ops.at(frame.op).began_us > void_before_us_ &&
         ledger_.frames[earlier->second.front()].run != frame.run) {
       fail("request " + std::to_string(frame.op) + " was committed twice");
     }

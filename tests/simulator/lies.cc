@@ -46,8 +46,8 @@ void write_lie(PeerMessage message, Random& random, std::string* out) {
       message.id = distorted(message.id, sizeof message.id, random);
       break;
     case 1:
-      message.kind =
-          static_cast<MessageKind>(random.between(1, static_cast<int>(MessageKind::kLeads)));
+      message.kind = static_cast<MessageKind>(
+          random.between(1, static_cast<int>(MessageKind::kTransactionAnswer)));
       break;
     case 2:
       body.resize(static_cast<size_t>(random.between(0, std::ssize(body))));

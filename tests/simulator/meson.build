@@ -1,6 +1,7 @@
 # The simulator: see world.h. A minute of it runs with every test; run it longer by hand:
 #   build/tests/simulator/simulator --seeds 1..10000
 simulator_sources = files(
+  'appends.cc',
   'checks.cc',
   'checks_end.cc',
   'conditions.cc',
@@ -13,6 +14,7 @@ simulator_sources = files(
   'leaders.cc',
   'ledger.cc',
   'lies.cc',
+  'lock_hosts.cc',
   'main.cc',
   'network.cc',
   'node_engine.cc',
@@ -23,6 +25,7 @@ simulator_sources = files(
   'processes.cc',
   'rot.cc',
   'scenes.cc',
+  'serializability.cc',
   'transfers.cc',
   'waits.cc',
   'workload.cc',

@@ -7,6 +7,7 @@
 #include "protocol/check.h"
 #include "protocol/resp_request.h"
 #include "ring/core/planted_fault.h"
+#include "src/peers/logged_flush.h"
 
 namespace dyno::simulator {
 namespace {
@@ -159,8 +160,7 @@ void NodeEngine::emit(Token token, Stamp stamp, std::string_view frame) {
 }
 
 void NodeEngine::emit_everywhere(Stamp stamp, std::string_view frame) {
-  entries_.add_flush(stamp, frame);
-  frames_.add_everywhere(stamp, frame);
+  (log_flush(entries_, stamp, frame) ? logged_ : frames_).add_everywhere(stamp, frame);
 }
 
 std::vector<Frame> NodeEngine::take_written() {

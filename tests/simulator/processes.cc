@@ -153,7 +153,11 @@ void World::make_machines(NodeIndex node) {
   options.coordinator.age = age;
   options.coordinator.may_leave_dc = conditions_.fails_over;
   options.coordinator.hash = NodeEngine::kHashSeed;
-  if (transfers_) options.coordinator.locks = transfers_->start(node);
+  if (lock_hosts_) {
+    LockTable* locks = lock_hosts_->start(node);
+    options.coordinator.locks = locks;
+    process.logs->set_locks(locks);
+  }
   if (conditions_.queues_writes) {
     options.coordinator.writes = {.large_bytes = 1, .bytes_min = 30, .bytes_max = 120};
   }
@@ -207,6 +211,7 @@ void World::crash(NodeIndex node) {
   process.last_served = 0;
   process.lanes.clear();
   process.steward.reset();
+  if (lock_hosts_) lock_hosts_->stop(node);
   process.stores.clear();
   graveyard_.push_back(std::move(process.engine));
   for (uint64_t id : cut) break_link(id);
@@ -329,7 +334,7 @@ void World::settle(NodeIndex node, uint16_t lane) {
     }
     for (const Note& note : box.notes) route(node, note);
     for (const Outbox::Answer& answer : box.answers) {
-      if (transfers_ && transfers_->take_answer(answer)) continue;
+      if (lock_hosts_ && lock_hosts_->take_answer(answer)) continue;
       answered(answer.request, answer.outcome, answer.bytes);
     }
     for (uint64_t run : box.withdrawn) withdraw_run(node, lane, run);
@@ -413,7 +418,7 @@ void World::run_command(NodeIndex node, uint16_t lane, const Outbox::Run& run, u
   std::vector<Frame> frames;
   Process& process = processes_[node];
   if (has_lies && is_made_up(run)) return process.lanes[lane]->ran(now_of(node), run.run, {});
-  if (transfers_ && transfers_->take_run(node, lane, run)) return;
+  if (lock_hosts_ && lock_hosts_->take_run(node, lane, run)) return;
   const uint64_t id = std::stoull(run.context);
   if (ledger_.ops.at(id).blocks()) prepare_wait(node, id, run.tenures != nullptr);
   Receipt receipt;

@@ -21,7 +21,7 @@ void World::play_scene() {
   if (scene_ == Scene::kPartings) return play_parting(first);
   if (scene_ == Scene::kOrphans) return play_orphans();
   if (scene_ == Scene::kHandovers || scene_ == Scene::kLockedHandovers) return hand_over(first);
-  if (Transfers::are_in(scene_)) return;
+  if (Transfers::are_in(scene_) || scene_ == Scene::kAtomic) return;
   if (scene_ == Scene::kOldDisk) return start_on_old_disk(first);
   if (scene_ == Scene::kBlackout) return black_out(first);
   if (scene_ == Scene::kLateRelays) return is_whole() ? restart_twice(first) : void();

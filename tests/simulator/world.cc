@@ -32,11 +32,24 @@ World::World(uint64_t seed, bool verbose, std::span<const Simplify> simplify)
   draw_conditions();
   build_topology();
   draw_keys();
-  if (Transfers::are_in(scene_) && !has_lies) transfers_ = std::make_unique<Transfers>(*this, seed);
+  const bool has_appends = scene_ == Scene::kAtomic || (has_operators() && seed % 3 == 1);
+  if ((Transfers::are_in(scene_) || has_appends) && !has_lies) {
+    const int64_t timeout_ms = has_appends ? 2000 : scene_ == Scene::kLockedHandovers ? 4000 : 800;
+    lock_hosts_ = std::make_unique<LockHosts>(*this, timeout_ms * kMs);
+    if (has_appends) appends_ = std::make_unique<Appends>(*this, *lock_hosts_, seed);
+    if (!has_appends) transfers_ = std::make_unique<Transfers>(*this, *lock_hosts_, seed);
+  }
   for (const Simplify each : simplify) each(conditions_);
 }
 
-World::~World() = default;
+// Transactions refer to their hosts, and locks to logs.
+World::~World() {
+  events_.clear();
+  for (Process& process : processes_) process.backlog.clear();
+  transfers_.reset();
+  appends_.reset();
+  lock_hosts_.reset();
+}
 
 void World::draw_scene(Random& absences) {
   if (random_.percent(10)) {
@@ -169,6 +182,7 @@ void World::build_topology() {
       if (scene_ == Scene::kUnevenRacks) nodes = random_.between(rack == 0 ? 1 : 2, 3);
       if (scene_ == Scene::kHandovers && seed_ % 2 == 0) nodes = random_.between(1, 2);
       if (Transfers::are_in(scene_)) nodes = seed_ % 5 == 0 ? random_.between(1, 2) : 2;
+      if (scene_ == Scene::kAtomic) nodes = dc == 0 && rack == 0 ? 2 : random_.between(1, 2);
       if (has_operators()) nodes = random_.percent(60) ? 1 : 2;
       if (may_be_uneven && dcs == 1) nodes = random_.between(1, 2);
       for (int64_t node = 0; node < nodes; ++node) {
@@ -320,6 +334,7 @@ bool World::run() {
   });
   look();
   if (transfers_) transfers_->begin();
+  if (appends_) appends_->next();
   // Leaves time for all to start; bursts begin at whole multiples of their period.
   at(6 * kSecond, [this] { play_scene(); });
   for (int i = 0; i < 2 && has_operators(); ++i) {
@@ -337,7 +352,6 @@ bool World::run() {
     run_until(now_us_ + 10 * kSecond);
     return true;
   }
-  if (transfers_ && failures_.empty()) transfers_->check_end();
   // Everything must come to rest, and stay so.
   std::string why = "nothing was looked at";
   // A very slow line between data centers takes long to drain.
@@ -351,6 +365,8 @@ bool World::run() {
     fail("not at rest " + std::to_string(rest_s) + " s after the faults: " + why);
   }
   if (failures_.empty()) check_end();
+  if (failures_.empty() && transfers_) transfers_->check_end();
+  if (failures_.empty() && appends_) appends_->check_end();
   for (const Process& process : processes_) collect_probes(process);
   return failures_.empty();
 }

@@ -22,7 +22,7 @@
 //   partings.cc  a data center that is given up
 //   orphans.cc   stale nodes that are left alone
 //   handovers.cc primaries that change in order
-//   transfers.cc transactions over several owners, with checks of their own
+//   appends.cc, transfers.cc    transactions over several owners, with checks of their own
 //   operators.cc nodes, racks and data centers that join and leave
 //   lies.cc      hostile messages
 //   checks.cc, checks_end.cc    what must hold, always and at the end
@@ -41,6 +41,7 @@
 #include "ring/core/topology.h"
 #include "ring/lane.h"
 #include "ring/steward.h"
+#include "tests/simulator/appends.h"
 #include "tests/simulator/conditions.h"
 #include "tests/simulator/disk.h"
 #include "tests/simulator/ledger.h"
@@ -87,6 +88,8 @@ class World {
   [[nodiscard]] std::string history() const;
 
  private:
+  friend class Appends;
+  friend class LockHosts;
   friend class Transfers;
 
   struct Event {
@@ -506,7 +509,10 @@ class World {
   Random turn_random_;
   Random move_random_;
   Random flush_random_;
-  std::unique_ptr<Transfers> transfers_;  // Null unless the scene has them.
+  // Null unless the scene has transactions.
+  std::unique_ptr<LockHosts> lock_hosts_;
+  std::unique_ptr<Transfers> transfers_;
+  std::unique_ptr<Appends> appends_;
   Random operator_random_{seed_ ^ 0x09e4};
   Conditions conditions_;
   Scene scene_ = Scene::kNone;

@@ -78,7 +78,7 @@ class RegisterStore : public Store {
     }
     return each;
   }
-  bool undo(std::string_view frames) override {
+  bool undo(std::string_view frames, bool /*keeps_actor*/) override {
     for (const Frame& frame : split(frames, 0))
       registers.erase(frame.bytes.substr(0, frame.bytes.find('=')));
     return true;

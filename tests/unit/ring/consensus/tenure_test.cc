@@ -145,15 +145,17 @@ TEST_CASE_FIXTURE(Leading, "commands of which a part may last have an unknown ou
   CHECK(made.fate() == kUnknown);
 }
 
-TEST_CASE_FIXTURE(Leading, "a flush goes into all logs, marks all slots, and cannot be undone") {
+TEST_CASE_FIXTURE(Leading, "a flush marks all slots of its logs, and is void if they lose it") {
   Receipt made = receipt();
   writer.use(&made);
-  writer.add_flush(100, "flush");
+  writer.add_flush(*tenure, 100, "flush");
+  writer.add_flush(*other, 100, "flush");
   writer.commit([] {});
   CHECK((tenure->mark_of(kNeighbour) == 10 && other->mark_of(kOther) == 1));
   tenure->lose_from(10, /*is_doubtful=*/false);
-  other->lose_from(1, /*is_doubtful=*/false);
   CHECK(made.fate() == kUnknown);
+  other->lose_from(1, /*is_doubtful=*/false);
+  CHECK(made.fate() == kVoid);
 }
 
 TEST_CASE_FIXTURE(Leading, "a pop that was served waits for the last write of its slot") {

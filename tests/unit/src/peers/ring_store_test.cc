@@ -608,7 +608,7 @@ TEST_CASE("keys that are undone leave no trace, and become what another member h
     const Version committed = f.version("k");
     const std::string dump = f.node("DUMP k");
     (void)f.node(then);
-    CHECK(f.store().undo(entry_of(f.node)));
+    CHECK(f.store().undo(entry_of(f.node), /*keeps_actor=*/false));
     CHECK(is_nothing(f.version("k")));
     CHECK(f.node("EXISTS k other") == ":1\r\n");
     f.node.pull(follower);

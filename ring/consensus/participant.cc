@@ -1,0 +1,93 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "ring/consensus/participant.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "protocol/check.h"
+#include "protocol/contains.h"
+#include "ring/core/machine.h"
+#include "ring/core/planted_fault.h"
+
+namespace dyno {
+
+Participant::~Participant() {
+  for (const Joined& each : joined_) {
+    if (each.draft != nullptr) each.draft->abort(Draft::State::kOpen);
+  }
+}
+
+std::vector<Participant::Joined> Participant::joined() const {
+  const std::lock_guard lock(mutex_);
+  return joined_;
+}
+
+bool Participant::join(const Tenures& tenures, std::span<const RequestKey> keys) {
+  const std::lock_guard lock(mutex_);
+  for (const RequestKey& key : keys) {
+    const auto covers = [&](const SharedTenure& each) { return each->group().covers(key.token); };
+    const auto tenure = std::ranges::find_if(tenures.all, covers);
+    if (tenure == tenures.all.end()) return false;
+    const auto known = std::ranges::find_if(joined_, covers, &Joined::tenure);
+    if (known == joined_.end()) {
+      joined_.push_back({*tenure});
+    } else if (known->tenure != *tenure) {
+      return false;
+    }
+  }
+  return true;
+}
+
+bool Participant::is_intact(const Tenures* tenures) const {
+  const std::lock_guard lock(mutex_);
+  return std::ranges::all_of(joined_, [tenures](const Joined& each) {
+    return each.tenure->is_leading() && (tenures == nullptr || contains(tenures->all, each.tenure));
+  });
+}
+
+LockStanding Participant::standing(int64_t now_us, uint32_t epoch) const {
+  LockStanding standing{.lease_us = INT32_MAX};
+  const std::lock_guard lock(mutex_);
+  for (const auto& [tenure, draft] : joined_) {
+    standing.lease_us = std::min(standing.lease_us, std::max(tenure->lease_us(), now_us) - now_us);
+    standing.groups.push_back({{tenure->group().id, tenure->term(), epoch}, draft != nullptr});
+  }
+  return standing;
+}
+
+SharedDraft Participant::draft_in(const Tenure& tenure) {
+  const std::lock_guard lock(mutex_);
+  const auto is_it = [&](const Joined& each) { return each.tenure.get() == &tenure; };
+  const auto found = std::ranges::find_if(joined_, is_it);
+  DYNO_CHECK(found != joined_.end());
+  if (found->draft == nullptr) found->draft = Draft::open(id_, found->tenure, logs_, pin_);
+  return found->draft;
+}
+
+void Participant::hold(std::vector<std::function<void()>> sends) {
+  const std::vector<Joined> all = joined();
+  if (!all.empty()) draft_in(*all.front().tenure)->hold(std::move(sends));
+}
+
+void Participant::prepare(const TenureName& decider, int64_t now_us, Receipt* receipt) {
+  for (const auto& [tenure, draft] : joined()) {
+    if (tenure->group().id == decider.group) continue;
+    receipt->note_read(*tenure, 0, now_us);
+    if (draft == nullptr || draft->state() != Draft::State::kOpen) continue;
+    draft->prepare(decider);
+    if (!is_planted(PlantedFault::kDecidesUnprepared)) receipt->note_seen(*tenure, draft->index());
+  }
+}
+
+SharedDraft Participant::decide(Draft::Commit commit, Receipt* receipt) {
+  const Joined first = joined().front();
+  receipt->note_read(*first.tenure, 0, commit.now_us);
+  if (first.draft == nullptr && commit.participants.empty()) return nullptr;
+  SharedDraft draft = draft_in(*first.tenure);
+  commit.from = Draft::State::kOpen;
+  if (!draft->commit(std::move(commit))) return nullptr;
+  receipt->note_written(*first.tenure, draft->index());
+  return draft;
+}
+
+}  // namespace dyno

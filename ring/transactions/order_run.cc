@@ -1,0 +1,100 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "ring/transactions/order_run.h"
+
+#include <algorithm>
+
+#include "protocol/contains.h"
+#include "ring/core/planted_fault.h"
+
+namespace dyno {
+
+OrderRun::Next OrderRun::admit(const Place& place, bool is_late, Outbox::Run* run) {
+  if (is_admitted_) return Next::kRun;
+  participant_ = nullptr;
+  verdict_ = order_.verb == LockOrder::Verb::kFinish ? LockVerdict::kDone : LockVerdict::kGone;
+  if (verdict_ == LockVerdict::kDone || (is_late && run->write)) return Next::kConclude;
+  const std::optional<LockVerdict> verdict =
+      place.table.admit(place.now_us, order_, run->keys, &run->context, &run->command);
+  if (!verdict) return Next::kWait;
+  verdict_ = *verdict;
+  if (verdict_ == LockVerdict::kDone && order_.is_atomic && !take_part(place, *run)) {
+    place.table.release(place.now_us, order_);
+    participant_ = nullptr;
+    verdict_ = LockVerdict::kGone;
+  }
+  if (verdict_ != LockVerdict::kDone || run->context.empty()) return Next::kConclude;
+  // A step that has waited for the disk must still have its locks.
+  is_admitted_ = order_.verb != LockOrder::Verb::kStep;
+  return Next::kRun;
+}
+
+bool OrderRun::take_part(const Place& place, const Outbox::Run& run) {
+  using Verb = LockOrder::Verb;
+  participant_ = place.table.participant(order_.id, place.logs);
+  if (participant_ == nullptr) return false;
+  if (!participant_->is_intact(run.tenures.get()) && !is_planted(PlantedFault::kTrustsOldLocks)) {
+    return false;
+  }
+  if (order_.is_whole || order_.verb == Verb::kRenew) return true;
+  if (run.tenures == nullptr) return false;
+  if (order_.verb == Verb::kPrepare) return order_.tenures.size() == 1;
+  if (order_.verb == Verb::kDecide) return !participant_->standing(0, 0).groups.empty();
+  return participant_->join(*run.tenures, run.keys);
+}
+
+std::vector<SharedDraft> OrderRun::end(const Place& place, const Outbox::Run& run,
+                                       Receipt* receipt) {
+  std::vector<SharedDraft> committed;
+  bool releases = order_.verb == LockOrder::Verb::kDecide;
+  if (releases) {
+    const Draft::Commit decision{
+        .participants = order_.tenures, .ticket = run.ticket, .now_us = place.now_us};
+    if (SharedDraft draft = participant_->decide(decision, receipt)) committed = {std::move(draft)};
+  } else if (order_.verb == LockOrder::Verb::kPrepare) {
+    const TenureName& decider = order_.tenures.front();
+    participant_->prepare(decider, place.now_us, receipt);
+    releases = std::ranges::none_of(participant_->standing(0, 0).groups, [&](const auto& each) {
+      return each.tenure.group == decider.group;
+    });
+  } else if (order_.verb == LockOrder::Verb::kFinish && run.tenures != nullptr) {
+    for (SharedDraft& draft : place.logs.drafts().of(order_.id)) {
+      const auto is_its = [&](const SharedTenure& each) { return each.get() == &draft->tenure(); };
+      if (draft->is_inherited() || std::ranges::none_of(run.tenures->all, is_its) ||
+          !draft->commit({.now_us = place.now_us})) {
+        continue;
+      }
+      receipt->note_written(draft->tenure(), draft->index());
+      committed.push_back(std::move(draft));
+    }
+  }
+  if (releases) place.table.release(place.now_us, order_);
+  return committed;
+}
+
+std::string OrderRun::conclude(const Place& place, const Outbox::Run& run, std::string_view replies,
+                               Receipt* receipt, std::vector<Frame>* frames) {
+  if (verdict_ != LockVerdict::kDone) return with_verdict(verdict_, place.self, {});
+  if (!order_.is_atomic) {
+    if (order_.runs_prepared()) place.table.committed(place.now_us, order_.id);
+    return with_verdict(verdict_, place.self, replies);
+  }
+  receipt->withhold_in(nullptr);
+  // The owner has refused at last what it had accepted.
+  if (order_.runs_prepared() && replies.starts_with('-')) {
+    place.table.release(place.now_us, order_);
+    participant_ = nullptr;
+    return std::string(replies);
+  }
+  for (const SharedDraft& draft : end(place, run, receipt)) {
+    if (!run.keeps_frames) break;
+    for (Frame& frame : place.store.split(draft->frames(), draft->stamp())) {
+      frames->emplace_back(std::move(frame)).is_in_log = true;
+    }
+  }
+  const std::shared_ptr<Participant> participant = std::move(participant_);
+  return with_standing(
+      participant ? participant->standing(place.now_us, place.epoch) : LockStanding(), place.self,
+      replies);
+}
+
+}  // namespace dyno

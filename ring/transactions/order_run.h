@@ -1,0 +1,71 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Carries out one LockOrder at an owner, around the commands that it runs. For one thread at a time.
+//
+//   admit()      perhaps several times; then, if there are commands,
+//   begin()      before each go at them, and
+//   conclude()
+#pragma once
+
+#include <memory>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "ring/consensus/shared_logs.h"
+#include "ring/core/outbox.h"
+#include "ring/core/store.h"
+#include "ring/transactions/lock_table.h"
+
+namespace dyno {
+
+class OrderRun {
+ public:
+  // What a node's lanes have for it.
+  struct Place {
+    LockTable& table;
+    SharedLogs& logs;
+    Store& store;
+    NodeIndex self = kNoNode;
+    uint32_t epoch = 0;
+    int64_t now_us = 0;
+  };
+  enum class Next : uint8_t {
+    kWait,      // Until the table's epoch has grown.
+    kRun,       // The commands that the run has now.
+    kConclude,  // There are none, or the order is refused.
+  };
+
+  explicit OrderRun(LockOrder order) : order_(std::move(order)) {}
+
+  [[nodiscard]] const LockOrder& order() const { return order_; }
+  // Its commands are the transaction's for good: it must not be refused any more.
+  [[nodiscard]] bool is_admitted() const { return is_admitted_; }
+
+  // `is_late`: its sender has given up.
+  [[nodiscard]] Next admit(const Place& place, bool is_late, Outbox::Run* run);
+  // The commands are about to write with this receipt.
+  void begin(Receipt* receipt) const {
+    // One that only reads may remove keys that have expired, which needs no decision.
+    const bool writes = order_.verb != LockOrder::Verb::kLock && order_.is_exclusive;
+    receipt->withhold_in(writes ? participant_.get() : nullptr);
+  }
+  // Returns the answer. `receipt` and `frames` are those of the commands, and get the order's own.
+  [[nodiscard]] std::string conclude(const Place& place, const Outbox::Run& run,
+                                     std::string_view replies, Receipt* receipt,
+                                     std::vector<Frame>* frames);
+
+ private:
+  [[nodiscard]] bool take_part(const Place& place, const Outbox::Run& run);
+  // The drafts that it has committed.
+  [[nodiscard]] std::vector<SharedDraft> end(const Place& place, const Outbox::Run& run,
+                                             Receipt* receipt);
+
+  LockOrder order_;
+  LockVerdict verdict_ = LockVerdict::kGone;
+  bool is_admitted_ = false;
+  std::shared_ptr<Participant> participant_;
+};
+
+}  // namespace dyno
