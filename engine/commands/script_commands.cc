@@ -5,9 +5,8 @@
 // keys that it was given, and those with the same hash tag: others are not locked, and may be on
 // another node. If this node has all keys, a script may use any of them, under the locks of all
 // slots, unless its session forbids it (ScriptReach). A script over several nodes holds no slot,
-// and passes its commands to RemoteCalls.
+// and passes its commands to RemoteCalls; it may have begun at one of them (script_trace.h).
 #include <algorithm>
-#include <mutex>
 #include <optional>
 #include <string>
 #include <utility>
@@ -21,6 +20,8 @@
 #include "engine/execution/key_locks.h"
 #include "engine/execution/permissions.h"
 #include "engine/script/lua_interpreter.h"
+#include "engine/script/script_keys.h"
+#include "engine/script/script_trace.h"
 #include "engine/script/shebang.h"
 #include "protocol/number.h"
 #include "protocol/words.h"
@@ -31,10 +32,6 @@ namespace {
 constexpr size_t kFirstKey = 3;
 constexpr size_t kNameBytes = 40;
 constexpr uint32_t kNeedsOtherLocks = kLocksAll | kLocksItself;
-
-// Held by the one script that writes without all locks although it may still turn out to need keys
-// that it did not declare. Two of them could wait for each other, and could not begin anew.
-std::mutex newcomer;
 
 // Whether a command has visible effects although it changes no key.
 bool publishes(const CommandSpec& spec) {
@@ -72,6 +69,7 @@ class KeyCommands : public ScriptCommands {
         run_(run),
         script_(script),
         remote_(context.session.remote_calls),
+        trace_(context.session.script_trace),
         is_readonly_(is_readonly),
         told_(std::exchange(context.session.attempts.told_commands, 0)) {
     for (std::string_view key : keys) tokens_.push_back(context.keyspace.hash(key).token);
@@ -99,8 +97,11 @@ class KeyCommands : public ScriptCommands {
 
   [[nodiscard]] bool run(Args args, Reply& reply) noexcept override {
     const size_t begun = reply.begin();
-    const bool goes_on = run_command(args, reply);
+    const bool is_traced = trace_ != nullptr && trace_->is_recording();
+    const bool replays = trace_ != nullptr && !is_traced && trace_->has_more();
+    const bool goes_on = replays ? replay(args, reply) : run_command(args, reply);
     const std::string_view text = reply.buffer().view().substr(begun);
+    if (is_traced && goes_on) trace_->add(args, {context_.session.db, text});
     if (text.starts_with('-')) [[unlikely]]
       last_error_ = error_text(text);
     return goes_on;
@@ -113,13 +114,6 @@ class KeyCommands : public ScriptCommands {
 
   // To be called when the script has to begin anew: its next run does not tell of these again.
   void keep_told() const { context_.session.attempts.told_commands = std::max(told_, ran_ + 1); }
-
-  // To be called when the script has ended.
-  void note_keys() const {
-    if (remote_ != nullptr || !has_written_ || script_.reaches_all.load()) return;
-    script_.keeps_to_keys.store(true);
-    script_.is_careful.store(false);
-  }
 
   [[nodiscard]] Check check(Args args) const noexcept override {
     std::vector<std::string_view> renamed;
@@ -155,6 +149,21 @@ class KeyCommands : public ScriptCommands {
     return context_.executor.commands().find(*args);
   }
 
+  [[nodiscard]] bool replay(Args args, Reply& reply) {
+    const std::optional<ScriptTrace::Call> call = trace_->replay(args);
+    if (!call || !run_.begin_writing()) return false;
+    has_written_ = true;
+    context_.session.db = call->db;
+    reply.raw(call->reply);
+    return true;
+  }
+
+  // False: it is refused its key instead.
+  [[nodiscard]] bool leave() {
+    if (trace_ != nullptr) trace_->leave(has_written_ || has_published_);
+    return trace_ != nullptr;
+  }
+
   [[nodiscard]] bool run_command(Args args, Reply& reply) {
     // Lua looks only after many instructions, and each command may wait for the disk.
     if (!run_.why_end().empty()) return false;
@@ -164,7 +173,7 @@ class KeyCommands : public ScriptCommands {
     std::vector<std::string_view> renamed;
     const CommandSpec* spec = find_called(&args, &renamed);
     std::string refusal = refuse(spec, args);
-    if (context_.begins_anew) return false;
+    if (context_.begins_anew || (trace_ != nullptr && trace_->has_left())) return false;
     if (!refusal.empty()) {
       CommandObserver* observer = context_.executor.observer();
       if (spec != nullptr && observer != nullptr) observer->on_rejected(*spec);
@@ -180,7 +189,6 @@ class KeyCommands : public ScriptCommands {
     context_.ordinal = ran_ + 1;
     if (is_on_disk(*spec, args, reply)) return !context_.session.awaits_disk;
     if ((spec->flags & kWrite) != 0) {
-      if (!has_written_ && !may_write()) return false;
       if (!run_.begin_writing()) return false;
       has_written_ = true;
     }
@@ -225,7 +233,7 @@ class KeyCommands : public ScriptCommands {
     // DBSIZE needs no lock, but would count the keys of this node only.
     const bool counts_part = spec.name == "DBSIZE" && !script_library().all_keys_here();
     if ((spec.flags & kNeedsOtherLocks) != 0 || locks_all || counts_part) {
-      if (may_reach(std::nullopt)) return "";
+      if (may_reach(std::nullopt) || leave()) return "";
       script_.keys_used.store(ScriptKeys::kWide);
       return "ERR Script attempted to access non declared keys: " + to_lower(spec.name) +
              " looks at all there are";
@@ -237,6 +245,7 @@ class KeyCommands : public ScriptCommands {
       const KeyHash hash = context_.keyspace.hash(name);
       if (std::binary_search(tokens_.begin(), tokens_.end(), hash.token)) continue;
       if (may_reach(hash.slot())) continue;
+      if (leave()) break;
       script_.keys_used.store(std::max(script_.keys_used.load(), ScriptKeys::kUndeclared));
       return "ERR Script attempted to access a non declared key '" + std::string(echo(name)) +
              "': pass it in KEYS";
@@ -251,9 +260,7 @@ class KeyCommands : public ScriptCommands {
   // Whether the script may use a key in this slot that it was not given, or without a slot, all
   // keys.
   [[nodiscard]] bool may_reach(std::optional<SlotIndex> slot) {
-    if (!may_use_others() || (!slot && context_.session.script_reach != ScriptReach::kAll)) {
-      return false;
-    }
+    if (!may_use_others()) return false;
     script_.reaches_all.store(true);
     if (context_.holds_all) return true;
     // The script restarts with the locks of all slots, as do all its later runs.
@@ -265,15 +272,6 @@ class KeyCommands : public ScriptCommands {
       context_.keyspace.busy_slots().mark(*slot, busy_with());
     }
     return true;
-  }
-
-  // False when the script has to begin anew before its first write, with the locks of all slots.
-  [[nodiscard]] bool may_write() {
-    const bool is_known = script_.keeps_to_keys.load() || !may_use_others();
-    if (is_known || context_.holds_all || newcomer_.try_lock() || !may_begin_anew()) return true;
-    script_.is_careful.store(true);
-    context_.begins_anew = true;
-    return false;
   }
 
   [[nodiscard]] bool may_begin_anew() const {
@@ -301,14 +299,14 @@ class KeyCommands : public ScriptCommands {
   ScriptRun& run_;
   const Script& script_;
   RemoteCalls* const remote_;
+  ScriptTrace* const trace_;
   bool is_readonly_;
   const uint32_t told_;  // The script itself and its first commands (session.h).
   std::string last_error_;
   uint32_t ran_ = 0;
   bool has_written_ = false;
   bool has_published_ = false;
-  bool is_busy_ = false;  // Its slots are marked.
-  std::unique_lock<std::mutex> newcomer_{newcomer, std::defer_lock};
+  bool is_busy_ = false;       // Its slots are marked.
   std::vector<Token> tokens_;  // Of the keys in KEYS, ascending.
   std::vector<int> indexes_;
 };
@@ -338,11 +336,20 @@ void run_script(Context& c, const LuaInterpreter::Compiled& compiled, Args keys)
   int db = c.session.db;
   const auto json_of =
       calls_function(*c.spec) ? JsonSettings::Of::kFunctions : JsonSettings::Of::kScripts;
+  ScriptTrace* trace = c.session.script_trace;
+  std::optional<uint64_t> own_random;
+  if (trace != nullptr && trace->is_recording()) {
+    trace->begin(lua.random().state());
+  } else if (trace != nullptr) {
+    own_random = lua.random().exchange(trace->begin_replay());
+  }
   bool has_ended =
       lua.run({compiled, keys, arguments, c.limits.script_ms_max, json_of}, commands, c.reply);
   c.session.db = db;
   if (has_ended) c.session.awaits_disk = c.begins_anew = false;
-  if (has_ended) commands.note_keys();
+  // Only one of the two nodes may go on with the same numbers.
+  if (trace != nullptr && trace->has_left()) own_random = ~lua.random().state();
+  if (own_random) lua.random().exchange(*own_random);
   if (c.begins_anew || c.session.awaits_disk) commands.keep_told();
   std::string_view reply = c.reply.buffer().view().substr(begun);
   if (!has_ended || !reply.starts_with('-')) return;
@@ -359,8 +366,15 @@ const LuaInterpreter::Compiled* find_script(std::string_view text_or_name, bool 
   return text_or_name.size() == kNameBytes ? lua.find(text_or_name) : nullptr;
 }
 
-bool needs_all_locks(const Script& script) {
-  return script.reaches_all.load() || script.is_careful.load();
+bool may_lock_more(const Context& c, const CommandSpec& spec, Args args) {
+  // One that only reads can begin anew instead.
+  const bool is_bound = spec.writes(args) || c.spec != &spec;
+  if (!is_bound || !script_library().all_keys_here() ||
+      c.session.script_reach == ScriptReach::kNone) {
+    return false;
+  }
+  const std::shared_ptr<const Script> script = script_of(spec, args, c.executor.commands());
+  return script != nullptr && script->keys_used.load() != ScriptKeys::kDeclared;
 }
 
 template <bool kByName>
@@ -368,7 +382,7 @@ bool may_reach_all(Args args) {
   if (!script_library().all_keys_here() || !count_keys(args)) return false;
   std::string error;
   const LuaInterpreter::Compiled* compiled = find_script(args[1], kByName, &error);
-  return compiled != nullptr && needs_all_locks(*compiled->script);
+  return compiled != nullptr && compiled->script->reaches_all.load();
 }
 
 bool text_only_reads(Args args) {
@@ -417,7 +431,7 @@ void evalsha(Context& c) {
 bool function_may_reach_all(Args args) {
   if (!script_library().all_keys_here() || !count_keys(args)) return false;
   const FunctionSet::Library library = function_registry().current()->library_of(args[1]);
-  return library != nullptr && needs_all_locks(*library->find(args[1]));
+  return library != nullptr && library->find(args[1])->reaches_all.load();
 }
 
 void fcall(Context& c) {
@@ -491,22 +505,22 @@ constexpr std::string_view kByFunction = "function numkeys [key [key ...]] [arg 
 const CommandSpec kRows[] = {
     {"EVAL", -3, kScript | kWrite, {}, kGroup, "2.6.0", kTime,
      "Runs a script in Lua 5.1, at once and with its keys locked.", kByText, eval, script_keys,
-     may_reach_all<false>, nullptr, text_only_reads},
+     may_reach_all<false>, nullptr, text_only_reads, may_lock_more},
     {"EVAL_RO", -3, kScript | kReadonly, {}, kGroup, "7.0.0", kTime,
      "The same for a script that only reads.", kByText, eval, script_keys,
-     may_reach_all<false>},
+     may_reach_all<false>, nullptr, nullptr, may_lock_more},
     {"EVALSHA", -3, kScript | kWrite, {}, kGroup, "2.6.0", kTime,
      "Runs a script that the node knows, by its SHA-1.", kByName, evalsha, script_keys,
-     may_reach_all<true>, nullptr, script_only_reads},
+     may_reach_all<true>, nullptr, script_only_reads, may_lock_more},
     {"EVALSHA_RO", -3, kScript | kReadonly, {}, kGroup, "7.0.0", kTime,
      "The same for a script that only reads.", kByName, evalsha, script_keys,
-     may_reach_all<true>},
+     may_reach_all<true>, nullptr, nullptr, may_lock_more},
     {"FCALL", -3, kScript | kWrite, {}, kGroup, "7.0.0", kTime,
      "Runs a function of one of the node's libraries, like a script.", kByFunction, fcall,
-     script_keys, function_may_reach_all, nullptr, function_only_reads},
+     script_keys, function_may_reach_all, nullptr, function_only_reads, may_lock_more},
     {"FCALL_RO", -3, kScript | kReadonly, {}, kGroup, "7.0.0", kTime,
      "The same for a function with the flag no-writes.", kByFunction, fcall, script_keys,
-     function_may_reach_all},
+     function_may_reach_all, nullptr, nullptr, may_lock_more},
     {"FUNCTION|KILL", 2, kNoScript, {}, kGroup, "7.0.0", "O(1)",
      "The same as SCRIPT KILL, which also ends functions.", "", script_kill},
     {"SCRIPT", -2, 0, {}, kGroup, "2.6.0", "Depends on the subcommand.", "Commands about scripts.",

@@ -100,6 +100,8 @@ struct CommandSpec {
   bool (*may_keep_cold)(Args args) = nullptr;
   // For a kWrite command that runs a script: whether the script has the flag no-writes.
   bool (*only_reads)(Args args) = nullptr;
+  // For a command that runs a script: whether that may lock further slots as it goes.
+  bool (*may_lock_more)(const Context& context, const CommandSpec& spec, Args args) = nullptr;
 
   // REQUIRES: has_arity(args).
   [[nodiscard]] bool writes(Args args) const {

@@ -325,11 +325,16 @@ void Executor::run_body(Context& context) {
   context.spec->body(context);
 }
 
-void Executor::gather_slots(const CommandSpec& spec, Args args, LockSet* locks) const {
+void Executor::gather_slots(const Context& context, const CommandSpec& spec, Args args,
+                            LockSet* locks) const {
   if ((spec.flags & kLocksAll) || (spec.locks_all != nullptr && spec.locks_all(args))) {
     locks->all = true;
   }
   if (locks->all || (spec.flags & kLocksItself)) return;
+  // Two such scripts could wait for each other when neither can begin anew, so they share a slot.
+  constexpr SlotIndex kTurnSlot = kSlotCount - 1;
+  if (spec.may_lock_more != nullptr && spec.may_lock_more(context, spec, args))
+    locks->add(kTurnSlot);
   static thread_local std::vector<int> indexes;
   indexes.clear();
   // If the arguments are malformed, the keys are unknown: the body, which answers with the error,
@@ -359,7 +364,7 @@ void Executor::prefetch_keys(int db, const LockSet& locks) const {
 void Executor::run_locked(Context& context) {
   LockSet locks = LockSet::take();
   locks.asker = &context;
-  gather_slots(*context.spec, context.args, &locks);
+  gather_slots(context, *context.spec, context.args, &locks);
   locks.seal();
   if (!lock_for(context, &locks)) [[unlikely]]
     return locks.give_back();
@@ -411,7 +416,7 @@ bool Executor::run_queue(Context& exec) {
   Session& session = exec.session;
   LockSet locks;
   for (const QueuedCommand& queued : session.queue) {
-    gather_slots(*queued.spec, queued.args, &locks);
+    gather_slots(exec, *queued.spec, queued.args, &locks);
     if (queued.spec->flags & kLocksItself) locks.all = true;
   }
   for (const WatchedKey& watched : session.watched) locks.add(keyspace_.hash(watched.key).slot());

@@ -212,7 +212,8 @@ class Executor {
   // Runs the body and attributes the effects that it records to one command.
   static void run_body(Context& context);
   void run_locked(Context& context);
-  void gather_slots(const CommandSpec& spec, Args args, LockSet* locks) const;
+  void gather_slots(const Context& context, const CommandSpec& spec, Args args,
+                    LockSet* locks) const;
   void prefetch_keys(int db, const LockSet& locks) const;
   void add_destinations(LockSet* locks) const;
   // Locks the set, after adding the slots that serving waiters may need. False if the command has

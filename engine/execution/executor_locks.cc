@@ -111,8 +111,8 @@ int64_t Executor::wall_ms(const Context& context) const {
 }
 
 bool Executor::lock_also(Context& context, std::optional<SlotIndex> index) {
-  // Of two commands that wait for each other, one gives up soon.
-  constexpr int64_t kPatienceUs = 5'000'000;
+  // Only a script whose text is misleading meets another here. Then one gives up soon.
+  constexpr int64_t kPatienceUs = 3'600'000'000;
   constexpr int64_t kDeadlockUs = 200'000;
   LockSet& locks = *context.locks;
   if (locks.all) return true;

@@ -23,6 +23,7 @@ struct Waiter;
 class Draws;
 class Permissions;
 class RemoteCalls;
+class ScriptTrace;
 using Args = std::span<const std::string_view>;
 
 struct WatchedKey {
@@ -41,11 +42,7 @@ struct QueuedCommand {
 enum class ReplyMode : uint8_t { kOn, kOff, kSkipNext, kSkipThis };
 
 // Which keys a script may use besides those that it is given, if the node has all keys.
-enum class ScriptReach : uint8_t {
-  kAll,   // All keys, also with commands that look at whole databases.
-  kKeys,  // Any key by its name.
-  kNone,
-};
+enum class ScriptReach : uint8_t { kAll, kNone };
 
 // What is known of the earlier attempts of a command that had to begin anew.
 struct Attempts {
@@ -103,6 +100,7 @@ struct Session {
   uint64_t awaits_lock = 0;
   bool owns_locks = false;  // Its commands are those of the transaction that has locked their keys.
   RemoteCalls* remote_calls = nullptr;  // If set, its scripts run their commands through this.
+  ScriptTrace* script_trace = nullptr;  // If set, its script is recorded, or replayed.
   Attempts attempts;
 
   // Memory was over maxmemory when the last command began; set only while there is a limit.

@@ -99,6 +99,7 @@ class LuaInterpreter {
   [[nodiscard]] bool run(const Request& request, ScriptCommands& commands, Reply& reply);
   // The run of the present script.
   [[nodiscard]] ScriptRun& current() { return run_; }
+  [[nodiscard]] ScriptRandom& random() { return random_; }
 
  private:
   struct Active {

@@ -9,6 +9,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <utility>
 
 struct lua_State;
 
@@ -28,6 +29,9 @@ class ScriptRandom {
   }
   // 0 <= number < 1.
   [[nodiscard]] double draw();
+  // Returns the state that it had.
+  uint64_t exchange(uint64_t state) { return std::exchange(state_, state); }
+  [[nodiscard]] uint64_t state() const { return state_; }
 
  private:
   uint64_t state_ = 0;  // 48 bits.

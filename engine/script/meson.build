@@ -10,8 +10,10 @@ engine_sources += files(
   'lua_string_hash.cc',
   'lua_struct.cc',
   'lua_values.cc',
+  'script_keys.cc',
   'script_library.cc',
   'script_run.cc',
+  'script_trace.cc',
   'sha1.cc',
   'shebang.cc',
 )

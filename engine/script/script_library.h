@@ -16,7 +16,7 @@
 
 namespace dyno {
 
-// What a ring knows of the keys that a script uses (src/routing/script_keys.h).
+// What a ring knows of the keys that a script uses (engine/script/script_keys.h).
 enum class ScriptKeys : uint8_t {
   kUnexamined,
   kDeclared,    // Its text shows that it uses no others.
@@ -35,10 +35,6 @@ struct Script {
   uint32_t flags;    // See shebang.h.
   // A run has used a key that was not among its arguments: later runs lock all slots.
   mutable std::atomic<bool> reaches_all{false};
-  // A run has written and used only its own keys.
-  mutable std::atomic<bool> keeps_to_keys{false};
-  // Until then it locks all slots, since it has met another script of which that is not known.
-  mutable std::atomic<bool> is_careful{false};
   mutable std::atomic<ScriptKeys> keys_used{ScriptKeys::kUnexamined};
   // It has met another in a deadlock over several owners: see ring/transactions/transaction.h.
   mutable std::atomic<int64_t> takes_turn_until_us{0};

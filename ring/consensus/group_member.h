@@ -129,8 +129,8 @@ class GroupMember {
   void end_tenure();
   void append_own(std::vector<SharedEntry> entries);
   void write_empty(const Tenure::Written& written);
-  // `salvages`: a majority has lost keys or committed entries, so that this member may have the last
-  // copy of any key, and of entries that it does not know to be committed.
+  // `salvages`: a majority has lost keys or committed entries, so that this member may have the
+  // last copy of any key, and of entries that it does not know to be committed.
   void drop(std::vector<SharedEntry> removed, uint64_t applied, bool salvages);
   void decide_tenures();
   void resolve(Now now);

@@ -127,8 +127,8 @@ class Store {
     return std::ranges::any_of(split(frames, 0),
                                [](const Frame& each) { return each.tokens.empty(); });
   }
-  // Forgets their keys without a trace; for a flush, all keys and flushes of its tokens. False: it is
-  // not done, and must be repeated.
+  // Forgets their keys without a trace; for a flush, all keys and flushes of its tokens. False: it
+  // is not done, and must be repeated.
   // Unless it `keeps_actor`, the node adds to counters as a new actor, since it has lost totals.
   [[nodiscard]] virtual bool undo(std::string_view frames, bool keeps_actor) = 0;
 

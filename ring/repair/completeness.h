@@ -28,9 +28,9 @@
 //    their horizon: they may all have restarted, and forgotten it, when a node with old data
 //    returns. After it dropped data, it is filled from peers that are complete up to there.
 // 6. A node that was given up may have the only copy of what it wrote outside the logs. If there is
-//    any, it drops no more than what all nodes are known to have had. As a result, some data returns
-//    that was written just before the cut and removed since. What a log has committed, the others
-//    have, or else they report a gap (gaps.h).
+//    any, it drops no more than what all nodes are known to have had. As a result, some data
+//    returns that was written just before the cut and removed since. What a log has committed, the
+//    others have, or else they report a gap (gaps.h).
 // 7. What a node reports holds for its own keys only, which matters where racks have different
 //    tokens. Its horizon does not wait for nodes that share no keys with it, and so must not reach
 //    them under rule 5. And a node is only as complete as the least complete part of its keys.

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The coordinator's side of the two-phase commit of an atomic transaction, once it has all its locks
-// and has run its steps. One of the groups that it writes is the *decider*:
+// The coordinator's side of the two-phase commit of an atomic transaction, once it has all its
+// locks and has run its steps. One of the groups that it writes is the *decider*:
 //
 //   prepare   all others that it writes put their drafts into their logs. One that it only reads is
 //             asked too if its lease may have ended, and with it the locks

@@ -26,13 +26,14 @@ struct OrderBody {
   LockOrder& order;
   uint8_t verb = 0;
   uint8_t level = 0;
+  bool is_extended = false;
   std::vector<OwnerBody> others = {};
 
   void visit(auto& codec) {
     codec(verb, order.id.process, order.id.number, order.is_exclusive, order.is_whole,
           order.is_patient, order.prepares, order.extends, level, order.age, order.timeout_us,
           others);
-    if (order.is_atomic) codec(order.patience_us, order.tenures);
+    if (is_extended) codec(order.is_atomic, order.may_end, order.patience_us, order.tenures);
     const auto last = order.is_atomic ? LockOrder::Verb::kFinish : LockOrder::Verb::kResolve;
     codec.require(verb <= static_cast<uint8_t>(last) && is_level(level) && order.timeout_us > 0 &&
                   order.timeout_us <= kLockTimeoutMaxUs && order.patience_us >= 0 &&
@@ -49,11 +50,12 @@ bool has_decision(std::string_view context) {
 
 std::string with_lock_order(const LockOrder& order, std::string_view context) {
   LockOrder fields = order;
-  OrderBody body{fields, static_cast<uint8_t>(order.verb), static_cast<uint8_t>(order.level)};
+  OrderBody body{fields, static_cast<uint8_t>(order.verb), static_cast<uint8_t>(order.level),
+                 order.is_atomic || order.may_end};
   for (const Owner& other : order.others) {
     body.others.push_back({other.node, other.key.token, other.key.name});
   }
-  std::string out(kOrderHeadBytes, order.is_atomic ? '\3' : '\2');
+  std::string out(kOrderHeadBytes, body.is_extended ? '\3' : '\2');
   BodyWriter writer(&out);
   body.visit(writer);
   const auto size = static_cast<uint32_t>(out.size() - kOrderHeadBytes);
@@ -67,8 +69,7 @@ std::optional<LockOrder> take_lock_order(std::string* context) {
   std::memcpy(&size, &(*context)[1], sizeof size);
   if (size > context->size() - kOrderHeadBytes) return std::nullopt;
   LockOrder order;
-  order.is_atomic = context->front() == '\3';
-  OrderBody body{order};
+  OrderBody body{.order = order, .is_extended = context->front() == '\3'};
   if (!read_body(std::string_view(*context).substr(kOrderHeadBytes, size), &body)) {
     return std::nullopt;
   }

@@ -55,8 +55,11 @@ struct LockOrder {
   uint64_t age = 0;  // Smaller is older.
   int64_t timeout_us = 0;
   std::vector<Owner> others;  // If it prepares: the other owners.
-  // The rest is sent only if it is atomic.
+  // The rest is sent only if one of the next two is set.
   bool is_atomic = false;
+  // The commands of this kLock are all of the transaction, unless they turn out to need more keys.
+  // If they do not, the verdict is kCommitted.
+  bool may_end = false;
   int64_t patience_us = 0;               // Not 0: how long kLock may wait.
   std::vector<TenureName> tenures = {};  // The decider for kPrepare, the participants for kDecide.
 };
@@ -76,7 +79,7 @@ enum class LockVerdict : char {
   kStands = 'S',     // Is read as kDone, with a LockStanding.
   kBusy = 'B',       // Others have the locks.
   kGone = 'G',       // The transaction has no locks here, and has committed nothing.
-  kCommitted = 'C',  // Before this order.
+  kCommitted = 'C',  // Before this order, or see LockOrder::may_end.
   // These come from the ring instead of the owner, with an error.
   kRefused = '-',
   kUnknown = '?',

@@ -2,8 +2,8 @@
 #include "ring/transactions/order_run.h"
 
 #include <algorithm>
+#include <functional>
 
-#include "protocol/contains.h"
 #include "ring/core/planted_fault.h"
 
 namespace dyno {
@@ -21,6 +21,11 @@ OrderRun::Next OrderRun::admit(const Place& place, bool is_late, Outbox::Run* ru
     place.table.release(place.now_us, order_);
     participant_ = nullptr;
     verdict_ = LockVerdict::kGone;
+  }
+  // Several logs need a decision.
+  if (order_.may_end && participant_ != nullptr && participant_->standing(0, 0).groups.size() > 1) {
+    go_on();
+    return Next::kConclude;
   }
   if (verdict_ != LockVerdict::kDone || run->context.empty()) return Next::kConclude;
   // A step that has waited for the disk must still have its locks.
@@ -74,10 +79,16 @@ std::vector<SharedDraft> OrderRun::end(const Place& place, const Outbox::Run& ru
 std::string OrderRun::conclude(const Place& place, const Outbox::Run& run, std::string_view replies,
                                Receipt* receipt, std::vector<Frame>* frames) {
   if (verdict_ != LockVerdict::kDone) return with_verdict(verdict_, place.self, {});
+  if (order_.may_end) {
+    place.table.release(place.now_us, order_);
+    participant_ = nullptr;
+    return with_verdict(LockVerdict::kCommitted, place.self, replies);
+  }
   if (!order_.is_atomic) {
     if (order_.runs_prepared()) place.table.committed(place.now_us, order_.id);
     return with_verdict(verdict_, place.self, replies);
   }
+  if (receipt->participant() != nullptr) std::erase_if(*frames, std::mem_fn(&Frame::is_in_log));
   receipt->withhold_in(nullptr);
   // The owner has refused at last what it had accepted.
   if (order_.runs_prepared() && replies.starts_with('-')) {

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Carries out one LockOrder at an owner, around the commands that it runs. For one thread at a time.
+// Carries out one LockOrder at an owner, around the commands that it runs. For one thread at a
+// time.
 //
 //   admit()      perhaps several times; then, if there are commands,
 //   begin()      before each go at them, and
@@ -51,6 +52,10 @@ class OrderRun {
     const bool writes = order_.verb != LockOrder::Verb::kLock && order_.is_exclusive;
     receipt->withhold_in(writes ? participant_.get() : nullptr);
   }
+  // For LockOrder::may_end: the commands need more keys. What they have written is withheld, if
+  // they still have their slots.
+  void withhold(Receipt* receipt) const { receipt->withhold_in(participant_.get()); }
+  void go_on() { order_.may_end = false; }
   // Returns the answer. `receipt` and `frames` are those of the commands, and get the order's own.
   [[nodiscard]] std::string conclude(const Place& place, const Outbox::Run& run,
                                      std::string_view replies, Receipt* receipt,

@@ -17,8 +17,8 @@ constexpr uint64_t kWriterAge = 1;
 constexpr int64_t kBusyTimeouts = 5;
 constexpr int64_t kTroublePauseUs = 10 * kMicrosPerMs;
 
-// How long an atomic transaction waits for a lock while it holds others. In a deadlock, one that has
-// nothing to undo gives way first.
+// How long an atomic transaction waits for a lock while it holds others. In a deadlock, one that
+// has nothing to undo gives way first.
 constexpr int64_t kReaderPatienceUs = 25 * kMicrosPerMs;
 constexpr int64_t kWriterPatienceUs = 100 * kMicrosPerMs;
 constexpr int kDefeatsWithoutTurn = 3;
@@ -156,6 +156,7 @@ void Transaction::lock_parts() {
   const auto first_order = [this](bool is_patient) {
     LockOrder lock = lock_order(is_patient);
     lock.prepares = wish_.prepares;
+    lock.may_end = may_end();
     return lock;
   };
   const auto ended = [this](LockReply reply) { end_attempt(std::move(reply)); };
@@ -173,6 +174,21 @@ void Transaction::lock_parts() {
 }
 
 void Transaction::end_attempt(LockReply reply) {
+  if (may_end() && reply.verdict == LockVerdict::kCommitted) {
+    has_ended_ = true;
+    asked_.clear();
+    parts_.front().reply = std::move(reply.bytes);
+    return std::exchange(locked_, {})({});
+  }
+  if (may_end() && reply.verdict == LockVerdict::kDone && !parts_.front().reply.empty()) {
+    (is_atomic_ ? has_drafts_ : has_written_) = true;
+    // Its next step finds out whether it still has its locks.
+    return std::exchange(locked_, {})({});
+  }
+  if (may_end() && reply.verdict == LockVerdict::kUnknown && wish_.writes) {
+    release();
+    return std::exchange(locked_, {})(std::move(reply.bytes));
+  }
   if (reply.verdict == LockVerdict::kDone && has_lost_locks()) reply.verdict = LockVerdict::kGone;
   if (reply.verdict == LockVerdict::kDone) return std::exchange(locked_, {})({});
   release();
@@ -290,9 +306,10 @@ void Transaction::ask(const std::shared_ptr<Round>& round, Part* part) {
   Work work = round->has_work ? wish_.work(*part) : Work{};
   request.context = with_lock_order(lock, work.context);
   request.command = std::move(work.commands);
-  host_.send({std::move(request)}, [self = shared_from_this(), round, part,
-                                    expected = Owner{part->node, part->keys.front()},
-                                    asked_us = host_.now().mono_us](std::string answer) {
+  const uint64_t writer = lock.may_end && wish_.writes ? client_ : 0;
+  host_.send({std::move(request), writer}, [self = shared_from_this(), round, part,
+                                            expected = Owner{part->node, part->keys.front()},
+                                            asked_us = host_.now().mono_us](std::string answer) {
     self->answered(round, part, expected, asked_us, read_verdict(std::move(answer)));
   });
 }
@@ -321,7 +338,7 @@ void Transaction::answered(const std::shared_ptr<Round>& round, Part* part, cons
     // The ring has routed it elsewhere. Other owners, and the work, depend on where the keys are.
     detours_[host_.runner_of(part->keys.front().token, level_)] = reply.node;
     for (const RequestKey& key : part->keys) placed_[key.token] = reply.node;
-    if (round->has_work) reply.verdict = LockVerdict::kGone;
+    if (round->has_work && !round->order.may_end) reply.verdict = LockVerdict::kGone;
   }
   reply.node = part->node;
   if (reply.verdict != LockVerdict::kDone || --round->missing == 0) {

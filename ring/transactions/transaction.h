@@ -4,12 +4,12 @@
 // where a write of it would run (lock_table.h). Commands and their contexts are opaque.
 //
 // lock() asks all owners at once. If one is busy, it releases the others, waits for that one, and
-// then asks the others again. It keeps its age, so it is the oldest in the end. Then come any steps,
-// and commit(). Commands may also come with the requests for the locks: they run at once if they
-// only read, and else in commit().
+// then asks the others again. It keeps its age, so it is the oldest in the end. Then come any
+// steps, and commit(). Commands may also come with the requests for the locks: they run at once if
+// they only read, and else in commit().
 //
-// Where groups have logs, it is *atomic*: its writes are withheld until atomic_commit.h has decided,
-// so it can start again whenever it meets a deadlock, a failure or a move.
+// Where groups have logs, it is *atomic*: its writes are withheld until atomic_commit.h has
+// decided, so it can start again whenever it meets a deadlock, a failure or a move.
 //
 // Any other cannot start again once it has written, so it has to wait while it holds locks. One
 // that may come to this first takes the *turn*, a lock that only one can have, and then counts as
@@ -56,6 +56,9 @@ class Transaction : public std::enable_shared_from_this<Transaction> {
     std::vector<RequestKey> keys;
     bool writes = false;
     bool prepares = false;
+    // If the keys have one owner, their work is all there is: see LockOrder. It either ends the
+    // transaction, or its reply is empty unless it has written.
+    bool may_end = false;
     std::optional<RequestKey> turn;  // Given if it takes the turn.
     // What goes with the request for a part's locks. Called anew for each attempt.
     std::function<Work(const Part&)> work;
@@ -74,11 +77,12 @@ class Transaction : public std::enable_shared_from_this<Transaction> {
   // It has had to undo writes, since it waited for another transaction.
   [[nodiscard]] bool has_deadlocked() const { return has_deadlocked_; }
 
-  // Releases any earlier locks first, and adds the keys to which those were extended. After an error
-  // nothing is locked. REQUIRES: !has_written().
+  // Releases any earlier locks first, and adds the keys to which those were extended. After an
+  // error nothing is locked. REQUIRES: !has_written().
   void lock(Wish wish, Then then);
   // Those of lock(), with the replies to it or to commit().
   [[nodiscard]] const std::vector<Part>& parts() const { return parts_; }
+  [[nodiscard]] bool has_ended() const { return has_ended_; }
   // kNoNode: the token is not locked.
   [[nodiscard]] NodeIndex node_of(Token token) const;
 
@@ -128,6 +132,7 @@ class Transaction : public std::enable_shared_from_this<Transaction> {
   void attempt();
   void lock_parts();
   void end_attempt(LockReply reply);
+  [[nodiscard]] bool may_end() const { return wish_.may_end && parts_.size() == 1; }
   // Groups the keys that are not locked yet.
   [[nodiscard]] std::vector<Part> place(const std::vector<RequestKey>& keys);
   [[nodiscard]] NodeIndex runner_of(Token token) const;
@@ -167,6 +172,7 @@ class Transaction : public std::enable_shared_from_this<Transaction> {
   NodeIndex busy_node_ = kNoNode;           // The last attempt has given way there.
   std::map<NodeIndex, NodeIndex> detours_;  // Requests for these nodes have run at others.
   bool has_written_ = false;
+  bool has_ended_ = false;
   int restarts_ = 0;
   int defeats_ = 0;  // Those of them for which others had its keys.
   bool has_deadlocked_ = false;

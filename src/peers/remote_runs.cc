@@ -287,7 +287,11 @@ void RemoteRuns::try_current(bool is_late) {
     const WrittenFrames::InTenures scope(
         &node_.logs().messages(), job.run.tenures ? &made.receipt : nullptr,
         job.run.keeps_frames && made.receipt.participant() == nullptr);
-    run_requests(session, *facts, job, &attempt);
+    if (job.order && job.order->order().may_end) [[unlikely]] {
+      try_script(session, *facts, job, &attempt);
+    } else {
+      run_requests(session, *facts, job, &attempt);
+    }
   }
   made.replies = session.out.view();
   session.out.clear();
@@ -412,7 +416,7 @@ void RemoteRuns::prepare(Client& session, const SessionFacts& facts, const Outbo
   const RangeSet& held = lane_.topology().node(node_.self()).held;
   const bool holds_all = held.size() == 1 && held.front() == kAllTokens && run.runs_all_keys;
   session.script_reach =
-      facts.scripts_reach_keys && holds_all ? ScriptReach::kKeys : ScriptReach::kNone;
+      facts.scripts_reach_keys && holds_all ? ScriptReach::kAll : ScriptReach::kNone;
   session.permissions = facts.user.empty() ? nullptr : node_.context().acl.of_scripts(facts.user);
   session.reply.set_version(facts.protocol);
   session.wake = [this, id = run.run](const std::shared_ptr<Waiter>& waiter) {

@@ -162,6 +162,8 @@ class RemoteRuns {
   void prepare(Client& session, const SessionFacts& facts, const Outbox::Run& run);
   // These leave the replies in the session's `out`, and use nothing that belongs to the loop.
   void run_requests(Client& session, const SessionFacts& facts, const Job& job, Attempt* attempt);
+  // For LockOrder::may_end. If the script needs other keys, its trace takes the place of its reply.
+  void try_script(Client& session, const SessionFacts& facts, Job& job, Attempt* attempt);
   void run_command(Client& session, Args args, int64_t now_ms, Attempt* attempt);
   [[nodiscard]] bool watches_hold(Client& session, const SessionFacts& facts, Attempt* attempt);
   [[nodiscard]] bool is_unchanged(const WatchedVersion& watched);

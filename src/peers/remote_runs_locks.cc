@@ -4,6 +4,7 @@
 // to wait for their locks.
 #include <utility>
 
+#include "engine/script/script_trace.h"
 #include "src/peers/lane_driver.h"
 #include "src/peers/remote_runs.h"
 #include "src/peers/request_text.h"
@@ -67,6 +68,18 @@ bool RemoteRuns::passes_locks(bool* is_late) {
   job.order.reset();
   lane_.ran(ring_now(), std::exchange(job.run, {}).run, std::move(ran));
   return false;
+}
+
+void RemoteRuns::try_script(Client& session, const SessionFacts& facts, Job& job,
+                            Attempt* attempt) {
+  ScriptTrace trace([&] { job.order->withhold(&attempt->progress.receipt); });
+  session.script_trace = &trace;
+  run_requests(session, facts, job, attempt);
+  session.script_trace = nullptr;
+  if (!trace.has_left()) return;
+  job.order->go_on();
+  session.out.clear();
+  session.out.append(trace.take());
 }
 
 OrderRun::Place RemoteRuns::order_place() {

@@ -5,8 +5,8 @@
 #include <utility>
 
 #include "engine/base/error_counts.h"
+#include "engine/script/script_keys.h"
 #include "protocol/check.h"
-#include "src/routing/script_keys.h"
 
 namespace dyno {
 

@@ -6,11 +6,12 @@
 #include <utility>
 
 #include "engine/execution/permissions.h"
+#include "engine/script/script_keys.h"
+#include "engine/script/script_trace.h"
 #include "ring/coordinator/error_replies.h"
 #include "src/peers/request_text.h"
 #include "src/routing/prepared_commands.h"
 #include "src/routing/scatter_gather.h"
-#include "src/routing/script_keys.h"
 #include "src/routing/step_program.h"
 #include "src/routing/whole_database_steps.h"
 #include "src/stats/crossing_counts.h"
@@ -49,6 +50,8 @@ struct CrossOwner::Job {
   std::shared_ptr<const Permissions> permissions;
   std::shared_ptr<Transaction> transaction;
   bool takes_turn = false;
+  bool may_end = false;              // It is a script that first runs at the owner of its keys,
+  std::optional<ScriptTrace> trace;  // and has written there before it needed others.
   std::optional<PreparedCommands> prepared;  // Unless it runs by steps.
   // Of a run by steps.
   std::unique_ptr<Client> session;
@@ -101,7 +104,7 @@ bool CrossOwner::may_leave_owner(const Client& client, const CommandSpec& spec, 
     const std::shared_ptr<const Script> script = script_of(spec, args, executor_.commands());
     const ScriptKeys use = script == nullptr ? ScriptKeys::kDeclared : script->keys_used.load();
     if (use == ScriptKeys::kDeclared || use == ScriptKeys::kWide) return use == ScriptKeys::kWide;
-    return !planner_.scripts_reach_keys(client) && !keeps_to_keys(*script, is_tagged(spec, args));
+    return !planner_.scripts_reach_keys(client);
   }
   if (!planner_.has_divided_rack()) return false;
   const Special special = specials_.of(spec);
@@ -126,6 +129,20 @@ bool CrossOwner::needs_turn(const QueuedCommand& command, bool is_atomic) const 
   const ScriptKeys use = script->keys_used.load();
   if (!is_atomic) return use != ScriptKeys::kDeclared;
   return use == ScriptKeys::kWide || host_.now().mono_us < script->takes_turn_until_us.load();
+}
+
+bool CrossOwner::may_try_at_owner(const Job& job) const {
+  const QueuedCommand& command = job.commands.front();
+  if (job.is_multi || (command.spec->flags & kRunsScript) == 0 || job.request.keys.empty() ||
+      host_.leaders() == nullptr || host_.leaders()->has_older_nodes) {
+    return false;
+  }
+  const auto script = script_of(*command.spec, command.args, executor_.commands());
+  if (script == nullptr) return false;
+  // One that cannot be undone has no way out of a deadlock, should it come to one without the turn.
+  return job.transaction->is_atomic()
+             ? !needs_turn(command, /*is_atomic=*/true)
+             : keeps_to_keys(*script, is_tagged(*command.spec, command.args));
 }
 
 void CrossOwner::note_deadlock(const Job& job) const {
@@ -155,10 +172,16 @@ CrossOwner::Job& CrossOwner::add_job(const Client& client, RoutedRequest request
 void CrossOwner::run_command(const Client& client, const CommandSpec& spec, Args args,
                              RoutedRequest request, Then then) {
   Job& job = add_job(client, std::move(request), std::move(then));
-  CrossingCounts::locked().add(executor_.commands().index_of(spec));
   QueuedCommand& command =
       job.commands.emplace_back(QueuedCommand{&spec, {args.begin(), args.end()}, {}, 0});
   command.args.assign(command.storage.begin(), command.storage.end());
+  job.may_end = may_try_at_owner(job);
+  if (job.may_end) {
+    job.request.command.clear();
+    job.request.add_command(client, spec, args, {});
+    return lock(job);
+  }
+  CrossingCounts::locked().add(executor_.commands().index_of(spec));
   begin(job);
 }
 
@@ -198,11 +221,13 @@ void CrossOwner::begin(Job& job) {
 void CrossOwner::lock(Job& job) {
   Transaction::Wish wish{.keys = job.request.keys, .writes = !job.request.only_reads};
   wish.prepares = wish.writes && job.prepared;
+  wish.may_end = job.may_end;
   if (job.takes_turn) {
     wish.turn = {0, std::string(Transaction::kTurnKey), planner_.token_of(Transaction::kTurnKey)};
   }
   wish.work = [this, &job](const Transaction::Part& part) { return work_of(job, part.node); };
   job.transaction->lock(std::move(wish), [this, &job](std::string error) {
+    if (error.empty() && std::exchange(job.may_end, false)) return end_try(job);
     const auto owner = [&](Token token) { return job.transaction->node_of(token); };
     if (error.empty() && job.prepared && !job.prepared->fit(owner)) {
       job.prepared.reset();
@@ -214,8 +239,19 @@ void CrossOwner::lock(Job& job) {
   });
 }
 
+void CrossOwner::end_try(Job& job) {
+  const std::string& reply = job.transaction->parts().front().reply;
+  if (job.transaction->has_ended()) return finish(job, reply);
+  CrossingCounts::locked().add(executor_.commands().index_of(*job.commands.front().spec));
+  if (!reply.empty()) job.trace.emplace(reply);
+  run_steps(job);
+}
+
 Transaction::Work CrossOwner::work_of(const Job& job, NodeIndex node) const {
   const Transaction& transaction = *job.transaction;
+  if (job.may_end && transaction.parts().size() == 1) {
+    return {encode(job.request.facts), job.request.command};
+  }
   SessionFacts facts = job.request.facts;
   std::erase_if(facts.watched, [&](const WatchedVersion& watched) {
     return transaction.node_of(planner_.token_of(watched.key)) != node;
@@ -272,8 +308,14 @@ void CrossOwner::run_steps(Job& job) {
   session.protocol = job.request.facts.protocol;
   session.no_touch = job.request.facts.no_touch;
   session.permissions = job.permissions;
+  if (job.trace) session.script_trace = &*job.trace;
   workers_.run([this, &job](StepWorkers::Worker& worker) { run_program(job, worker); },
                [this, &job] {
+                 const auto trace = std::exchange(job.trace, std::nullopt);
+                 if (job.failure.empty() && trace && trace->has_more()) {
+                   job.failure =
+                       job.transaction->failure("-TRYAGAIN the script has gone another way\r\n");
+                 }
                  if (!job.failure.empty()) return fail(job, std::move(job.failure));
                  if (!job.key_across.empty()) locks_.note_script_across(job.key_across);
                  commit(job);

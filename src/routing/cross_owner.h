@@ -5,6 +5,9 @@
 //
 //   prepared   each owner gets its share with the request for the locks (prepared_commands.h).
 //   by steps   a worker thread runs them here, one call after another (step_program.h).
+//
+// A script that may use undeclared keys first runs whole at the owner of its declared ones, and
+// goes on by steps only if it does (engine/script/script_trace.h).
 #pragma once
 
 #include <cstdint>
@@ -60,10 +63,12 @@ class CrossOwner {
   [[nodiscard]] bool is_tagged(const CommandSpec& spec, Args args) const;
   [[nodiscard]] bool needs_steps(const QueuedCommand& command) const;
   [[nodiscard]] bool needs_turn(const QueuedCommand& command, bool is_atomic) const;
+  [[nodiscard]] bool may_try_at_owner(const Job& job) const;
   void note_deadlock(const Job& job) const;
   Job& add_job(const Client& client, RoutedRequest request, Then then);
   void begin(Job& job);
   void lock(Job& job);
+  void end_try(Job& job);
   [[nodiscard]] Transaction::Work work_of(const Job& job, NodeIndex node) const;
   // The reply if the owners' answers to the locks end the job; else empty.
   [[nodiscard]] std::string obstacle(const Job& job) const;

@@ -22,7 +22,6 @@ dyno_routing_sources = files(
   'route_planner.cc',
   'routed_request.cc',
   'scatter_gather.cc',
-  'script_keys.cc',
   'special_commands.cc',
   'split_command.cc',
   'step_program.cc',

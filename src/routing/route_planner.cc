@@ -142,7 +142,7 @@ ScriptReach RoutePlanner::script_reach(const Client& client, bool write) const {
   const bool is_free = has_all_keys() && may_reach_keys(client) &&
                        (rule(level).has_one_runner() ? is_sole_runner(write, level)
                                                      : runs_here({&kAny, 1}, write, level));
-  return is_free ? ScriptReach::kKeys : ScriptReach::kNone;
+  return is_free ? ScriptReach::kAll : ScriptReach::kNone;
 }
 
 bool RoutePlanner::may_reach_keys(const Client& client) const {

@@ -6,13 +6,13 @@
 
 #include "engine/base/errors.h"
 #include "engine/base/system_clock.h"
+#include "engine/script/script_keys.h"
 #include "protocol/byte_buffer.h"
 #include "protocol/number.h"
 #include "ring/coordinator/error_replies.h"
 #include "src/acl/command_audit.h"
 #include "src/peers/request_text.h"
 #include "src/routing/composed_commands.h"
-#include "src/routing/script_keys.h"
 #include "src/routing/whole_database_steps.h"
 
 namespace dyno {

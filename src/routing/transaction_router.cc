@@ -10,11 +10,11 @@
 #include "engine/execution/named_databases.h"
 #include "engine/replica/key_export.h"
 #include "engine/replica/replica.h"
+#include "engine/script/script_keys.h"
 #include "protocol/number.h"
 #include "src/acl/acl.h"
 #include "src/peers/request_text.h"
 #include "src/routing/cross_owner.h"
-#include "src/routing/script_keys.h"
 #include "src/routing/split_command.h"
 
 namespace dyno {

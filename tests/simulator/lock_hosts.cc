@@ -178,8 +178,6 @@ void LockHosts::run(NodeIndex node, uint16_t lane, Outbox::Run wanted,
     if (order) order->begin(&ran.receipt);
     ran.reply = process.engine->run(wanted.command, &ran.receipt).value();
     ran.frames = process.engine->take_written();
-    if (ran.receipt.participant() != nullptr)
-      std::erase_if(ran.frames, std::mem_fn(&Frame::is_in_log));
   }
   if (order) {
     ran.reply = order->conclude(place, wanted, ran.reply, &ran.receipt, &ran.frames);

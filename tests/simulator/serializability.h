@@ -2,7 +2,8 @@
 //
 // Judges whether a history of transactions on lists is strictly serializable. Each appends its own
 // number, so a list shows the order of its writers, and a read shows which it follows. The history
-// is good if those orders and that of real time have no cycle together (Kingsbury and Alvaro, Elle).
+// is good if those orders and that of real time have no cycle together (Kingsbury and Alvaro,
+// Elle).
 #pragma once
 
 #include <cstdint>

@@ -64,11 +64,11 @@ TEST_CASE("scripts reach undeclared keys only on whole racks, and if reads run w
   RoutingRig divided;
   CHECK(divided.planner.script_reach(divided.client, true) == ScriptReach::kNone);
   RoutingRig whole(RoutingRig::Shape::kWholeRacks);
-  CHECK(whole.planner.script_reach(whole.client, true) == ScriptReach::kKeys);
+  CHECK(whole.planner.script_reach(whole.client, true) == ScriptReach::kAll);
   whole.client.read_level = Level::kDcQuorum;
   CHECK(whole.planner.script_reach(whole.client, true) == ScriptReach::kNone);
   whole.client.write_level = Level::kDcQuorum;
-  CHECK(whole.planner.script_reach(whole.client, true) == ScriptReach::kKeys);
+  CHECK(whole.planner.script_reach(whole.client, true) == ScriptReach::kAll);
 }
 
 }  // namespace dyno::route_planner_test

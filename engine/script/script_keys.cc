@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "src/routing/script_keys.h"
+#include "engine/script/script_keys.h"
 
 #include <algorithm>
 #include <array>

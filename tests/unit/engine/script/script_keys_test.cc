@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // What the text of a script tells about its keys.
-#include "src/routing/script_keys.h"
+#include "engine/script/script_keys.h"
 
 #include <doctest/doctest.h>
 
