@@ -94,6 +94,8 @@ constexpr FieldMetric kFieldMetrics[] = {
     {"ring_log_bytes", "ring_log_bytes", "The memory of the logs of this node's groups."},
     {"ring_log_entries_undone", "ring_log_entries_undone_total",
      "Entries that this node wrote as a leader, and that were not committed."},
+    {"ring_open_transactions", "ring_open_transactions",
+     "Transactions over several groups that this node's logs have not finished."},
     {"ring_links_missing", "ring_links_missing", "Missing connections to nodes that are up."},
     {"ring_links_closed", "ring_links_closed_total",
      "Connections of peers that were closed for breaking the protocol."},

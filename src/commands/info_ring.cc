@@ -72,6 +72,7 @@ void add_group_fields(const RingNode& ring, const View& view, Section* s) {
   s->add("ring_elections_won", view.leaders->elections);
   s->add("ring_log_bytes", view.leaders->log_bytes);
   s->add("ring_log_entries_undone", view.leaders->undone);
+  s->add("ring_open_transactions", view.leaders->open_transactions);
 }
 
 void add_catalog(const CatalogKeeper* keeper, Section* s) {

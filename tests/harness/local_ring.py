@@ -195,7 +195,7 @@ class Ring:
     def give_up(self, observer, gone):
         """RING FORGET for each, as soon as the observer has noticed that it is away."""
         for node in gone:
-            words = "RING", "FORGET", self.status_line(observer, node).split()[3]
+            words = "RING", "FORGET", self.status_line(observer, node).split()[3], "FORCE"
             self.await_true("it may", lambda words=words: b"ERR" not in self.call(observer, *words))
 
     def status_line(self, observer, node):

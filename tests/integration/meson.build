@@ -76,6 +76,7 @@ foreach name : [
   'release_data',
   'replace',
   'ring_access',
+  'ring_atomic',
   'ring_cache',
   'ring_clock',
   'ring_counters',

@@ -10,9 +10,9 @@ removed meanwhile comes back with them.
 #   it drop the only copy. So does a rack on an older disk, or RING FORGET.
 # - Its writes during a partition outlast later deletions and expiry on the other side, and its LSET
 #   restores a popped element. Its PERSIST or EXPIRE is lost if the old time passes first.
-# - What was written just before it left can return: after a pause also what waits in its sockets,
-#   and if another node was down, all since that one left. So can earlier increments of a counter
-#   that it kept incrementing.
+# - If it has written at a level without logs, what was written just before it left can return:
+#   after a pause also what waits in its sockets, and if another node was down, all since that one
+#   left. So can earlier increments of a counter that it kept incrementing.
 # - If it is forgotten again before all have seen its return, its tombstones can be purged too
 #   early. If a datacenter is given up twice, a node that was down in between can restore data.
 # - Where racks have different tokens, an empty node can copy deleted keys from a stale one that
@@ -87,8 +87,8 @@ class AbsenceTest(unittest.TestCase):
             with ring.client(first) as client:
                 client.pipeline([("SET", key, "old") for key in KEYS])
                 client.must("SADD", "set", "old", "kept")
-                ring.await_settled()
-                time.sleep(1)  # Until all know that all know of it.
+                # Too soon for the nodes to know that all have these writes.
+                client.must("WAIT", 2, 0)
                 ring.pause(stopped)
                 client.pipeline([("DEL", key) for key in KEYS])
                 client.must("SREM", "set", "old")
@@ -538,7 +538,10 @@ class AbsenceTest(unittest.TestCase):
             ring.await_nodes_up(left, 1)
             with ring.client(left) as client:
                 for node in others:
-                    client.must("RING", "FORGET", "127.0.0.1:%d" % node.peer)
+                    words = "RING", "FORGET", "127.0.0.1:%d" % node.peer
+                    self.assertRegex(client.call(*words), b"^ERR most replicas .* FORCE$")
+                    self.assertEqual(client.call(*words, "NOW"), b"ERR syntax error")
+                ring.give_up(left, others)
                 client.pipeline([("SET", key, "v") for key in KEYS])
                 self.await_horizon(ring, left)
                 ring.pause(left)
@@ -563,8 +566,7 @@ class AbsenceTest(unittest.TestCase):
             ring.start(left)
             ring.await_true("it serves", lambda: self.state(ring, left) == "NORMAL")
             with ring.client(left) as client:
-                for node in others:
-                    client.must("RING", "FORGET", "127.0.0.1:%d" % node.peer)
+                ring.give_up(left, others)
                 self.await_horizon(ring, left)
                 ring.start(others[0])
                 ring.await_true("it has all", lambda: client.call("DBSIZE") == len(KEYS))

@@ -140,6 +140,24 @@ class DeposedLeaderTest(unittest.TestCase):
             ring.await_leader(leader, "k")
             self.assertEqual(client.call("GET", "k"), b"v")
 
+    def test_a_flush_that_was_not_committed_is_undone(self):
+        with led_ring() as (ring, leader, *followers), ring.client(leader) as client:
+            client.must("SET", "flushed", "v")
+            client.must("FLUSHALL")
+            client.must("MSET", "k", "v", "other", "v")
+            client.must("INCRBY", "n", 5)
+            ring.hold([leader], followers)
+            client.send("FLUSHALL")
+            ring.await_leader_among(followers)
+            self.assertEqual(ring.call(followers[0], "INCR", "n"), 6)
+            ring.release()
+            self.assertRegex(client.read_reply(), b"^UNKNOWN|^TRYAGAIN|^NOREPLICAS")
+            ring.await_normal(ring.nodes)
+            ring.await_leader(leader, "k")
+            ring.await_settled()
+            self.assertEqual(client.call("MGET", "flushed", "k", "n"), [None, b"v", b"6"])
+            ring.assert_equal(["flushed", "k", "other", "n"])
+
 
 class OperatorTest(unittest.TestCase):
     def test_leaders_lag_and_elections_are_shown(self):

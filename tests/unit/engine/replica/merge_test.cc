@@ -254,6 +254,7 @@ TEST_CASE("counters that are gone count as tombstones, but never go before their
     node("FLUSHALL");
   }
   node.client.limits().maxmemory_bytes = 1;
+  node.client.limits().maxmemory_policy = static_cast<int64_t>(EvictionPolicy::kAllKeysLru);
   node.client.now_ms += 11'000;
   node.collect(0);
   CHECK(counts.gone_keys == 2);
@@ -316,8 +317,24 @@ TEST_CASE("a deletion that takes a hash at once spares the increment that it has
   CHECK(counts.damaged_slot() == -1);
 }
 
-TEST_CASE("tombstones leave room for data while a replica is away, those of evictions first") {
+TEST_CASE("a node that evicts nothing keeps its tombstones, however much room they take") {
   ReplicaNode node(1);
+  node("SET k v");
+  node("DEL k");
+  SUBCASE("of maxmemory") {
+    node.client.limits().maxmemory_bytes = 1;
+  }
+  SUBCASE("of the machine") {
+    node.client.limits().machine_bytes = 1;
+  }
+  node.client.now_ms += 11'000;
+  node.collect(0);
+  CHECK(node.replica.counts().gone_keys == 1);
+}
+
+TEST_CASE("tombstones leave room in a cache while a replica is away, those of evictions first") {
+  ReplicaNode node(1);
+  node.client.limits().maxmemory_policy = static_cast<int64_t>(EvictionPolicy::kAllKeysLru);
   for (const char* key : {"a", "b", "c"}) node(std::string("SET ") + key + " v");
   node.evict("a");
   node.evict("b");

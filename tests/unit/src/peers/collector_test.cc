@@ -62,5 +62,18 @@ TEST_CASE_FIXTURE(Collecting,
   CHECK(node.replica.counts().tombstones() == 0);
 }
 
+TEST_CASE_FIXTURE(Collecting, "writes are refused while tombstones take half of the machine") {
+  (void)node("SET k v");
+  (void)node("DEL k");
+  const int64_t bytes = node.replica.counts().tombstone_bytes;
+  node.client.limits().machine_bytes = 2 * bytes;
+  CHECK(!collector.take_refusal());
+  node.client.limits().machine_bytes = bytes;
+  CHECK(collector.take_refusal().value_or("").starts_with("OOM "));
+  CHECK(!collector.take_refusal());
+  collect();
+  CHECK(collector.take_refusal() == "");
+}
+
 }  // namespace
 }  // namespace dyno::collector_test
