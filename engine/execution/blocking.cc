@@ -67,6 +67,7 @@ void block(Context& context, const BlockRequest& request) {
   waiter->serve = request.serve;
   waiter->is_ready = request.is_ready;
   waiter->wake = context.session.wake;
+  waiter->note_reply = context.session.note_reply;
   waiter->takes_only_local = context.session.takes_only_local;
   if (request.timeout_s > 0) {
     // Rounded up: a timeout is never shorter than asked for.
@@ -76,8 +77,9 @@ void block(Context& context, const BlockRequest& request) {
   for (std::string_view key : request.keys) {
     Slot& slot = context.keyspace.slot(context.hash(key).slot());
     if (slot.side == nullptr) slot.side.reset(new SlotSide);
-    if (slot.side->wait(waiter, key)) waiter->keys.emplace_back(key);
+    if (slot.side->wait(waiter, key, context.session.former_waiter)) waiter->keys.emplace_back(key);
   }
+  if (context.session.former_waiter) context.session.former_waiter->state.store(Waiter::kServed);
   context.session.waiter = std::move(waiter);
 }
 

@@ -29,7 +29,7 @@ struct BlockRequest {
   std::string_view destination;
   bool has_destination = false;
   bool null_is_bulk = false;  // Inside EXEC: null, not a null array.
-  void (*serve)(Context& context, std::string_view key);
+  decltype(Waiter::serve) serve;
   decltype(Waiter::is_ready) is_ready = nullptr;
   Args args = {};  // If not empty, the waiter gets these in place of the command's.
 };

@@ -251,6 +251,9 @@ void Key::publish(const KeyEvent& event) const {
 }
 
 void Key::publish_change(const KeyEvent* event) const {
+  const CommandSpec* whole = context_.session.part_of;
+  const bool is_part = whole != nullptr && event != nullptr && event->kind == kGenericEvent;
+  if (is_part) event = event_of_store(*whole, exists());
   if (event == nullptr) return;
   if (exists() || event->gone != KeyEvent::Gone::kOnlyDel) tell(*event);
   if (!exists() && event->gone != KeyEvent::Gone::kSame) tell(events::kDel);

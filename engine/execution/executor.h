@@ -161,6 +161,8 @@ class Executor {
   // has_deferred_waiters(), serve_deferred_waiters() catches up. REQUIRES: no slot is locked.
   [[nodiscard]] bool has_deferred_waiters() const;
   void serve_deferred_waiters(int64_t now_ms);
+  // It is also to serve those who wait behind this one. REQUIRES: set_key_locks().
+  void serve_behind(const Waiter& waiter);
   // Shows the command to MONITOR's listeners. EXEC does so after its queued commands, which are
   // shown first.
   void show(const Context& context) const;
@@ -235,8 +237,8 @@ class Executor {
   void serve_key(Context& context, const std::vector<SlotIndex>& slots, int db,
                  const std::string& key, Served* served);
   void serve(Context& context, const std::vector<SlotIndex>& slots, int db, Waiter& waiter);
-  [[nodiscard]] std::string_view first_ready_key(Context& serving, const Waiter& waiter,
-                                                 const std::vector<SlotIndex>& slots) const;
+  [[nodiscard]] std::vector<std::string_view> ready_keys(Context& serving, const Waiter& waiter,
+                                                         const std::vector<SlotIndex>& slots) const;
   [[nodiscard]] bool watched_key_expired(Context& exec);
   // A watcher or waiter that has left, but is still in the side structure of a slot. One of the
   // pointers is null.

@@ -48,8 +48,14 @@ bool Executor::defers(const Waiter& waiter, int db, const std::string& key) {
   const std::lock_guard lock(deferred_mutex_);
   deferred_.emplace(db, key);
   const uint64_t oldest = deferred_epoch_.load();
-  deferred_epoch_.store(oldest == 0 ? epoch : std::min(oldest, epoch));
+  if (oldest != UINT64_MAX) deferred_epoch_.store(oldest == 0 ? epoch : std::min(oldest, epoch));
   return true;
+}
+
+void Executor::serve_behind(const Waiter& waiter) {
+  const std::lock_guard lock(deferred_mutex_);
+  for (const std::string& key : waiter.keys) deferred_.emplace(waiter.db, key);
+  deferred_epoch_.store(UINT64_MAX);
 }
 
 bool Executor::has_deferred_waiters() const {
@@ -62,13 +68,15 @@ void Executor::serve_deferred_waiters(int64_t now_ms) {
   const auto deferred = std::exchange(deferred_, {});
   deferred_epoch_.store(0);
   lock.unlock();
-  for (const auto& each : deferred) {
-    const SlotIndex index = keyspace_.hash(each.second).slot();
-    run_under_locks({index}, /*all=*/false, now_ms, [&] {
-      const Slot& slot = keyspace_.slot(index);
-      if (slot.side != nullptr) slot.side->changed(each.first, each.second);
-    });
-  }
+  // Together, since one transaction may have written several streams of one reader.
+  std::set<SlotIndex> slots;
+  for (const auto& each : deferred) slots.insert(keyspace_.hash(each.second).slot());
+  run_under_locks({slots.begin(), slots.end()}, /*all=*/false, now_ms, [&] {
+    for (const auto& [db, key] : deferred) {
+      const Slot& slot = keyspace_.slot(keyspace_.hash(key).slot());
+      if (slot.side != nullptr) slot.side->changed(db, key);
+    }
+  });
 }
 
 }  // namespace dyno

@@ -91,16 +91,20 @@ void Executor::serve_waiters(Context& context, const std::vector<SlotIndex>& slo
   }
 }
 
-// The first of a waiter's keys, in the order in which it named them, that is ready and in a locked
-// slot: a transaction may have made several ready, and the waiter is served as if its command had
-// come after the transaction.
-std::string_view Executor::first_ready_key(Context& serving, const Waiter& waiter,
-                                           const std::vector<SlotIndex>& slots) const {
+// A waiter's keys, in the order in which it named them, that are ready and in a locked slot: a
+// transaction may have made several ready, and the waiter is served as if its command had come
+// after the transaction. Only a reader of streams gets more than the first.
+std::vector<std::string_view> Executor::ready_keys(Context& serving, const Waiter& waiter,
+                                                   const std::vector<SlotIndex>& slots) const {
+  std::vector<std::string_view> ready;
   for (const std::string& name : waiter.keys) {
-    bool locked = std::binary_search(slots.begin(), slots.end(), keyspace_.hash(name).slot());
-    if (locked && is_ready_for(waiter, Key(serving, name, Key::Use::kPeek))) return name;
+    const KeyHash hash = keyspace_.hash(name);
+    if (!std::ranges::binary_search(slots, hash.slot())) continue;
+    if (!ready.empty() && key_locks_ != nullptr && key_locks_->is_locked(hash.token)) continue;
+    if (is_ready_for(waiter, Key(serving, name, Key::Use::kPeek))) ready.emplace_back(name);
+    if (!ready.empty() && waiter.is_ready == nullptr) break;
   }
-  return {};
+  return ready;
 }
 
 void Executor::serve_key(Context& context, const std::vector<SlotIndex>& slots, int db,
@@ -110,14 +114,16 @@ void Executor::serve_key(Context& context, const std::vector<SlotIndex>& slots, 
   if (queue == nullptr) return;
   const bool is_merge = context.spec == nullptr;
   const int64_t now_ms = wall_ms(context);
-  bool has_asker = false;  // One is enough: what it takes is a change, which wakes the next.
+  bool has_asker = false;  // It is first, and what it takes is a change, which wakes the next.
+  if (context.session.former_waiter) context.session.former_waiter->state.store(Waiter::kServed);
   for (auto at = queue->begin(); at != queue->end();) {
     // Usually the first waiter takes everything, and the others go on waiting.
     Key ready(context, key, Key::Use::kPeek, db);
     if (!ready.exists() && (*at)->is_ready == nullptr) break;
     std::shared_ptr<Waiter> waiter = *at;
-    if (waiter->state.load() != Waiter::kWaiting) {
-      at = slot.side->remove(queue, at);
+    if (const int state = waiter->state.load(); state != Waiter::kWaiting) {
+      has_asker |= state == Waiter::kAway;
+      at = state == Waiter::kAway ? std::next(at) : slot.side->remove(queue, at);
       continue;
     }
     // After a pause of the process, another node may have given up a wait that is long overdue.
@@ -129,7 +135,7 @@ void Executor::serve_key(Context& context, const std::vector<SlotIndex>& slots, 
     if (is_merge && waiter->takes_only_local && !only_reads) waiter->has_to_ask_again.store(true);
     const bool asks_again = waiter->has_to_ask_again.load();
     const bool takes_later = waiter->is_ready == nullptr && (asks_again || !takes);
-    if (is_overdue || !is_ready_for(*waiter, ready) || (takes_later && has_asker) ||
+    if (is_overdue || !is_ready_for(*waiter, ready) || (has_asker && waiter->is_ready == nullptr) ||
         (key_locks_ != nullptr && defers(*waiter, db, key))) {
       ++at;
       continue;
@@ -163,9 +169,13 @@ void Executor::serve(Context& context, const std::vector<SlotIndex>& slots, int 
   serving.db = db;
   serving.effects = context.effects;
   if (serving.records()) serving.effects->begin_command(serving.now_ms);
-  const std::string_view name = first_ready_key(serving, waiter, slots);
-  if (cold_gate_ == nullptr || cold_gate_->read_now(serving, waiter, name))
-    waiter.serve(serving, name);
+  const std::vector<std::string_view> names = ready_keys(serving, waiter, slots);
+  const auto is_here = [&](std::string_view name) {
+    return cold_gate_ == nullptr || cold_gate_->read_now(serving, waiter, name);
+  };
+  if (std::ranges::all_of(names, is_here)) waiter.serve(serving, names);
+  if (waiter.note_reply)
+    waiter.note_reply(keyspace_.hash(names.front()).token, waiter.reply.view());
 }
 
 bool Executor::watched_key_expired(Context& exec) {

@@ -139,4 +139,9 @@ const KeyEvent* event_of(const CommandSpec& spec) {
   return found != std::end(kRows) && found->command == spec.name ? &found->event : nullptr;
 }
 
+const KeyEvent* event_of_store(const CommandSpec& spec, bool exists) {
+  if (!spec.name.starts_with("RENAME")) return event_of(spec);
+  return exists ? &events::kRenameTo : &events::kRenameFrom;
+}
+
 }  // namespace dyno

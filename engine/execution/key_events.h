@@ -81,5 +81,7 @@ inline constexpr KeyEvent kMiss{"keymiss", kMissEvent};
 
 // The event of each key that the command changes; null when it publishes none, or names it itself.
 [[nodiscard]] const KeyEvent* event_of(const CommandSpec& spec);
+// The same for a command that stores a whole value, or renames one, by what became of the key.
+[[nodiscard]] const KeyEvent* event_of_store(const CommandSpec& spec, bool exists);
 
 }  // namespace dyno

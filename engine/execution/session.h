@@ -15,6 +15,7 @@
 #include <vector>
 
 #include "engine/keyspace/watch_state.h"
+#include "protocol/token.h"
 
 namespace dyno {
 
@@ -93,6 +94,10 @@ struct Session {
   std::shared_ptr<Waiter> waiter;
   // Passed on to waiters: how the thread that serves one reaches the connection.
   std::function<void(const std::shared_ptr<Waiter>&)> wake;
+  std::function<void(Token, std::string_view)> note_reply;  // Likewise: see Waiter.
+  std::shared_ptr<Waiter> former_waiter;  // It has kept the place of this session's client.
+  // If set, its commands do a part of this one, and publish the events that this one would.
+  const CommandSpec* part_of = nullptr;
 
   // The last command did not run: values of its keys are being read from disk (cold_gate.h).
   bool awaits_disk = false;

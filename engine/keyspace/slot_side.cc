@@ -107,10 +107,12 @@ void SlotSide::swap_dbs(int a, int b,
   }
 }
 
-bool SlotSide::wait(const std::shared_ptr<Waiter>& waiter, std::string_view key) {
+bool SlotSide::wait(const std::shared_ptr<Waiter>& waiter, std::string_view key,
+                    const std::shared_ptr<Waiter>& former) {
   Queue& queue = queues_[side_name(waiter->db, key)];
-  if (!queue.empty() && queue.back() == waiter) return false;
-  queue.push_back(waiter);
+  const auto place = former == nullptr ? queue.end() : std::ranges::find(queue, former);
+  if (place != queue.begin() && *std::prev(place) == waiter) return false;
+  queue.insert(place, waiter);
   dbs_.insert(waiter->db);
   if (!waiter->has_destination) return true;
   Destination& destination = destinations_[waiter->destination];

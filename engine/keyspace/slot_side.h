@@ -12,6 +12,7 @@
 #include <map>
 #include <memory>
 #include <set>
+#include <span>
 #include <string>
 #include <string_view>
 #include <unordered_map>
@@ -37,7 +38,9 @@ class Permissions;
 // of all slots, for the atomics, and for the reply, which belongs to the thread that has claimed
 // the waiter.
 struct Waiter {
-  enum State : int { kWaiting, kClaimed, kServed };
+  // kAway: its time is up, but its client is about to wait again. It keeps that client's place in
+  // the queues, where no pop behind it is served meanwhile.
+  enum State : int { kWaiting, kClaimed, kServed, kAway };
 
   // Arguments of the blocked command, copied.
   std::vector<std::string> storage;
@@ -53,9 +56,9 @@ struct Waiter {
   std::string destination;
   KeyHash destination_hash{};
   bool has_destination = false;
-  // Answers the command with what `key` now holds; the key is ready. The context is
-  // made for the waiter: its args, its session's protocol, its reply.
-  void (*serve)(Context& context, std::string_view key) = nullptr;
+  // Answers the command with what the keys now hold, which are ready: one, unless it has
+  // `is_ready`. The context is made for the waiter: its args, its session's protocol, its reply.
+  void (*serve)(Context& context, std::span<const std::string_view> keys) = nullptr;
   // If not null, it alone says whether a key is ready. `entry` is null for a missing key, and may
   // be cold.
   bool (*is_ready)(const Waiter& waiter, std::string_view key, const Entry* entry) = nullptr;
@@ -73,10 +76,12 @@ struct Waiter {
   // Called once, by the serving thread, when the reply is complete. Slots are locked, so it must
   // only notify the connection.
   std::function<void(const std::shared_ptr<Waiter>&)> wake;
+  // If set, it is called with the reply before what the waiter has taken is committed.
+  std::function<void(Token, std::string_view reply)> note_reply;
 
-  [[nodiscard]] bool claim() {
+  [[nodiscard]] bool claim(State as = kClaimed) {
     int expected = kWaiting;
-    return state.compare_exchange_strong(expected, kClaimed);
+    return state.compare_exchange_strong(expected, as);
   }
   // REQUIRES: the caller has claimed it.
   void answer_late() {
@@ -109,8 +114,10 @@ class SlotSide final : public KeyObserver {
   void swap_dbs(int a, int b, const std::function<bool(int db, std::string_view key)>& exists,
                 std::vector<Waiter*>* waiters);
 
-  // Queues a waiter for a key. False when it is queued already: a command may name a key twice.
-  bool wait(const std::shared_ptr<Waiter>& waiter, std::string_view key);
+  // Queues a waiter for a key: in front of `former` if that is queued, else at the end. False when
+  // it is queued already: a command may name a key twice.
+  bool wait(const std::shared_ptr<Waiter>& waiter, std::string_view key,
+            const std::shared_ptr<Waiter>& former);
   void leave(const Waiter* waiter, std::string_view key);
   // Notes that a key changed and may be ready; the executor serves its waiters at the end of the
   // command.

@@ -5,6 +5,7 @@
 #include <span>
 #include <utility>
 
+#include "ring/consensus/outcomes.h"
 #include "ring/consensus/participant.h"
 
 namespace dyno {
@@ -32,11 +33,22 @@ bool EntryWriter::add(Token token, Stamp stamp, std::string_view frame) {
   return true;
 }
 
+void EntryWriter::add_outcome(Token token, uint64_t ticket, std::string_view reply) {
+  if (receipt_ == nullptr) return;
+  if (reply.size() > kOutcomeReplyBytesMax) reply = {};
+  append_outcome(ticket, reply, &outcomes_.emplace_back(receipt_->tenures()->of(token), "").second);
+}
+
 void EntryWriter::write_from(size_t first, const std::function<void()>& store) {
   const Part& part = parts_[first];
+  std::string outcomes;
+  for (const auto& [tenure, outcome] : outcomes_) {
+    if (tenure == part.tenure) outcomes += outcome;
+  }
   Tenure::Written written{.tokens = part.has_flush ? std::span<const Token>() : part.tokens,
                           .stamp = part.stamp,
-                          .frames = part.frames};
+                          .frames = part.frames,
+                          .outcomes = outcomes};
   const auto write = [&](const std::function<void()>& then) {
     if (part.draft != nullptr) return part.draft->write(written, then);
     written.ticket = receipt_->take_ticket();
@@ -63,6 +75,7 @@ void EntryWriter::commit(const std::function<void()>& store) {
     if (part.frames.capacity() > kKeptBytes) (void)std::exchange(part, {});
   }
   count_ = 0;
+  outcomes_.clear();
 }
 
 }  // namespace dyno

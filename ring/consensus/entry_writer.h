@@ -7,6 +7,7 @@
 #include <functional>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "ring/consensus/receipt.h"
@@ -17,7 +18,10 @@ class EntryWriter {
  public:
   // The following commands run in the tenures of this receipt, which learns what they write. Null:
   // in none.
-  void use(Receipt* receipt) { receipt_ = receipt; }
+  void use(Receipt* receipt) {
+    receipt_ = receipt;
+    outcomes_.clear();
+  }
   [[nodiscard]] Receipt* receipt() const { return receipt_; }
 
   // False: the frame is for no log, and has to go through the streams.
@@ -26,6 +30,9 @@ class EntryWriter {
   void add_flush(Tenure& tenure, Stamp stamp, std::string_view frame) {
     add_to(tenure, stamp, frame).has_flush = true;
   }
+  // The command serves a pop that has waited with this ticket. The entry that has what the pop
+  // takes then has its reply.
+  void add_outcome(Token token, uint64_t ticket, std::string_view reply);
   [[nodiscard]] bool empty() const { return count_ == 0; }
   // The command has ended, and still has its slots. See Tenure::write() for `store`.
   void commit(const std::function<void()>& store);
@@ -46,6 +53,7 @@ class EntryWriter {
   Receipt* receipt_ = nullptr;
   std::vector<Part> parts_;  // The first `count_` are in use; the others keep their memory.
   size_t count_ = 0;
+  std::vector<std::pair<const Tenure*, std::string>> outcomes_;
 };
 
 }  // namespace dyno

@@ -48,4 +48,8 @@ struct Leaders {
   bool has_heirs = false;        // Some group that this node leads could be led by another.
 };
 
+[[nodiscard]] inline uint64_t elections_of(const std::shared_ptr<const Leaders>& leaders) {
+  return leaders == nullptr ? 0 : leaders->elections;
+}
+
 }  // namespace dyno

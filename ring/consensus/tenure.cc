@@ -52,6 +52,7 @@ uint64_t Tenure::write(const Written& written, const std::function<void()>& stor
   open_->seal = std::max(open_->seal, written.seal);
   open_->frames += written.frames;
   open_->records += written.records;
+  open_->outcomes += written.outcomes;
   if (written.ticket != 0) append_outcome(written.ticket, written.reply, &open_->outcomes);
   if (!written.frames.empty()) mark(open_->index, written.tokens);
   store();

@@ -49,6 +49,7 @@ class Tenure {
     uint32_t seal = 0;
     uint64_t ticket = 0;  // Not 0: see append_outcome().
     std::string_view reply = {};
+    std::string_view outcomes = {};  // Of other requests.
     std::string_view records = {};
     bool is_apart = false;  // It gets an entry of its own.
   };

@@ -531,7 +531,8 @@ NextStep Coordinator::hedge(Now now, Operation& op) {
   if (op.request.runs_once()) {
     if (op.request.ticket.id == 0) return NextStep::kWait;
     if (tickets_.abandon(now, op)) return NextStep::kTryElsewhere;
-    operations_.wake_at(op, op.hedge_us = now.mono_us + Tickets::kLookUs);
+    const int64_t look_us = op.request.is_withdrawable ? Tickets::kLookOfPopUs : Tickets::kLookUs;
+    operations_.wake_at(op, op.hedge_us = now.mono_us + look_us);
     return NextStep::kWait;
   }
   const NodeIndex node = has_one_runner(op)

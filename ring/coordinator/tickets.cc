@@ -32,7 +32,7 @@ size_t Tickets::group_of(const Operation& op) const {
 }
 
 Tickets::Way Tickets::issue(Now now, Operation& op, NodeIndex node) const {
-  if (!op.request.runs_once() || op.request.is_withdrawable) return Way::kGo;
+  if (!op.request.runs_once()) return Way::kGo;
   Ticket& ticket = op.request.ticket;
   const Leaders& leaders = *replicas_.view().leaders;
   const size_t group = group_of(op);

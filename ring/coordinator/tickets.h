@@ -5,7 +5,7 @@
 // does not answer, the write is *in doubt*, and goes to the leader of a later term. That one
 // returns the reply from its log, or runs the write, which no earlier term can commit any more.
 //
-// Writes on several groups have no ticket, nor have pops that wait, which other commands serve.
+// The reply of a pop that has waited is logged by the command that serves it (EntryWriter).
 #pragma once
 
 #include <optional>
@@ -20,6 +20,7 @@ class Tickets {
   // A write looks for a later term so long after it was sent, and then so often.
   static constexpr int64_t kLookAfterUs = 300 * kMicrosPerMs;
   static constexpr int64_t kLookUs = 20 * kMicrosPerMs;
+  static constexpr int64_t kLookOfPopUs = 100 * kMicrosPerMs;  // Thousands may wait.
 
   enum class Way : uint8_t { kGo, kWait, kGiveUp };
 

@@ -51,6 +51,11 @@ class RingIdentity {
   // seal it tells no identity, so that no new one is sealed.
   void begin(std::string_view bytes, int64_t flushed_ms, bool has_data_aside);
 
+  // RingMarks::marks.
+  [[nodiscard]] std::vector<uint64_t> marks() const {
+    const std::lock_guard lock(mutex_);
+    return own_.marks;
+  }
   void append_to(std::string* extensions) const;
   // Whether a greeting with these extensions is of another ring.
   [[nodiscard]] bool is_stranger(std::string_view extensions) const;

@@ -250,7 +250,8 @@ class Client : public LoopMember, public Session {
   // Keys under WATCH that other nodes own, by database and name; they count in `watched_bytes`.
   std::map<std::pair<int, std::string>, RemoteWatch> remote_watches;
   std::set<std::pair<int, std::string>> failed_watches;  // Their owners have told no version.
-  uint32_t watch_layout = 0;  // RingDocument::switched at the first of its watches.
+  uint32_t watch_layout = 0;     // RingDocument::switched at the first of its watches,
+  uint64_t watch_elections = 0;  // and Leaders::elections.
   [[nodiscard]] bool watches() const { return !watched.empty() || !remote_watches.empty(); }
   void forget_remote_watches() {
     remote_watches.clear();

@@ -233,16 +233,21 @@ bool Migration::greet() {
 bool Migration::is_target_here() {
   const RingNode* ring = server_of(c_).ring();
   if (ring == nullptr || options_.copies || options_.db != c_.session.db) return false;
-  const std::string draw = std::to_string(ring->identity().claim.draw);
-  std::string question;
-  append_request(&question, {"RING", "KNOWS", draw});
-  const auto reply = target_.write(question) ? target_.read_status() : std::nullopt;
-  if (!reply) fail_io("reading to target instance");
-  // Other servers do not know the command.
-  if (reply && reply->starts_with("-NOPERM")) {
-    fail("ERR the target may be a node of the same ring: allow its user RING KNOWS, or use COPY");
+  // The target may never have heard of this process, but has one of the ring's marks.
+  std::vector<uint64_t> numbers = ring->ring_marks();
+  numbers.push_back(ring->identity().claim.draw);
+  for (const uint64_t number : numbers) {
+    std::string question;
+    append_request(&question, {"RING", "KNOWS", std::to_string(number)});
+    const auto reply = target_.write(question) ? target_.read_status() : std::nullopt;
+    if (!reply) fail_io("reading to target instance");
+    if (reply && reply->starts_with("-NOPERM")) {
+      fail("ERR the target may be a node of the same ring: allow its user RING KNOWS, or use COPY");
+    }
+    // Other servers do not know the command.
+    if (reply != "+NO") return reply == "+YES";
   }
-  return reply == "+YES";
+  return false;
 }
 
 bool Migration::exchange() {

@@ -232,15 +232,17 @@ void watch(Context& c) {
   const std::string_view name = c.args[2];
   // Removes an expired key now, so that its later removal does not count as a change.
   static_cast<void>(Key(c, name, Key::Use::kPeek));
-  if (!node->has_versions()) {
-    return answer_version(c, node->held_watches().watch(c, name));
+  const bool is_at_leader = c.session.takes_only_local;
+  if (is_at_leader || !node->has_versions()) {
+    return answer_version(c,
+                          node->held_watches().watch(c, name, elections_of(node->view()->leaders)));
   }
   Replica& replica = node->replica();
   answer_version(c, {key_version(replica, c.db, name).low, replica.clock().last()});
 }
 
-void name_key(Context& c, std::string_view name) {
-  c.reply.bulk(name);
+void name_key(Context& c, Args names) {
+  c.reply.bulk(names.front());
 }
 
 // For a blocking command whose keys have several origins (src/routing/blocking_pops.h).
@@ -253,7 +255,9 @@ void await_key(Context& c) {
   // A key that exists has just got an element, or this replica has yet to learn that it is gone.
   constexpr double kBriefS = 0.002;
   for (std::string_view name : keys) {
-    if (Key(c, name, Key::Use::kPeek).exists()) timeout_s = kBriefS;
+    if (!Key(c, name, Key::Use::kPeek).exists()) continue;
+    if (c.session.takes_only_local) return c.reply.bulk(name);
+    timeout_s = kBriefS;
   }
   const Type type = is_list ? Type::kList : Type::kZSet;
   block(c, {.keys = keys, .type = type, .timeout_s = timeout_s, .serve = name_key});
@@ -290,7 +294,8 @@ void knows(Context& c) {
   if (!draw) return c.error(errors::kNotInteger);
   const SharedView view = node->view();
   const bool is_known =
-      *draw != 0 && std::ranges::count(view->nodes, *draw, &View::NodeView::draw) != 0;
+      *draw != 0 && (std::ranges::count(view->nodes, *draw, &View::NodeView::draw) != 0 ||
+                     std::ranges::count(node->ring_marks(), *draw) != 0);
   c.reply.simple(is_known ? "YES" : "NO");
 }
 

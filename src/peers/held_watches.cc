@@ -6,7 +6,7 @@
 
 namespace dyno {
 
-Version HeldWatches::watch(Context& context, std::string_view name) {
+Version HeldWatches::watch(Context& context, std::string_view name, uint64_t elections) {
   const std::lock_guard lock(mutex_);
   const Watches::key_type key(context.db, name);
   if (!newer_.contains(key)) {
@@ -24,15 +24,17 @@ Version HeldWatches::watch(Context& context, std::string_view name) {
     executor_.watch(own, name);
     watch.number = ++last_number_;
   }
-  return {watch.number, process_};
+  return {watch.number, process_ + elections};
 }
 
-bool HeldWatches::holds(int db, const std::string& name, Version version) const {
+bool HeldWatches::holds(int db, const std::string& name, Version version,
+                        uint64_t elections) const {
   const std::lock_guard lock(mutex_);
   for (const Watches* watches : {&newer_, &older_}) {
     const auto found = watches->find({db, name});
     if (found == watches->end()) continue;
-    return found->second.is_valid() && version == Version{found->second.number, process_};
+    return found->second.is_valid() &&
+           version == Version{found->second.number, process_ + elections};
   }
   return false;
 }

@@ -1,8 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The keys of this node that clients of other nodes watch, on a ring without replicas. Keys have no
-// stamps there, and so no versions to compare at EXEC. Instead this node watches them itself, and
-// gives a key a new version when it has changed.
+// The keys that clients of other nodes watch at a leader, or on a ring without replicas. This node
+// watches them itself, and gives a key a new version when it has changed. Stamps would not show a
+// change that was undone, once its tombstone is purged.
+//
+// A version holds only until the node wins another election: it need not have seen each change
+// under another leader.
 //
 // Nobody says when a client is done with a key, so watches are dropped when they have not been
 // asked for in a while, or when there are too many. An EXEC then fails as if its key had changed.
@@ -35,9 +38,10 @@ class HeldWatches {
 
   // Watches a key of the running command, which has removed it if it was expired, and returns its
   // version.
-  [[nodiscard]] Version watch(Context& context, std::string_view name);
+  [[nodiscard]] Version watch(Context& context, std::string_view name, uint64_t elections);
   // Whether the key is known to have that version still.
-  [[nodiscard]] bool holds(int db, const std::string& name, Version version) const;
+  [[nodiscard]] bool holds(int db, const std::string& name, Version version,
+                           uint64_t elections) const;
   // Regularly: drops old watches.
   void look(int64_t now_ms);
   [[nodiscard]] size_t size() const;

@@ -14,6 +14,7 @@ dyno_server_sources += files(
   'foreign_keys.cc',
   'group_reports.cc',
   'held_watches.cc',
+  'kept_places.cc',
   'join_request.cc',
   'key_indexes.cc',
   'lane_driver.cc',

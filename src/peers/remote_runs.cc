@@ -57,7 +57,8 @@ RemoteRuns::RemoteRuns(RingNode& node, LaneHost& thread, EventLoop& loop, Lane& 
       lane_(lane),
       store_(store),
       log_(log),
-      windows_(std::move(unsent)) {}
+      windows_(std::move(unsent)),
+      places_(node.context().executor) {}
 
 RemoteRuns::~RemoteRuns() = default;
 
@@ -270,6 +271,8 @@ void RemoteRuns::try_current(bool is_late) {
   auto facts = decode_session_facts(job.run.context);
   session.queues_for_ring = false;
   session.owns_locks = job.order.has_value();
+  job.wait = facts ? facts->wait : WaitPlace{};
+  session.former_waiter = job.wait.id == 0 ? nullptr : places_.find(job.wait.id);
   if (facts && job.order) apply_order(job.order->order(), session, &*facts);
   if (!facts) {
     session.reply.error("ERR the forwarded request cannot be read");
@@ -353,7 +356,7 @@ bool RemoteRuns::conclude(Job& job, Attempt attempt, std::unique_ptr<Client>& se
   if (attempt.ran == Ran::kBlocked) {
     // Before every command, keys may be evicted.
     lane_.publish(std::move(made.frames));
-    begin_wait(job.run.run, std::move(session));
+    begin_wait(job, std::move(session));
     job.order.reset();
     return true;
   }
@@ -419,6 +422,15 @@ void RemoteRuns::prepare(Client& session, const SessionFacts& facts, const Outbo
       facts.scripts_reach_keys && holds_all ? ScriptReach::kAll : ScriptReach::kNone;
   session.permissions = facts.user.empty() ? nullptr : node_.context().acl.of_scripts(facts.user);
   session.reply.set_version(facts.protocol);
+  session.part_of = facts.part_of.empty()
+                        ? nullptr
+                        : node_.context().executor.commands().find_name(facts.part_of);
+  session.note_reply = nullptr;
+  if (run.ticket != 0) {
+    session.note_reply = [ticket = run.ticket](Token token, std::string_view reply) {
+      WrittenFrames::add_outcome(token, ticket, reply);
+    };
+  }
   session.wake = [this, id = run.run](const std::shared_ptr<Waiter>& waiter) {
     loop_.post([this, id, waiter] { served(id, waiter); });
   };
@@ -523,9 +535,9 @@ bool RemoteRuns::watches_hold(Client& session, const SessionFacts& facts, Attemp
 // See RING WATCH in commands/ring_commands.cc.
 bool RemoteRuns::is_unchanged(const WatchedVersion& watched) {
   if (watched.version == Version{}) return true;
-  if (!node_.has_versions()) {
-    return node_.held_watches().holds(watched.db, watched.key, watched.version);
-  }
+  const uint64_t elections = elections_of(node_.view()->leaders);
+  if (node_.held_watches().holds(watched.db, watched.key, watched.version, elections)) return true;
+  if (!node_.has_versions()) return false;
   const RequestKey key{watched.db, watched.key, node_.context().keyspace.hash(watched.key).token};
   return store_.version(key, false).low == watched.version.low &&
          store_.latest(key) <= watched.version.high;

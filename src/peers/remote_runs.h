@@ -46,6 +46,7 @@
 #include "ring/lane.h"
 #include "ring/transactions/order_run.h"
 #include "src/clients/client.h"
+#include "src/peers/kept_places.h"
 #include "src/peers/lane_host.h"
 #include "src/peers/reply_windows.h"
 #include "src/peers/ring_store.h"
@@ -122,6 +123,7 @@ class RemoteRuns {
     Progress progress;
     std::optional<Away> away;
     std::optional<OrderRun> order;
+    WaitPlace wait;
     bool bars_all = false;  // While it is away, no other run begins.
     // These are set by note_needs().
     std::vector<SlotIndex> slots;
@@ -167,9 +169,9 @@ class RemoteRuns {
   void run_command(Client& session, Args args, int64_t now_ms, Attempt* attempt);
   [[nodiscard]] bool watches_hold(Client& session, const SessionFacts& facts, Attempt* attempt);
   [[nodiscard]] bool is_unchanged(const WatchedVersion& watched);
-  void begin_wait(uint64_t run, std::unique_ptr<Client> session);
+  void begin_wait(const Job& job, std::unique_ptr<Client> session);
   // Answers a blocked command as at its timeout, unless it is being served.
-  void end_wait(uint64_t run);
+  void end_wait(uint64_t run, bool may_keep_place = false);
   void forget_blocked(uint64_t run);
   void served(uint64_t run, const std::shared_ptr<Waiter>& waiter);
 
@@ -187,8 +189,13 @@ class RemoteRuns {
   size_t barring_count_ = 0;  // Of those, the ones with Job::bars_all.
   bool is_behind_ = false;
   std::unique_ptr<Client> session_;
-  std::unordered_map<uint64_t, std::unique_ptr<Client>> blocked_;  // Sessions, by run.
-  std::set<std::pair<int64_t, uint64_t>> deadlines_;               // Of those that have one.
+  struct Blocked {
+    std::unique_ptr<Client> session;
+    WaitPlace wait;
+  };
+  std::unordered_map<uint64_t, Blocked> blocked_;     // By run.
+  std::set<std::pair<int64_t, uint64_t>> deadlines_;  // Of those that have one.
+  KeptPlaces places_;
 
   // The runs that are not done, in the order in which they came.
   std::deque<std::unique_ptr<Job>> parked_;

@@ -4,6 +4,7 @@
 // their client.
 #include <utility>
 
+#include "engine/base/system_clock.h"
 #include "engine/execution/blocking.h"
 #include "src/peers/lane_driver.h"
 #include "src/peers/remote_runs.h"
@@ -11,16 +12,22 @@
 
 namespace dyno {
 
-void RemoteRuns::begin_wait(uint64_t run, std::unique_ptr<Client> session) {
+void RemoteRuns::begin_wait(const Job& job, std::unique_ptr<Client> session) {
+  const uint64_t run = job.run.run;
+  session->former_waiter = nullptr;
   const int64_t deadline_ms = session->waiter->deadline_ms;
   if (deadline_ms != 0) deadlines_.insert({deadline_ms, run});
-  blocked_[run] = std::move(session);
+  blocked_[run] = {std::move(session), job.wait};
   lane_.blocked(ring_now(), run);
   if (lane_.coordinator().is_withdrawn(run)) end_wait(run);
 }
 
 void RemoteRuns::withdraw(uint64_t run) {
-  if (blocked_.contains(run)) end_wait(run);
+  // A command that waits at several owners ends its other slices when the first has timed out.
+  constexpr int64_t kSoonMs = 50;
+  const auto found = blocked_.find(run);
+  if (found == blocked_.end()) return;
+  end_wait(run, found->second.session->waiter->deadline_ms < unix_time_ms() + kSoonMs);
 }
 
 void RemoteRuns::served(uint64_t run, const std::shared_ptr<Waiter>& waiter) {
@@ -31,7 +38,7 @@ void RemoteRuns::served(uint64_t run, const std::shared_ptr<Waiter>& waiter) {
     }
     return;
   }
-  if (found->second->waiter != waiter) return;
+  if (found->second.session->waiter != waiter) return;
   if (waiter->keys.size() > 1) node_.context().executor.leave_queues(waiter);
   std::string reply(waiter->reply.view());
   reply_bytes_ += reply.size();
@@ -48,14 +55,18 @@ void RemoteRuns::time_out(int64_t now_ms) {
   while (!deadlines_.empty() && deadlines_.begin()->first <= now_ms) {
     const uint64_t run = deadlines_.begin()->second;
     deadlines_.erase(deadlines_.begin());
-    end_wait(run);
+    end_wait(run, /*may_keep_place=*/true);
   }
+  places_.give_up_old(now_ms);
 }
 
-void RemoteRuns::end_wait(uint64_t run) {
-  const std::shared_ptr<Waiter> waiter = blocked_.at(run)->waiter;
-  if (!waiter->claim()) return;
-  node_.context().executor.leave_queues(waiter);
+void RemoteRuns::end_wait(uint64_t run, bool may_keep_place) {
+  const std::shared_ptr<Waiter> waiter = blocked_.at(run).session->waiter;
+  const WaitPlace wait = blocked_.at(run).wait;
+  const bool keeps_place = may_keep_place && wait.waits_on;
+  if (!waiter->claim(keeps_place ? Waiter::kAway : Waiter::kClaimed)) return;
+  keeps_place ? places_.keep(unix_time_ms(), wait.id, waiter)
+              : node_.context().executor.leave_queues(waiter);
   Reply reply(&waiter->reply, waiter->protocol);
   reply.null_array();
   forget_blocked(run);
@@ -64,7 +75,7 @@ void RemoteRuns::end_wait(uint64_t run) {
 
 void RemoteRuns::forget_blocked(uint64_t run) {
   const auto found = blocked_.find(run);
-  deadlines_.erase({found->second->waiter->deadline_ms, run});
+  deadlines_.erase({found->second.session->waiter->deadline_ms, run});
   blocked_.erase(found);
 }
 

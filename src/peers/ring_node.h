@@ -69,6 +69,7 @@ class RingNode final : public RingListener, public RingState {
   [[nodiscard]] SharedTopology topology() const override { return view()->epoch; }
   [[nodiscard]] NodeIndex self() const override { return membership_.self; }
   [[nodiscard]] const Identity& identity() const { return identity_; }
+  [[nodiscard]] std::vector<uint64_t> ring_marks() const { return ring_identity_.marks(); }
   [[nodiscard]] uint32_t incarnation() const override { return identity_.incarnation; }
   [[nodiscard]] LaneOptions lane_options(HintDisk& disk, LogDisk* log) const;
   [[nodiscard]] const LinkEncryption& encryption() const { return encryption_; }

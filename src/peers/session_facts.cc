@@ -12,6 +12,7 @@ constexpr uint8_t kNoTouch = 1;
 constexpr uint8_t kTransaction = 2;
 constexpr uint8_t kOnlyNode = 4;
 constexpr uint8_t kLimited = 8;
+constexpr uint8_t kExtended = 16;
 constexpr uint8_t kReachesKeys = 32;
 constexpr uint8_t kOfLayout = 64;
 constexpr uint8_t kReported = 128;
@@ -54,7 +55,8 @@ std::string encode(const SessionFacts& facts) {
   int flags = (facts.no_touch ? kNoTouch : 0) | (facts.is_transaction ? kTransaction : 0) |
               (facts.only_node != kNoNode ? kOnlyNode : 0) | (facts.user.empty() ? 0 : kLimited) |
               (facts.scripts_reach_keys ? kReachesKeys : 0) | (facts.is_reported ? kReported : 0) |
-              (facts.switched ? kOfLayout : 0);
+              (facts.switched ? kOfLayout : 0) |
+              (facts.wait.id != 0 || !facts.part_of.empty() ? kExtended : 0);
   std::string out(1, kVersion);
   append_database(facts.db, &out);
   put(&out, facts.protocol);
@@ -62,6 +64,11 @@ std::string encode(const SessionFacts& facts) {
   if (facts.only_node != kNoNode) put(&out, facts.only_node);
   if (!facts.user.empty()) put_text(&out, facts.user);
   if (facts.switched) put(&out, *facts.switched);
+  if ((flags & kExtended) != 0) {
+    put(&out, facts.wait.id);
+    put(&out, static_cast<uint8_t>(facts.wait.waits_on));
+    put_text(&out, facts.part_of);
+  }
   for (const WatchedVersion& watched : facts.watched) {
     append_database(watched.db, &out);
     put(&out, watched.version.low);
@@ -81,6 +88,12 @@ std::optional<SessionFacts> decode_session_facts(std::string_view bytes) {
   if (good && (flags & kOnlyNode) != 0) good = get(&bytes, &facts.only_node);
   if (good && (flags & kLimited) != 0) good = get_text(&bytes, &facts.user);
   if (good && (flags & kOfLayout) != 0) good = get(&bytes, &facts.switched.emplace());
+  if (good && (flags & kExtended) != 0) {
+    uint8_t waits_on = 0;
+    good =
+        get(&bytes, &facts.wait.id) && get(&bytes, &waits_on) && get_text(&bytes, &facts.part_of);
+    facts.wait.waits_on = waits_on != 0;
+  }
   facts.no_touch = (flags & kNoTouch) != 0;
   facts.is_transaction = (flags & kTransaction) != 0;
   facts.scripts_reach_keys = (flags & kReachesKeys) != 0;

@@ -11,7 +11,8 @@
 //                     then node:u16 follows
 //                   8 not everything is allowed to a script or a transaction: then size:u32
 //                     byte[size] follows, the user as Acl::describe_for() has it
-//                   16 is retired
+//                   16 after the parts of all other flags follow place:u64 waits_on:u8 size:u32
+//                     byte[size], for `wait` and `part_of`. Never to a node of 65b616d2
 //                   32 scripts may use keys that they have not declared
 //                   64 the command is on all keys that the node owns in one layout: then
 //                     switched:u32 follows. Never in epoch 0
@@ -35,6 +36,12 @@ struct WatchedVersion {
   std::string key;
 };
 
+// A blocking command waits in slices (src/routing/blocking_pops.h), and keeps its place in between.
+struct WaitPlace {
+  uint64_t id = 0;        // The same in all its slices; 0: it keeps none.
+  bool waits_on = false;  // Another slice follows if this one times out.
+};
+
 struct SessionFacts {
   DatabaseIndex db = 0;
   uint8_t protocol = 2;
@@ -47,6 +54,8 @@ struct SessionFacts {
   std::vector<WatchedVersion> watched;
   // RingDocument::switched. A node with another layout answers kMovedError.
   std::optional<uint32_t> switched = {};
+  WaitPlace wait = {};
+  std::string part_of = {};  // The name of Session::part_of.
 };
 
 [[nodiscard]] std::string encode(const SessionFacts& facts);

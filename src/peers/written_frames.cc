@@ -52,6 +52,10 @@ void WrittenFrames::commit(const std::function<void()>& store) {
   written().entries.commit(store);
 }
 
+void WrittenFrames::add_outcome(Token token, uint64_t ticket, std::string_view reply) {
+  written().entries.add_outcome(token, ticket, reply);
+}
+
 void WrittenFrames::InTenures::use(Receipt* receipt, bool keeps_frames) {
   Written& mine = written();
   mine.entries.use(receipt);

@@ -49,6 +49,9 @@ class WrittenFrames final : public FrameSink {
   void emit_everywhere(Stamp stamp, std::string_view frame) override;
   void commit(const std::function<void()>& store) override;
 
+  // See EntryWriter::add_outcome().
+  static void add_outcome(Token token, uint64_t ticket, std::string_view reply);
+
   // The calling thread's frames, joined (ring/replication/joined_frames.h). Evictions come first,
   // in frames of their own.
   [[nodiscard]] static std::vector<Frame> take();

@@ -20,6 +20,7 @@ namespace dyno {
 namespace {
 
 constexpr double kSliceS = 1.0;
+constexpr int64_t kSliceUs = 1000 * kMicrosPerMs;
 constexpr double kEndlessS = 1e9;
 constexpr int64_t kRefusedPauseUs = 100 * kMicrosPerMs;
 
@@ -81,6 +82,12 @@ struct BlockingPops::Blocking {
         end_us == kNever ? kSliceS : static_cast<double>(end_us - monotonic_us()) / 1e6;
     return std::clamp(left_s, 0.001, kSliceS);
   }
+  // For a request that waits for the next slice.
+  [[nodiscard]] SessionFacts waiting_facts() const {
+    SessionFacts facts = request.facts;
+    facts.wait.waits_on = facts.wait.id != 0 && end_us > monotonic_us() + kSliceUs;
+    return facts;
+  }
   [[nodiscard]] std::string next_slice() const { return std::to_string(next_slice_s()); }
   [[nodiscard]] int64_t next_slice_ms() const {
     return static_cast<int64_t>(std::ceil(next_slice_s() * 1000));
@@ -113,6 +120,7 @@ struct BlockingPops::Blocking {
   int64_t began_us = monotonic_us();
   int64_t refused_us = kNever;  // Since then the ring has refused all its slices.
   Phase phase = Phase::kDeciding;
+  uint64_t place_id = 0;
 };
 
 void BlockingPops::begin(Client& client, const CommandSpec& spec, Args args,
@@ -142,6 +150,7 @@ void BlockingPops::begin(Client& client, const CommandSpec& spec, Args args,
   Blocking blocking{
       client.id,         place, &spec, {args.begin(), args.end()}, std::move(request), end_us,
       std::move(streams)};
+  blocking.place_id = places_() | 1;
   begin_slice(client, std::make_shared<Blocking>(std::move(blocking)));
 }
 
@@ -182,15 +191,18 @@ std::vector<std::string> BlockingPops::rest_of(const Waiter& waiter) {
 }
 
 void BlockingPops::begin_slice(const Client& client, const Blocked& blocked) {
+  const bool keeps_place =
+      planner_.rule_of(client, true).has_leader() && !planner_.may_have_older_nodes();
+  const bool takes = (blocked->spec->flags & kWrite) != 0;
+  blocked->request.facts.wait.id = keeps_place && takes ? blocked->place_id : 0;
   if (blocked->streams) {
     const Route route = planner_.route_of(client, *blocked->spec, blocked->tokens());
     blocked->request.write = route.write;
     blocked->request.level = route.level;
     return read_streams(blocked);
   }
-  const bool is_write = (blocked->spec->flags & kWrite) != 0;
-  if (is_write) blocked->request.level = planner_.level_of(client, true);
-  if (is_write && spans_owners(*blocked)) {
+  if (takes) blocked->request.level = planner_.level_of(client, true);
+  if (takes && spans_owners(*blocked)) {
     return try_sources(blocked, 0, blocked->sources().size());
   }
   wait_at_owner(blocked);
@@ -224,7 +236,8 @@ bool BlockingPops::sits_out(const Blocked& blocked, std::string_view reply) {
 void BlockingPops::wait_at_owner(const Blocked& blocked) {
   const std::vector<std::string> words = blocked->sliced();
   RoutedRequest request = blocked->request;
-  request.blocks_us = static_cast<int64_t>(kSliceS * 1e6);
+  request.facts = blocked->waiting_facts();
+  request.blocks_us = kSliceUs;
   append_request(&request.command, {words.begin(), words.end()});
   begin_taking(blocked, std::move(request), [this, blocked](std::string reply) {
     if (!is_null_reply(reply)) return answer(*blocked, std::move(reply));
@@ -287,7 +300,7 @@ void BlockingPops::try_sources(const Blocked& blocked, size_t first, size_t end)
     if (goes_on || waits_on(*blocked)) try_sources(blocked, first + 1, end);
   };
   if (is_move(*blocked->spec) && spans_owners(*blocked)) {
-    return move_under_locks(blocked, std::move(then));
+    return run_under_locks(blocked, std::move(then));
   }
   begin_taking(blocked, blocked->attempt(blocked->sources()[first]), std::move(then));
 }
@@ -298,15 +311,20 @@ bool BlockingPops::spans_owners(const Blocking& blocking) const {
          cross_->spans_owners(blocking.tokens(), {true, request.level});
 }
 
-// It is not withdrawn: what it takes is in the destination, whether or not the client is there.
-void BlockingPops::move_under_locks(const Blocked& blocked, InFlightRequests::Then then) {
+// It is not withdrawn: what it takes is in the destination, or pending in its group, whether or not
+// the client is there.
+void BlockingPops::run_under_locks(const Blocked& blocked, InFlightRequests::Then then) {
   const Client* client = replies_.find_client(blocked->client);
   if (client == nullptr) return answer(*blocked, {});
   blocked->move(Blocking::Phase::kDeciding, Blocking::Phase::kAsking);
-  cross_->run_command(*client, *blocked->spec, blocked->words(), blocked->request,
+  const std::vector<std::string>& args =
+      blocked->streams ? blocked->streams->words() : blocked->args;
+  const std::vector<std::string_view> words(args.begin(), args.end());
+  cross_->run_command(*client, *blocked->spec, words, blocked->request,
                       [this, blocked, then = std::move(then)](std::string reply) {
                         blocked->move(Blocking::Phase::kAsking, Blocking::Phase::kDeciding);
-                        if (!sits_out(blocked, reply)) then(std::move(reply));
+                        const bool blocks = !blocked->streams || blocked->streams->blocks();
+                        if (!blocks || !sits_out(blocked, reply)) then(std::move(reply));
                       });
 }
 
@@ -315,14 +333,18 @@ void BlockingPops::wait_for_source(const Blocked& blocked) {
   const std::span<const RequestKey> all = blocked->sources();
   std::vector<Token> tokens = blocked->tokens();
   tokens.resize(all.size());
-  Plan plan = planner_.plan_in_any_rack(tokens, false, true, Level::kDcOne);
+  const bool is_led = blocked->request.facts.wait.id != 0;
+  const Level level = is_led ? Level::kDcQuorum : Level::kDcOne;
+  Plan plan = planner_.plan_in_any_rack(tokens, false, true, level);
   if (plan.kind != Plan::Kind::kScatter) plan.groups = {blocked->all_sources()};
   const std::string slice = blocked->next_slice();
   std::vector<RoutedRequest> requests;
   for (const std::vector<uint32_t>& group : plan.groups) {
     std::vector<std::string_view> words = {"RING", "AWAIT", is_list ? "LIST" : "ZSET"};
     RoutedRequest& request =
-        requests.emplace_back(RoutedRequest{.facts = blocked->request.facts, .blocks_us = kNever});
+        requests.emplace_back(RoutedRequest{.facts = blocked->waiting_facts(),
+                                            .level = level,
+                                            .blocks_us = is_led ? kSliceUs : kNever});
     for (const uint32_t source : group) {
       words.push_back(all[source].name);
       request.keys.push_back(all[source]);
@@ -394,16 +416,25 @@ void BlockingPops::learn_ends(const Blocked& blocked, const std::vector<uint32_t
 }
 
 void BlockingPops::try_streams(const Blocked& blocked) {
+  const auto go_on = [this, blocked](std::string reply) {
+    if (!blocked->streams->blocks() || !is_null_reply(reply))
+      return answer(*blocked, std::move(reply));
+    blocked->refused_us = kNever;
+    if (!waits_on(*blocked)) return;
+    blocked->streams->prepare_probe() ? wait_for_entry(blocked) : read_streams(blocked);
+  };
+  const RoutedRequest& request = blocked->request;
+  // It is to see all streams that a transaction has added to, or none.
+  if (planner_.rule(request.level).has_leader() && cross_ != nullptr && cross_->is_enabled() &&
+      cross_->spans_owners(blocked->tokens(), {request.write, request.level})) {
+    return run_under_locks(blocked, go_on);
+  }
   const auto command = [&](uint32_t stream) { return blocked->streams->attempt(stream); };
-  ask_streams(blocked, blocked->all_sources(), blocked->request.only_reads, command,
-              [this, blocked](const std::vector<std::string>& replies) {
+  ask_streams(blocked, blocked->all_sources(), request.only_reads, command,
+              [this, blocked, go_on](const std::vector<std::string>& replies) {
                 std::string reply = StreamRead::merged(replies);
-                const bool blocks = blocked->streams->blocks();
-                if (blocks && sits_out(blocked, reply)) return;
-                if (!blocks || !is_null_reply(reply)) return answer(*blocked, std::move(reply));
-                blocked->refused_us = kNever;
-                if (!waits_on(*blocked)) return;
-                blocked->streams->prepare_probe() ? wait_for_entry(blocked) : read_streams(blocked);
+                if (!blocked->streams->blocks() || !sits_out(blocked, reply))
+                  go_on(std::move(reply));
               });
 }
 
@@ -415,7 +446,7 @@ void BlockingPops::wait_for_entry(const Blocked& blocked) {
     RoutedRequest probe{.command = blocked->streams->probe(streams, blocked->next_slice_ms()),
                         .facts = blocked->request.facts,
                         .only_reads = true,
-                        .blocks_us = static_cast<int64_t>(kSliceS * 1e6)};
+                        .blocks_us = kSliceUs};
     for (const uint32_t stream : streams) probe.keys.push_back(blocked->request.keys[stream]);
     probes.push_back(std::move(probe));
   }

@@ -9,9 +9,11 @@
 // nothing that another node has sent, since that pop would be in no log, but ends its slice
 // (Waiter::takes_only_local).
 //
+// A leader keeps its place in the queues from one slice to the next (WaitPlace).
+//
 // A command whose keys have several owners tries each source in turn without waiting. In between it
-// waits at a replica of all sources with RING AWAIT, which takes nothing. A move then takes its
-// element under locks (cross_owner.h).
+// waits with RING AWAIT, which takes nothing: at their leaders, or else at a replica of all
+// sources. A move then takes its element under locks (cross_owner.h).
 //
 // Reads of streams differ in their requests: see stream_read.h.
 #pragma once
@@ -20,6 +22,7 @@
 #include <cstdint>
 #include <functional>
 #include <memory>
+#include <random>
 #include <span>
 #include <string>
 #include <string_view>
@@ -84,7 +87,7 @@ class BlockingPops {
   void try_sources(const Blocked& blocked, size_t first, size_t end);
   // Whether the keys are locked apart.
   [[nodiscard]] bool spans_owners(const Blocking& blocking) const;
-  void move_under_locks(const Blocked& blocked, InFlightRequests::Then then);
+  void run_under_locks(const Blocked& blocked, InFlightRequests::Then then);
   void wait_for_source(const Blocked& blocked);
 
   void read_streams(const Blocked& blocked);
@@ -111,6 +114,7 @@ class BlockingPops {
   // The unanswered requests of begin_taking(), by client.
   std::unordered_map<uint64_t, std::vector<uint64_t>> taking_;
   Alarms alarms_;  // One for each paused command.
+  std::mt19937_64 places_{std::random_device()()};
   bool is_closed_ = false;
 };
 

@@ -218,7 +218,8 @@ class Composer {
     std::string reply = restore(key(1), *payload, source[1], replaces);
     db = from_db;
     if (reply.starts_with("-BUSYKEY")) return std::string(kZero);
-    if (!is_error_reply(reply) && !is_copy) reply = after_write(steps_.run({"UNLINK", key(0)}));
+    if (!is_error_reply(reply) && !is_copy)
+      reply = after_write(steps_.run_for(spec_, {"UNLINK", key(0)}));
     if (is_error_reply(reply)) return reply;
     return spec_.name == "RENAME" ? "+OK\r\n" : std::string(kOne);
   }
@@ -230,7 +231,7 @@ class Composer {
         std::to_string(std::max<int64_t>(integer_of_reply(deadline).value_or(0), 0));
     StepWords words = {"RESTORE", name, at, payload, "ABSTTL"};
     if (replaces) words.emplace_back("REPLACE");
-    return steps_.run(words);
+    return steps_.run_for(spec_, words);
   }
 
   std::string read_streams() {

@@ -26,7 +26,8 @@ SessionFacts LockedSteps::facts() const {
   return {.db = static_cast<DatabaseIndex>(session_.db),
           .protocol = static_cast<uint8_t>(session_.protocol),
           .no_touch = session_.no_touch,
-          .is_reported = true};
+          .is_reported = true,
+          .part_of = std::string(part_of_)};
 }
 
 std::vector<RequestKey> LockedSteps::keys_of(const CommandSpec& spec, Args args) const {
@@ -91,6 +92,16 @@ std::string LockedSteps::run(const StepWords& words) {
   step.work.context = encode(facts());
   append_request(&step.work.commands, words);
   return take_step(std::move(step));
+}
+
+std::string LockedSteps::run_for(const CommandSpec& whole, const StepWords& words) {
+  await([&](const StepWorkers::Done& done) {
+    if (!context_.planner.may_have_older_nodes()) part_of_ = whole.name;
+    done();
+  });
+  std::string reply = run(words);
+  part_of_ = {};
+  return reply;
 }
 
 std::vector<std::string> LockedSteps::run_all(const std::vector<StepWords>& commands) {

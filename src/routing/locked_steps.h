@@ -52,6 +52,8 @@ class LockedSteps {
   [[nodiscard]] std::vector<NodeIndex> lock(const std::vector<RequestKey>& keys);
   // A command whose keys have one owner, or that has none. It does not block.
   [[nodiscard]] std::string run(const StepWords& words);
+  // The same, but it publishes the events of `whole`, of which it does a part.
+  [[nodiscard]] std::string run_for(const CommandSpec& whole, const StepWords& words);
   // Likewise for several with keys, in one step for each owner.
   [[nodiscard]] std::vector<std::string> run_all(const std::vector<StepWords>& commands);
 
@@ -81,6 +83,7 @@ class LockedSteps {
   const Level level_;
   Client& session_;
   std::string failure_;
+  std::string_view part_of_;
   Nodes nodes_;                      // Those that are locked,
   bool has_nodes_to_write_ = false;  // and how.
 };

@@ -53,6 +53,11 @@ class RoutePlanner {
   [[nodiscard]] bool needs_quorum(const Client& client, bool write) const {
     return rule_of(client, write).is_quorum();
   }
+  // See Leaders.
+  [[nodiscard]] uint64_t elections() const { return elections_of(replicas_.view().leaders); }
+  [[nodiscard]] bool may_have_older_nodes() const {
+    return replicas_.view().leaders == nullptr || replicas_.view().leaders->has_older_nodes;
+  }
   [[nodiscard]] SharedLogs& logs() const { return lane_.logs(); }
   [[nodiscard]] const SharedTenures& tenures() const { return replicas_.tenures(); }
   // Whether the request must not run beside another one of its client on the same key. Two reads

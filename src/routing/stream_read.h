@@ -3,9 +3,10 @@
 // An XREAD or XREADGROUP, as the requests that blocking_pops.h makes of it.
 //
 // "$" must mean the same in all slices of a wait, so it is replaced once by the ID at which its
-// stream ends. Streams that no one node serves are read one by one, without waiting. Then the
-// command waits at a replica of each, with an XREAD. For a group that begins at the ends which the
-// streams had before they were read, so that no entry goes unnoticed.
+// stream ends. Streams that no one node serves are read without waiting: under locks if they have
+// leaders, else one by one. Then the command waits at a replica of each, with an XREAD. For a group
+// that begins at the ends which the streams had before they were read, so that no entry goes
+// unnoticed.
 #pragma once
 
 #include <cstddef>
@@ -35,6 +36,8 @@ class StreamRead {
 
   [[nodiscard]] bool blocks() const { return timeout_at_ != 0; }
   [[nodiscard]] int64_t timeout_ms() const { return timeout_ms_; }
+  // The whole command, with the ends that have been learnt.
+  [[nodiscard]] const std::vector<std::string>& words() const { return words_; }
   // The whole command, with another timeout. REQUIRES: blocks().
   [[nodiscard]] std::vector<std::string> with_timeout(int64_t timeout_ms) const;
 

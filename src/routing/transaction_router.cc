@@ -73,12 +73,6 @@ void forget_failed_watch(Client& client, std::string_view name) {
   client.watched_bytes -= std::min(client.watched_bytes, kWatchBytes + name.size());
 }
 
-bool lacks_watch(const Client& client, std::span<const RequestKey> keys) {
-  return !client.failed_watches.empty() && std::ranges::any_of(keys, [&](const RequestKey& key) {
-    return client.failed_watches.contains({key.db, key.name});
-  });
-}
-
 // The error of a script in a transaction is inside the reply, where ClientReplies does not look.
 InFlightRequests::Then noting_script_errors(InFlightRequests::Then then) {
   return [then = std::move(then)](std::string reply) {
@@ -162,7 +156,7 @@ std::string TransactionRouter::exec_keys(Client& client, RoutedRequest* request,
     planner_.note_streams(client, *queued.spec, tokens);
     request->add_keys(*queued.spec, queued.args, indexes, tokens, *db);
   }
-  if (lacks_watch(client, request->keys)) return "the WATCH of one of its keys has failed";
+  if (!client.failed_watches.empty()) return "a WATCH has failed";
   request->only_reads = !request->write;
   // It runs where writes of the watched keys run, unless its reads would lose their quorum.
   request->write |=
@@ -257,13 +251,19 @@ Take TransactionRouter::discard(Client& client, const std::string& why) {
   return replies_.refuse(client, "EXECABORT Transaction discarded because of: " + why);
 }
 
+// A watch does not follow its key to another node, and may miss what another leader has written.
+bool TransactionRouter::has_lost_watches(const Client& client) const {
+  return client.watch_layout != planner_.topology().document().switched ||
+         (!client.watched.empty() && planner_.rule_of(client, true).has_leader() &&
+          client.watch_elections != planner_.elections());
+}
+
 Take TransactionRouter::take_exec(Client& client) {
   if (!client.in_multi || client.multi_failed) {
     if (client.in_multi) client.forget_remote_watches();
     return Take::kHere;
   }
-  // A watch does not follow its key to another node.
-  if (client.watches() && client.watch_layout != planner_.topology().document().switched) {
+  if (client.watches() && has_lost_watches(client)) {
     leave_multi(client);
     replies_.settle(client.id, replies_.add_place(client, false, {}), null_array_for(client));
     return Take::kTaken;
@@ -275,7 +275,6 @@ Take TransactionRouter::take_exec(Client& client) {
   int db = 0;
   if (const std::string why = exec_keys(client, &request, &db); !why.empty())
     return discard(client, why);
-  client.failed_watches.clear();  // The executor, which may run it, knows nothing of them.
   const bool has_all_keys =
       std::ranges::any_of(client.queue, [this](const auto& queued) { return is_wide(queued); });
   request.level = planner_.level_of(client, request.write);
@@ -358,6 +357,7 @@ Take TransactionRouter::take_exec(Client& client) {
 
 Take TransactionRouter::take_watch(Client& client, Args args) {
   if (!client.watches()) client.watch_layout = planner_.topology().document().switched;
+  if (client.watched.empty()) client.watch_elections = planner_.elections();
   std::vector<Token> tokens;
   for (std::string_view name : args.subspan(1)) {
     tokens.push_back(planner_.token_of(name));
@@ -366,6 +366,7 @@ Take TransactionRouter::take_watch(Client& client, Args args) {
   Level level = planner_.level_of(client, true);
   if (planner_.runs_here(tokens, true, level)) return Take::kHere;
   if (tokens.size() > kWatchKeysMax) {
+    add_failed_watch(client, client.db, std::string(args[1]));
     return replies_.refuse(client,
                            "ERR WATCH takes at most 4096 keys at once when it needs other nodes");
   }

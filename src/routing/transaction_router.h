@@ -8,8 +8,7 @@
 // the owner runs nothing if the key's version has changed.
 //
 // Unlike in Redis, a WATCH may fail for a moment, and some clients do not look at its reply. So
-// EXEC then refuses a transaction on that key. Others run: a pool may have passed the connection
-// on.
+// the next EXEC is refused, unless that key has been watched again.
 #pragma once
 
 #include <cstdint>
@@ -52,6 +51,7 @@ class TransactionRouter {
   // The database that a SELECT names, if this node has it.
   [[nodiscard]] std::optional<int> selected_db(const QueuedCommand& select) const;
   [[nodiscard]] bool selects_too_much(const QueuedCommand& queued) const;
+  [[nodiscard]] bool has_lost_watches(const Client& client) const;
   void leave_multi(Client& client);
   [[nodiscard]] Take discard(Client& client, const std::string& why);
   [[nodiscard]] std::string exec_keys(Client& client, RoutedRequest* request, int* db) const;

@@ -1,17 +1,21 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
 """Bull, BullMQ and RQ, unmodified, with producers and workers on connections of their own: to one
-node, to three racks of one node, and to three racks of two nodes with key groups.
+node, to three racks of one node, and to three racks of two nodes with key groups. BullMQ and Sidekiq
+also run on three racks of two nodes with default settings, whose leaders are killed again and again.
 
 What is not installed on this machine is skipped, and counted so.
 """
 
+import concurrent.futures
+import itertools
 import os
 
 import local_ring
 import programs
 import tally
 from clients import library
+from judged_ring import JudgedRing
 from server_process import ServerProcess
 
 
@@ -20,6 +24,22 @@ def run_all(result, place, ports):
     library(result, "Bull on " + place, lambda: programs.node("bull.mjs", ports))
     library(result, "BullMQ on " + place, lambda: programs.node("bullmq.mjs", ports))
     library(result, "RQ on " + place, lambda: programs.python("rq_jobs.py", "rq", ports))
+
+
+def under_kills(program):
+    """The clients use the nodes of the last two racks, and those of the first are killed in turn."""
+    with JudgedRing(nodes=2) as ring, concurrent.futures.ThreadPoolExecutor() as pool:
+        ring.await_ready()
+        cases = pool.submit(program, [ring.nodes[index].port for index in (2, 3, 5)])
+        for kills in itertools.count():
+            if concurrent.futures.wait([cases], timeout=1).done:
+                print("%d kills" % kills)
+                return cases.result()
+            victim = ring.nodes[kills % 2]
+            ring.kill(victim)
+            ring.await_nodes_up(ring.nodes[-1], len(ring.nodes) - 1)
+            ring.start(victim)
+            ring.await_ready()
 
 
 def main():
@@ -36,6 +56,11 @@ def main():
         with local_ring.Ring(nodes=2, options=flags + ["--ring-key-groups=bull:*:,rq:"]) as ring:
             ports = [ring.nodes[index].port for index in (0, 3, 4)]
             run_all(result, "a sharded ring at " + level, ports)
+    for name, program in {
+        "BullMQ": lambda ports: programs.node("bullmq_flows.mjs", ports),
+        "Sidekiq": lambda ports: programs.ruby("sidekiq_jobs.rb", "sidekiq", ports),
+    }.items():
+        library(result, name + " under kills", lambda program=program: under_kills(program))
     result.finish()
 
 

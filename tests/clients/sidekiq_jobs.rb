@@ -16,6 +16,7 @@ end
 COUNT = 200
 SCHEDULED = 20
 PATIENCE = 90
+PAUSE = 0.08 # Between two jobs of a producer, so that workers wait for them.
 
 def use(port)
   ENV['REDIS_URL'] = "redis://127.0.0.1:#{port}"
@@ -42,6 +43,7 @@ def produce(port, ledger, first)
     use(port)
     first.step(COUNT - 1, 2) do |n|
       n < SCHEDULED ? Note.perform_in(1, ledger.path, n) : Note.perform_async(ledger.path, n)
+      sleep PAUSE
     end
     exit!(0)
   end

@@ -108,6 +108,7 @@ foreach name : [
   'ring_tls',
   'ring_tracking',
   'ring_wait',
+  'ring_waiters',
   'ring_wan',
   'ring_wide',
   'salvage',

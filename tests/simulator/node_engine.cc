@@ -134,9 +134,12 @@ std::optional<std::string> NodeEngine::run(std::string_view requests, Receipt* r
   return reply;
 }
 
-void NodeEngine::prepare_wait(bool takes_only_local, std::function<void()> wake) {
+void NodeEngine::prepare_wait(bool takes_only_local, uint64_t ticket, std::function<void()> wake) {
   Session& session = node_.client.session();
   session.takes_only_local = takes_only_local;
+  session.note_reply = [this, ticket](Token token, std::string_view reply) {
+    if (ticket != 0) entries_.add_outcome(token, ticket, reply);
+  };
   session.wake = [wake = std::move(wake)](const std::shared_ptr<Waiter>&) { wake(); };
 }
 

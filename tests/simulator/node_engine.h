@@ -64,7 +64,7 @@ class NodeEngine final : private FrameSink {
   [[nodiscard]] std::optional<std::string> run(std::string_view requests,
                                                Receipt* receipt = nullptr);
   // For the next request, which may block. wake() is called when another one has served it.
-  void prepare_wait(bool takes_only_local, std::function<void()> wake);
+  void prepare_wait(bool takes_only_local, uint64_t ticket, std::function<void()> wake);
   // Null unless the last request has blocked.
   [[nodiscard]] std::shared_ptr<Waiter> take_waiter() {
     return std::move(node_.client.session().waiter);

@@ -420,7 +420,7 @@ void World::run_command(NodeIndex node, uint16_t lane, const Outbox::Run& run, u
   if (has_lies && is_made_up(run)) return process.lanes[lane]->ran(now_of(node), run.run, {});
   if (lock_hosts_ && lock_hosts_->take_run(node, lane, run)) return;
   const uint64_t id = std::stoull(run.context);
-  if (ledger_.ops.at(id).blocks()) prepare_wait(node, id, run.tenures != nullptr);
+  if (ledger_.ops.at(id).blocks()) prepare_wait(node, id, run.tenures != nullptr, run.ticket);
   Receipt receipt;
   receipt.begin(run.tenures, run.ticket);
   auto reply = run_op(node, id, run.command, &receipt, &frames);

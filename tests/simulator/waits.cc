@@ -11,8 +11,8 @@
 
 namespace dyno::simulator {
 
-void World::prepare_wait(NodeIndex node, uint64_t id, bool is_quorum) {
-  processes_[node].engine->prepare_wait(is_quorum, [this, node, id] {
+void World::prepare_wait(NodeIndex node, uint64_t id, bool is_quorum, uint64_t ticket) {
+  processes_[node].engine->prepare_wait(is_quorum, ticket, [this, node, id] {
     processes_[node].last_served = id;
     ledger_.ops.at(id).moments.emplace_back(now_us_, "");
     // The waiter may be of another thread.

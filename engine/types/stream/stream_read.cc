@@ -185,13 +185,17 @@ bool is_ready(const Waiter& waiter, std::string_view name, const Entry* entry) {
   return false;
 }
 
-void serve(Context& c, std::string_view name) {
+void serve(Context& c, Args names) {
   const ReadArguments read = arguments_of_waiter(c.args);
   Reading reading(c, read);
-  Key key(c, name, Key::Use::kRead);
-  if (!reading.check(key, "0")) return;
+  for (const std::string_view name : names) {
+    Key key(c, name, Key::Use::kPeek);
+    if (!reading.check(key, "0")) return;
+  }
   for (size_t i = 0; i < read.keys.size(); ++i) {
-    if (read.keys[i] == name) reading.read(key, read.ids[i]);
+    if (std::ranges::find(names, read.keys[i]) == names.end()) continue;
+    Key key(c, read.keys[i], Key::Use::kRead);
+    reading.read(key, read.ids[i]);
   }
   DYNO_CHECK(reading.finish());
 }

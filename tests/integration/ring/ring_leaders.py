@@ -147,7 +147,9 @@ class DeposedLeaderTest(unittest.TestCase):
             client.must("MSET", "k", "v", "other", "v")
             client.must("INCRBY", "n", 5)
             ring.hold([leader], followers)
-            client.send("FLUSHALL")
+            # By itself, it would first wait for the other racks, beyond the lease.
+            client.send_raw(b"MULTI\r\nFLUSHALL\r\nEXEC\r\n")
+            self.assertEqual([client.read_reply(), client.read_reply()], [b"OK", b"QUEUED"])
             ring.await_leader_among(followers)
             self.assertEqual(ring.call(followers[0], "INCR", "n"), 6)
             ring.release()

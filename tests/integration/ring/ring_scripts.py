@@ -117,8 +117,9 @@ class ScriptsTest(unittest.TestCase):
                         refused = client.call("EVAL", text, 1, "other", KEYS[0], "x")
                         self.assertIn(b"non declared key", refused)
                     client.must("CLIENT", "CONSISTENCY", what, "DEFAULT")
-                refused = client.call("EVAL", "return redis.call('FLUSHALL')", 0)
-                self.assertIn(b"looks at all there are", refused)
+                client.must("EVAL", "return redis.call('FLUSHALL')", 0)
+                self.assertEqual(client.must("DBSIZE"), 0)
+                ring.assert_equal(KEYS)
 
     def test_locks_at_a_quorum(self):
         with Ring() as ring:

@@ -484,18 +484,20 @@ class QuorumTest(unittest.TestCase):
             (key,) = ring.keys_of(other, 1)
             write = [MULTI, ("INCR", key), EXEC]
             clients = [self.enterContext(ring.client(own)) for _ in range(4)]
-            careless, retrying, pooled, local = clients
+            careless, retrying, guarded, local = clients
             ring.kill(other)
             for client in clients:
                 self.assertNotEqual(client.call("WATCH", key), b"OK")
             ring.start(other)
             ring.await_normal(ring.nodes)
             until(lambda: retrying.call("WATCH", key) == b"OK", "the owner answers")
-            self.assertIn(b"WATCH of one of its keys has failed", careless.pipeline(write)[-1])
+            self.assertIn(b"a WATCH has failed", careless.pipeline(write)[-1])
             self.assertEqual(retrying.pipeline(write)[-1], [1])
             until(lambda: careless.pipeline(write)[-1] == [2], "the next one runs")
-            self.assertEqual(pooled.pipeline([MULTI, ("INCR", "unwatched"), EXEC])[-1], [1])
-            self.assertEqual(local.pipeline([MULTI, ("PING",), EXEC])[-1], [b"PONG"])
+            other_key = [MULTI, ("INCR", "unwatched"), EXEC]
+            self.assertIn(b"a WATCH has failed", guarded.pipeline(other_key)[-1])
+            self.assertEqual(guarded.pipeline(other_key)[-1], [1])
+            local.must("UNWATCH")
             self.assertEqual(local.pipeline(write)[-1], [3])
 
     def test_a_transaction_that_reads_many_keys(self):

@@ -19,6 +19,7 @@ import local_ring
 import resp_client
 import tally
 from resp_client import Error
+from ring_leaders import led_ring
 from server_process import ServerProcess, free_port
 from tally import ALLOWANCE, require, until
 
@@ -393,6 +394,19 @@ def from_a_ring(options, target):
         there.must("FLUSHALL")
 
 
+def to_a_node_that_has_not_met_this_process():
+    with led_ring() as (ring, here, _, cut_off):
+        ring.hold([here], [cut_off])
+        ring.kill(here)
+        ring.start(here)
+        ring.await_true("it serves", lambda: ring.ring_info(here)["ring_state"] == "NORMAL")
+        with ring.client(here) as client:
+            client.must("CLIENT", "CONSISTENCY", "WRITE", "dc_one")
+            client.must("SET", "k", "v")
+            reply = migrate(client, cut_off.port, "k", 0, 60000, "REPLACE")
+            same(reply, Error(b"ERR the target is a node of the same ring"))
+
+
 def main():
     options = tally.arguments(__doc__).parse_args()
     result = tally.Tally("migrate")
@@ -420,6 +434,7 @@ def main():
                 client.must("FLUSHALL")
             result.run(case.__name__, case, server, reference)
         result.run("from_a_ring", from_a_ring, options, reference)
+    result.run("to_a_node_that_has_not_met_this_process", to_a_node_that_has_not_met_this_process)
     result.run("ends_soon", ends_soon, options)
     result.finish()
 

@@ -14,8 +14,8 @@ namespace {
 constexpr Key::Use kWriteUse = Key::Use::kWrite;
 
 template <ListEnd End>
-void serve_pop(Context& c, std::string_view name) {
-  Key key(c, name, kWriteUse);
+void serve_pop(Context& c, Args names) {
+  Key key(c, names.front(), kWriteUse);
   pop_with_key(c, key, End);
 }
 
@@ -33,20 +33,20 @@ void pop_or_wait(Context& c) {
   block(c, {.keys = keys, .type = Type::kList, .timeout_s = timeout_s, .serve = serve_pop<End>});
 }
 
-void serve_move(Context& c, std::string_view name) {
+void serve_move(Context& c, Args names) {
   auto from = parse_list_end(c.args[3]);
   auto to = parse_list_end(c.args[4]);
   DYNO_CHECK(from && to);  // They were checked before the client was queued.
-  Key source(c, name, kWriteUse);
+  Key source(c, names.front(), kWriteUse);
   move_one(c, source, c.args[2], *from, *to);
 }
 
-void serve_rpoplpush(Context& c, std::string_view name) {
-  Key source(c, name, kWriteUse);
+void serve_rpoplpush(Context& c, Args names) {
+  Key source(c, names.front(), kWriteUse);
   move_one(c, source, c.args[2], ListEnd::kTail, ListEnd::kHead);
 }
 
-void move_or_wait(Context& c, ListEnd from, ListEnd to, void (*serve)(Context&, std::string_view)) {
+void move_or_wait(Context& c, ListEnd from, ListEnd to, decltype(Waiter::serve) serve) {
   double timeout_s;
   if (!read_timeout(c, c.args.back(), &timeout_s)) return;
   Key source(c, c.args[1], kWriteUse);
@@ -61,10 +61,10 @@ void move_or_wait(Context& c, ListEnd from, ListEnd to, void (*serve)(Context&, 
             .serve = serve});
 }
 
-void serve_multi_pop(Context& c, std::string_view name) {
+void serve_multi_pop(Context& c, Args names) {
   MultiPop pop;
   if (!read_multi_pop(c, 2, &pop)) return;
-  Key key(c, name, kWriteUse);
+  Key key(c, names.front(), kWriteUse);
   pop_many_with_key(c, key, pop.end, pop.count);
 }
 

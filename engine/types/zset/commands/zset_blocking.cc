@@ -139,21 +139,21 @@ void zmpop(Context& c) {
 
 // --- Waiting ------------------------------------------------------------------------------------
 
-void serve_min(Context& c, std::string_view name) {
-  Key key(c, name, Key::Use::kWrite);
+void serve_min(Context& c, Args names) {
+  Key key(c, names.front(), Key::Use::kWrite);
   pop(key, End::kMin, 1, PopReply::kKeyPair);
 }
 
-void serve_max(Context& c, std::string_view name) {
-  Key key(c, name, Key::Use::kWrite);
+void serve_max(Context& c, Args names) {
+  Key key(c, names.front(), Key::Use::kWrite);
   pop(key, End::kMax, 1, PopReply::kKeyPair);
 }
 
-void serve_multi(Context& c, std::string_view name) {
+void serve_multi(Context& c, Args names) {
   MultiPop wanted;
   bool was_read = wanted.read(c, 2);
   DYNO_CHECK(was_read);
-  Key key(c, name, Key::Use::kWrite);
+  Key key(c, names.front(), Key::Use::kWrite);
   pop(key, wanted.end, wanted.count, PopReply::kKeyNested);
 }
 

@@ -67,10 +67,10 @@ TEST_CASE_FIXTURE(Rig, "EXEC carries the version that WATCH has got from the own
   CHECK(client.remote_watches.empty());
 }
 
-TEST_CASE_FIXTURE(Rig, "a transaction on a key whose WATCH has failed is discarded") {
+TEST_CASE_FIXTURE(Rig, "a transaction after a WATCH that has failed is discarded") {
   CHECK(watch("-TRYAGAIN later\r\n") == "-TRYAGAIN later\r\n");
   CHECK(exec({"INCR " + there}) == Take::kTaken);
-  CHECK(turn().ends_with("the WATCH of one of its keys has failed\r\n"));
+  CHECK(turn().ends_with("a WATCH has failed\r\n"));
 }
 
 }  // namespace dyno::transaction_router_test
