@@ -201,6 +201,30 @@ void write_something(std::mt19937& random, ModuleReplica& replica) {
   REQUIRE(replica("JSON.GET k") == bulk_reply(root->text()));
 }
 
+// With a path that may match nothing, values inside each other, or one value twice.
+Words draw_wide_command(std::mt19937& random) {
+  const char* const paths[] = {"$..*",     "$..a", "$.*",          "$..[0,0,-1]", "$..[?@>100]",
+                               "$.*[::2]", "..b",  "$..['a','a']", "$.a.c",       "$"};
+  const std::string value = draw_value(random, 1).text();
+  const std::string index = std::to_string(static_cast<int>(random() % 5) - 2);
+  const Words commands[] = {{"JSON.SET", value},
+                            {"JSON.MERGE", value},
+                            {"JSON.DEL"},
+                            {"JSON.CLEAR"},
+                            {"JSON.TOGGLE"},
+                            {"JSON.STRAPPEND", "\"s\""},
+                            {"JSON.NUMINCRBY", index},
+                            {"JSON.ARRAPPEND", value},
+                            {"JSON.ARRPOP", index},
+                            {"JSON.ARRINSERT", "0", value},
+                            {"JSON.ARRTRIM", index, "2"},
+                            {"JSON.ARRINDEX", value},
+                            {"JSON.MSET", value, "k", "$.a", value}};
+  Words words = commands[random() % std::size(commands)];
+  words.insert(words.begin() + 1, {"k", paths[random() % std::size(paths)]});
+  return words;
+}
+
 int64_t memory_of(ModuleReplica& replica) {
   return replica.node.locked("k", [&] {
     LiveKey live(replica.node.client.executor(), 0, "k", INT64_MIN);
@@ -256,6 +280,28 @@ TEST_CASE("commands do what they would to a plain document, alone, on a disk and
     }
     durable.check_restart();
     shared.check_restart();
+  }
+}
+
+TEST_CASE("commands with several matches do the same, however the document is kept") {
+  std::mt19937 random(1);
+  EngineClient alone(commands_with_modules());
+  ModuleReplica durable(1);
+  ModuleReplica shared(1);
+  ModuleReplica follower(2);
+  durable.node.replica.set_sink(nullptr);
+  for (int step = 0; step < 3000; ++step) {
+    const Words words = step % 8 == 0 ? Words{"JSON.SET", "k", "$", draw_root(random).text()}
+                                      : draw_wide_command(random);
+    CAPTURE(words[0] + " " + words[2]);
+    const std::string reply = alone.run(words);
+    const std::string whole = alone("JSON.GET k");
+    for (ModuleReplica* replica : {&durable, &shared}) {
+      REQUIRE(replica->node.run(words) == reply);
+      REQUIRE((*replica)("JSON.GET k") == whole);
+    }
+    shared.swap_writes(follower);
+    if (step % 200 == 7) durable.check_restart();
   }
 }
 
