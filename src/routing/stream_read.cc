@@ -76,9 +76,9 @@ std::string StreamRead::attempt(uint32_t stream) const {
   for (size_t at = 1; at < keys_at_;) {
     const std::string& option = words_[at];
     const bool is_block = is_word(option, "BLOCK");
-    const size_t values = is_word(option, "GROUP")               ? 2
-                          : is_block || is_word(option, "COUNT") ? 1
-                                                                 : 0;
+    const size_t values = is_word(option, "GROUP")                                           ? 2
+                          : is_block || is_word(option, "COUNT") || is_word(option, "CLAIM") ? 1
+                                                                                             : 0;
     for (const size_t end = at + 1 + values; at < end; ++at) {
       if (!is_block) words.push_back(words_[at]);
     }

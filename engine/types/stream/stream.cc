@@ -141,10 +141,38 @@ bool Stream::erase(StreamId id) {
   return true;
 }
 
+uint64_t Stream::trim_unreferenced(const TrimRule& rule) {
+  const TrimCandidates candidates = data().trim_candidates(rule);
+  if (candidates.removed_max == 0) return 0;
+  std::vector<StreamId> ids;
+  data().entries().for_each(candidates.ids, [&](const IdLog::Item& entry) {
+    if (!data().is_referenced(entry.id)) ids.push_back(entry.id);
+    return ids.size() < candidates.removed_max;
+  });
+  // A replica's last ID may be known only from the entries that go.
+  if (!ids.empty()) record({}, data().head);
+  for (const StreamId id : ids) {
+    data().erase(id);
+    record_erase({.kind = PartKind::kEntry, .id = id});
+  }
+  return ids.size();
+}
+
+void Stream::erase_references(StreamId last) {
+  for (auto& [_, group] : data().groups()) {
+    for (auto at = group.pending().begin(); at != group.pending().end() && at->first <= last;) {
+      const StreamId id = (at++)->first;
+      if (data().find(id)) erase_pending(group, id);
+    }
+  }
+}
+
 uint64_t Stream::trim(const TrimRule& rule) {
+  if (data().trims_around_groups(rule)) return trim_unreferenced(rule);
   const TrimPlan plan = data().plan_trim(rule);
   DYNO_CHECK(!plan.lacking);
   if (plan.count == 0) return 0;
+  if (rule.references == References::kDelete) erase_references(plan.last);
   data().erase_through(plan.last);
   if (key_.records()) {
     // A replica's last ID may be known only from the entries that go.

@@ -81,6 +81,9 @@ class Stream {
  private:
   template <class Value>
   void record(const StreamPart& part, const Value& value);
+  uint64_t trim_unreferenced(const TrimRule& rule);
+  // Of the entries up to `last`.
+  void erase_references(StreamId last);
   void record_erase(const StreamPart& part);
   void record_position(StreamGroup& group, const GroupPosition& position, bool is_new);
   void record_consumer(const StreamGroup& group, StreamConsumer& consumer);

@@ -23,6 +23,12 @@ std::optional<uint64_t> parse_id_number(std::string_view text) {
   return parse_uint64(text);
 }
 
+std::optional<References> references_option(std::string_view word) {
+  if (is_word(word, "KEEPREF")) return References::kKeep;
+  if (is_word(word, "DELREF")) return References::kDelete;
+  return is_word(word, "ACKED") ? std::optional(References::kRespect) : std::nullopt;
+}
+
 // The options that XADD and XTRIM share.
 class TrimOptions {
  public:
@@ -31,6 +37,10 @@ class TrimOptions {
   // Whether the argument at `*at` begins one, which is then read. `*at` moves to its last argument.
   [[nodiscard]] bool take(Args args, size_t* at, std::string* error) {
     const std::string_view word = args[*at];
+    if (const auto references = references_option(word); references && !has_references_) {
+      rule_.references = *references;
+      return has_references_ = true;
+    }
     if (*at + 1 == args.size()) return false;
     if (is_word(word, "LIMIT")) {
       *error = read_count(args[++*at], "LIMIT", &limit_.emplace());
@@ -82,6 +92,7 @@ class TrimOptions {
 
   TrimRule& rule_;
   std::optional<uint64_t> limit_;
+  bool has_references_ = false;
 };
 
 bool parse_new_id(std::string_view text, AddArguments* add) {
@@ -120,6 +131,9 @@ std::string parse_streams(Args args, size_t at, bool needs_group, ReadArguments*
            "' must be specified.";
   }
   if (needs_group && !read->has_group) return "ERR Missing GROUP option for XREADGROUP";
+  if (read->claim_idle_ms && read->timeout_at != 0) {
+    return "ERR CLAIM cannot be used with BLOCK: read with each in turn";
+  }
   read->keys_at = at;
   read->keys = rest.first(rest.size() / 2);
   read->ids = rest.last(rest.size() / 2);
@@ -228,6 +242,11 @@ std::string parse_read(Args args, ReadArguments* read) {
       read->has_group = true;
       read->group = args[++at];
       read->consumer = args[++at];
+    } else if (is_word(word, "CLAIM") && left > 0) {
+      if (!needs_group) return only_for_groups("CLAIM");
+      read->claim_idle_ms = parse_int64(args[++at]);
+      if (!read->claim_idle_ms) return "ERR min-idle-time is not an integer or out of range";
+      if (*read->claim_idle_ms < 0) return "ERR min-idle-time must be a positive integer";
     } else if (is_word(word, "NOACK")) {
       if (!needs_group) return only_for_groups("NOACK");
       read->acknowledges = false;
@@ -248,7 +267,6 @@ bool keys_of_stream_read(Args args, std::vector<int>* indexes) {
 }
 
 std::string parse_delete(Args options, DeleteArguments* deletion) {
-  using References = DeleteArguments::References;
   bool has_references = false;
   for (size_t at = 0; at < options.size(); ++at) {
     const std::string_view word = options[at];
@@ -262,14 +280,9 @@ std::string parse_delete(Args options, DeleteArguments* deletion) {
       at += deletion->ids.size();
       continue;
     }
-    if (is_word(word, "DELREF")) {
-      deletion->references = References::kDelete;
-    } else if (is_word(word, "ACKED")) {
-      deletion->references = References::kRespect;
-    } else if (!is_word(word, "KEEPREF")) {
-      return text_of(errors::kSyntax);
-    }
-    if (std::exchange(has_references, true)) return text_of(errors::kSyntax);
+    const std::optional<References> references = references_option(word);
+    if (!references || std::exchange(has_references, true)) return text_of(errors::kSyntax);
+    deletion->references = *references;
   }
   return deletion->ids.empty() ? "ERR IDS option is required" : "";
 }

@@ -57,7 +57,8 @@ struct ReadArguments {
   std::string_view consumer;
   bool acknowledges = true;
   uint64_t count = UINT64_MAX;
-  size_t timeout_at = 0;  // Indexes among the arguments; 0: there is no BLOCK.
+  std::optional<int64_t> claim_idle_ms;  // Pending entries that are idle for so long come first.
+  size_t timeout_at = 0;                 // Indexes among the arguments; 0: there is no BLOCK.
   int64_t timeout_ms = 0;
   size_t keys_at = 0;
   Args keys;
@@ -69,12 +70,6 @@ bool keys_of_stream_read(Args args, std::vector<int>* indexes);
 
 // XDELEX and XACKDEL.
 struct DeleteArguments {
-  enum class References : uint8_t {
-    kKeep,    // Groups keep the entry's ID among their pending ones.
-    kDelete,  // They do not.
-    kRespect  // The entry stays until all groups have read and acknowledged it.
-  };
-
   References references = References::kKeep;
   Args ids;
 };

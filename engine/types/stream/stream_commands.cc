@@ -111,8 +111,7 @@ void xdel(Context& c) {
 // What XDELEX and XACKDEL answer for an ID.
 enum Deletion : int64_t { kNotFound = -1, kDone = 1, kStillReferenced = 2 };
 
-Deletion delete_entry(Stream& stream, StreamId id, DeleteArguments::References references) {
-  using References = DeleteArguments::References;
+Deletion delete_entry(Stream& stream, StreamId id, References references) {
   if (references == References::kRespect && stream.data().is_referenced(id)) {
     return kStillReferenced;
   }
@@ -216,11 +215,11 @@ const CommandSpec kRows[] = {
     {"XADD", -5, kWrite | kDenyOom | kFast, kFirstKey, kGroup, "5.0.0",
      "O(1), and O(N) with N the entries that are trimmed",
      "Appends an entry to a stream, which is created if need be, and answers its ID.",
-     "key [NOMKSTREAM] [(MAXLEN | MINID) [= | ~] threshold [LIMIT count]] id field value "
-     "[field value ...]", xadd},
+     "key [NOMKSTREAM] [KEEPREF | DELREF | ACKED] [(MAXLEN | MINID) [= | ~] threshold "
+     "[LIMIT count]] id field value [field value ...]", xadd},
     {"XTRIM", -4, kWrite, kFirstKey, kGroup, "5.0.0", "O(N) with N the entries that are removed",
      "Removes the oldest entries of a stream; with ~, only whole blocks of up to 100.",
-     "key (MAXLEN | MINID) [= | ~] threshold [LIMIT count]", xtrim},
+     "key (MAXLEN | MINID) [= | ~] threshold [LIMIT count] [KEEPREF | DELREF | ACKED]", xtrim},
     {"XLEN", 2, kReadonly | kFast, kFirstKey, kGroup, "5.0.0", "O(1)",
      "Counts the entries of a stream.", "key", xlen},
     {"XRANGE", -4, kReadonly, kFirstKey, kGroup, "5.0.0",
@@ -250,10 +249,10 @@ const CommandSpec kRows[] = {
      "[COUNT count] [BLOCK milliseconds] STREAMS key [key ...] id [id ...]", xread,
      keys_of_stream_read},
     {"XREADGROUP", -7, kWrite | kBlocking | kMovableKeys, {}, kGroup, "5.0.0",
-     "O(log(N) + M) for each stream, with M the entries returned",
+     "O(log(N) + M) for each stream, with M the entries returned, or with CLAIM all pending ones",
      "Gives a consumer entries that its group has not read, or its own pending ones; may wait.",
-     "GROUP group consumer [COUNT count] [BLOCK milliseconds] [NOACK] STREAMS key [key ...] id "
-     "[id ...]", xread, keys_of_stream_read},
+     "GROUP group consumer [COUNT count] [BLOCK milliseconds] [CLAIM min-idle-time] [NOACK] "
+     "STREAMS key [key ...] id [id ...]", xread, keys_of_stream_read},
 
     {"XACK", -4, kWrite | kFast, kFirstKey, kGroup, "5.0.0", "O(log(N)) for each ID",
      "Acknowledges entries, so that they are no longer pending in a group.",

@@ -101,6 +101,25 @@ TrimPlan StreamData::plan_trim(const TrimRule& rule, uint64_t added) const {
   return plan;
 }
 
+TrimCandidates StreamData::trim_candidates(const TrimRule& rule, uint64_t added) const {
+  TrimCandidates found{.removed_max = length() + added};
+  if (rule.by == TrimRule::By::kId) {
+    found.ids.last = rule.min_id.previous().value_or(StreamId{});
+  } else {
+    const bool has_length = rule.by == TrimRule::By::kLength;
+    found.removed_max -=
+        has_length ? std::min(found.removed_max, rule.max_length) : found.removed_max;
+  }
+  if (rule.limit != 0) found.removed_max = std::min(found.removed_max, rule.limit);
+  if (found.removed_max == 0) return found;
+  found.looked_at_max = found.removed_max;
+  for (const auto& [_, group] : groups_) {
+    found.ids.last = std::min(found.ids.last, group.position.last_id);
+    found.looked_at_max += group.pending().size() + group.late.size();
+  }
+  return found;
+}
+
 void StreamData::erase_through(StreamId last) {
   if (pages != nullptr) pages->erase_before(boundary_behind(last));
   for (auto& [_, group] : groups_) {

@@ -27,6 +27,13 @@ struct StreamHead {
   StreamId max_deleted_id;  // By XDEL and its kin; trimming does not count.
 };
 
+// What the removal of an entry does about the groups that have it.
+enum class References : uint8_t {
+  kKeep,    // Groups keep the entry's ID among their pending ones.
+  kDelete,  // They do not.
+  kRespect  // The entry stays until all groups have read and acknowledged it.
+};
+
 // Which of the first entries are to go.
 struct TrimRule {
   enum class By : uint8_t { kNothing, kLength, kId };
@@ -36,6 +43,7 @@ struct TrimRule {
   StreamId min_id;
   bool is_approximate = false;  // Only whole blocks and pages go.
   uint64_t limit = 0;           // No more entries than this go; 0: any number.
+  References references = References::kKeep;
 };
 
 struct TrimPlan {
@@ -43,6 +51,12 @@ struct TrimPlan {
   StreamId last;  // Of those entries.
   // The plan is incomplete, since the page with this entry is on disk.
   std::optional<StreamId> lacking;
+};
+
+struct TrimCandidates {
+  IdRange ids;
+  uint64_t removed_max = 0;
+  uint64_t looked_at_max = 0;
 };
 
 // Not thread-safe. Pointers to groups stay valid until these are erased.
@@ -70,6 +84,12 @@ class StreamData : public memory::Counted {
 
   // What the rule removes once `added` more entries have been appended.
   [[nodiscard]] TrimPlan plan_trim(const TrimRule& rule, uint64_t added = 0) const;
+  // Whether entries may stay that plan_trim() would remove. The trim then goes entry by entry,
+  // through the range that trim_candidates() gives.
+  [[nodiscard]] bool trims_around_groups(const TrimRule& rule) const {
+    return rule.references == References::kRespect && !groups_.empty();
+  }
+  [[nodiscard]] TrimCandidates trim_candidates(const TrimRule& rule, uint64_t added = 0) const;
   // REQUIRES: no page on disk would lose only some of its entries.
   void erase_through(StreamId last);
 

@@ -23,10 +23,6 @@ StreamGroup* named_group(Context& c, Key& key) {
   return group;
 }
 
-int64_t idle_ms(const Context& c, const PendingEntry& entry) {
-  return std::max<int64_t>(c.now_ms - entry.delivered_ms, 0);
-}
-
 // --- XPENDING -----------------------------------------------------------------------------------
 
 struct PendingQuery {

@@ -47,7 +47,17 @@ class StreamReach {
   }
 
   void trim(const TrimRule& rule, uint64_t added) {
-    if (const std::optional<StreamId> id = data_.plan_trim(rule, added).lacking) entry(*id);
+    if (data_.trims_around_groups(rule)) {
+      const TrimCandidates candidates = data_.trim_candidates(rule, added);
+      return entries(candidates.ids, candidates.looked_at_max);
+    }
+    const TrimPlan plan = data_.plan_trim(rule, added);
+    if (plan.lacking) entry(*plan.lacking);
+    if (rule.references != References::kDelete) return;
+    for (const auto& [_, group] : data_.groups()) {
+      const auto end = group.pending().upper_bound(plan.last);
+      for (auto at = group.pending().begin(); at != end; ++at) entry(at->first);
+    }
   }
 
   void read(const ReadArguments& read, std::string_view id) {
@@ -82,6 +92,9 @@ class StreamReach {
       const StreamConsumer* consumer = group->find_consumer(read.consumer);
       if (consumer != nullptr) some_of(consumer->pending, start, read.count);
       return;
+    }
+    if (read.claim_idle_ms) {
+      for (const auto& pending : group->pending()) entry(pending.first);
     }
     // A stream that is named twice is read twice.
     const uint64_t count = read.count > UINT32_MAX ? UINT64_MAX : read.count * read.keys.size();

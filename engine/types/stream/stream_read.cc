@@ -97,14 +97,53 @@ class Reading {
     StreamGroup& group = *stream.data().find_group(read_.group);
     StreamConsumer& consumer = stream.see_consumer(group, read_.consumer);
     const bool is_history = !wants_undelivered(id);
-    if (is_history || stream.data().has_undelivered(group)) {
+    const std::vector<StreamId> idle =
+        is_history ? std::vector<StreamId>() : idle_ids(stream, group);
+    if (is_history || !idle.empty() || stream.data().has_undelivered(group)) {
       begin_stream(key);
       const size_t begun = c_.reply.begin();
-      const uint64_t count = is_history ? repeat(stream, group, consumer, *parse_stream_id(id))
-                                        : deliver(stream, group, consumer);
+      uint64_t count = is_history ? repeat(stream, group, consumer, *parse_stream_id(id))
+                                  : claim(stream, group, consumer, idle);
+      if (!is_history && count < read_.count && stream.data().has_undelivered(group)) {
+        count += deliver(stream, group, consumer, read_.count - count);
+      }
       c_.reply.finish_array(begun, count);
     }
     stream.changed_groups();
+  }
+
+  // The pending entries that CLAIM takes, the longest idle first.
+  [[nodiscard]] std::vector<StreamId> idle_ids(Stream& stream, const StreamGroup& group) const {
+    if (!read_.claim_idle_ms) return {};
+    std::vector<std::pair<int64_t, StreamId>> idle;
+    for (const auto& [id, pending] : group.pending()) {
+      if (idle_ms(c_, pending) >= *read_.claim_idle_ms && stream.data().find(id)) {
+        idle.emplace_back(pending.delivered_ms, id);
+      }
+    }
+    std::ranges::sort(idle);
+    std::vector<StreamId> ids;
+    for (size_t i = 0; i < idle.size() && i < read_.count; ++i) ids.push_back(idle[i].second);
+    return ids;
+  }
+
+  // With CLAIM, each entry has its idle time and its deliveries so far.
+  void reply_given(const IdLog::Item& entry, const PendingEntry& before) {
+    reply_entry(c_.reply, entry, read_.claim_idle_ms ? 2 : 0);
+    if (!read_.claim_idle_ms) return;
+    c_.reply.integer(idle_ms(c_, before));
+    reply_count(c_.reply, before.deliveries);
+  }
+
+  uint64_t claim(Stream& stream, StreamGroup& group, StreamConsumer& consumer,
+                 std::span<const StreamId> ids) {
+    for (const StreamId id : ids) {
+      const PendingEntry before = *group.find_pending(id);
+      reply_given(*stream.data().find(id), before);
+      stream.put_pending(group, id, {&consumer, c_.now_ms, one_more(before.deliveries)});
+    }
+    if (!ids.empty()) stream.note_active(group, consumer);
+    return ids.size();
   }
 
   uint64_t repeat(Stream& stream, StreamGroup& group, StreamConsumer& consumer, StreamId start) {
@@ -126,19 +165,19 @@ class Reading {
 
   // The position is recorded last: a replica that gets only some of the facts must not take an
   // entry for delivered that is not pending.
-  uint64_t deliver(Stream& stream, StreamGroup& group, StreamConsumer& consumer) {
+  uint64_t deliver(Stream& stream, StreamGroup& group, StreamConsumer& consumer, uint64_t most) {
     const StreamData& data = stream.data();
     GroupPosition position = group.position;
     StreamId through;
     uint64_t count = 0;
     const auto give = [&](const IdLog::Item& entry) {
-      reply_entry(c_.reply, entry);
+      reply_given(entry, {.delivered_ms = c_.now_ms});
       if (read_.acknowledges) stream.put_pending(group, entry.id, {&consumer, c_.now_ms, 1});
       through = entry.id;
-      return ++count < read_.count;
+      return ++count < most;
     };
     for (auto at = group.late.begin(); at != group.late.end() && give(*data.find(*at));) ++at;
-    if (count < read_.count) {
+    if (count < most) {
       data.entries().for_each(IdRange::after(position.last_id), [&](const IdLog::Item& entry) {
         position = data.position_after(position, entry.id);
         return give(entry);

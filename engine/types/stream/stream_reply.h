@@ -9,6 +9,7 @@
 
 #include "engine/execution/context.h"
 #include "engine/types/stream/stream_fields.h"
+#include "engine/types/stream/stream_group.h"
 
 namespace dyno {
 
@@ -32,6 +33,10 @@ namespace dyno {
          quoted_word(key);
 }
 
+[[nodiscard]] inline int64_t idle_ms(const Context& c, const PendingEntry& entry) {
+  return std::max<int64_t>(c.now_ms - entry.delivered_ms, 0);
+}
+
 inline void reply_id(Reply& reply, StreamId id) {
   StreamId::TextBuffer buffer;
   reply.bulk(id.text(&buffer));
@@ -41,8 +46,9 @@ inline void reply_count(Reply& reply, uint64_t count) {
   reply.integer(static_cast<int64_t>(count));
 }
 
-inline void reply_entry(Reply& reply, const IdLog::Item& entry) {
-  reply.array(2);
+// The caller adds `more` elements.
+inline void reply_entry(Reply& reply, const IdLog::Item& entry, size_t more = 0) {
+  reply.array(2 + more);
   reply_id(reply, entry.id);
   reply.array(2 * field_count(entry));
   for_each_field(entry, [&](std::string_view name, std::string_view value) {

@@ -8,6 +8,7 @@
 #include "engine/execution/command.h"
 #include "engine/execution/deadline.h"
 #include "engine/keyspace/value.h"
+#include "engine/types/string/commands/increx.h"
 #include "engine/types/string/commands/value_condition.h"
 #include "engine/types/string/string.h"
 #include "protocol/extended.h"
@@ -516,6 +517,11 @@ const CommandSpec kRows[] = {
     {"DECRBY", 3, kWrite | kDenyOom | kFast, kFirstKey, kGroup, "1.0.0", "O(1)",
      "Subtracts from the integer value of a key; a missing key counts as 0.", "key decrement",
      decrby},
+    {"INCREX", -2, kWrite | kDenyOom | kFast, kFirstKey, kGroup, "8.8.0", "O(1)",
+     "Adds to a number within bounds, and changes when it expires.",
+     "key [BYFLOAT float | BYINT integer] [SATURATE] [LBOUND lowerbound] [UBOUND upperbound] [EX "
+     "seconds | PX milliseconds | EXAT unix-time-seconds | PXAT unix-time-milliseconds | PERSIST] "
+     "[ENX]", increx},
     {"INCRBYFLOAT", 3, kWrite | kDenyOom | kFast, kFirstKey, kGroup, "2.6.0", "O(1)",
      "Adds to the floating point value of a key; a missing key counts as 0.", "key increment",
      incrbyfloat},

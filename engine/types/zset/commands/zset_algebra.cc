@@ -25,7 +25,7 @@ namespace {
 using MemberViews = std::unordered_set<std::string_view, NameHash>;
 
 enum class Operation : uint8_t { kUnion, kInter, kDiff };
-enum class Aggregate : uint8_t { kSum, kMin, kMax };
+enum class Aggregate : uint8_t { kSum, kMin, kMax, kCount };
 
 struct Source : SetSource {
   double weight = 1;
@@ -43,6 +43,10 @@ struct Combination {
   // it returns false.
   [[nodiscard]] bool read(Context& c, size_t at, bool stores);
   [[nodiscard]] bool read_options(Context& c, size_t at, bool stores);
+  // What a source's score counts as.
+  [[nodiscard]] double counted(double score) const {
+    return aggregate == Aggregate::kCount ? 1 : score;
+  }
   [[nodiscard]] MemberList run();
   [[nodiscard]] uint64_t count();
 
@@ -105,6 +109,8 @@ bool Combination::read_options(Context& c, size_t at, bool stores) {
         aggregate = Aggregate::kMin;
       } else if (is_word(name, "MAX")) {
         aggregate = Aggregate::kMax;
+      } else if (is_word(name, "COUNT")) {
+        aggregate = Aggregate::kCount;
       } else {
         return refuse(errors::kSyntax);
       }
@@ -122,7 +128,7 @@ bool Combination::read_options(Context& c, size_t at, bool stores) {
 }
 
 void Combination::combine(double* sum, double value) const {
-  if (aggregate == Aggregate::kSum) {
+  if (aggregate == Aggregate::kSum || aggregate == Aggregate::kCount) {
     *sum += value;
     if (std::isnan(*sum)) *sum = 0;  // The sum of infinities of both signs.
   } else if (aggregate == Aggregate::kMin ? value < *sum : value > *sum) {
@@ -176,7 +182,7 @@ void Combination::run_union(MemberList* result) const {
   MemberIndex index(sources.back().size());
   for (const Source& source : sources) {
     source.for_all([&](std::string_view member, double score) {
-      double value = weighted(source, score);
+      double value = weighted(source, counted(score));
       if (MemberList::Item* item = index.find_or_add(*result, member)) {
         combine(&item->score, value);
       } else {
@@ -189,11 +195,11 @@ void Combination::run_union(MemberList* result) const {
 
 // The score in the intersection of a member of the first source; nothing if a source lacks it.
 std::optional<double> Combination::intersect(std::string_view member, double score) const {
-  double sum = weighted(sources.front(), score);
+  double sum = weighted(sources.front(), counted(score));
   for (size_t i = 1; i < sources.size(); ++i) {
     std::optional<double> other = sources[i].score(member);
     if (!other) return std::nullopt;
-    combine(&sum, *other * sources[i].weight);
+    combine(&sum, counted(*other) * sources[i].weight);
   }
   return sum;
 }
@@ -339,12 +345,12 @@ constexpr std::string_view kInterTime =
 const CommandSpec kRows[] = {
     {"ZUNION", -3, kReadonly | kMovableKeys, {}, kGroup, "6.2.0", kUnionTime,
      "Returns the union of sorted sets.",
-     "numkeys key [key ...] [WEIGHTS weight [weight ...]] [AGGREGATE (SUM | MIN | MAX)] "
-     "[WITHSCORES]", zunion, keys_counted_at<1>},
+     "numkeys key [key ...] [WEIGHTS weight [weight ...]] [AGGREGATE (SUM | MIN | MAX | COUNT)]"
+     " [WITHSCORES]", zunion, keys_counted_at<1>},
     {"ZINTER", -3, kReadonly | kMovableKeys, {}, kGroup, "6.2.0", kInterTime,
      "Returns the intersection of sorted sets.",
-     "numkeys key [key ...] [WEIGHTS weight [weight ...]] [AGGREGATE (SUM | MIN | MAX)] "
-     "[WITHSCORES]", zinter, keys_counted_at<1>},
+     "numkeys key [key ...] [WEIGHTS weight [weight ...]] [AGGREGATE (SUM | MIN | MAX | COUNT)]"
+     " [WITHSCORES]", zinter, keys_counted_at<1>},
     {"ZDIFF", -3, kReadonly | kMovableKeys, {}, kGroup, "6.2.0", kUnionTime,
      "Returns the members of the first sorted set that are in none of the others.",
      "numkeys key [key ...] [WITHSCORES]", zdiff, keys_counted_at<1>},
@@ -355,11 +361,11 @@ const CommandSpec kRows[] = {
     {"ZUNIONSTORE", -4, kWrite | kDenyOom | kMovableKeys, kDestination, kGroup, "2.0.0", kUnionTime,
      "Stores the union of sorted sets in a key.",
      "destination numkeys key [key ...] [WEIGHTS weight [weight ...]] [AGGREGATE (SUM | MIN | "
-     "MAX)]", zunionstore, keys_counted_with_destination},
+     "MAX | COUNT)]", zunionstore, keys_counted_with_destination},
     {"ZINTERSTORE", -4, kWrite | kDenyOom | kMovableKeys, kDestination, kGroup, "2.0.0", kInterTime,
      "Stores the intersection of sorted sets in a key.",
      "destination numkeys key [key ...] [WEIGHTS weight [weight ...]] [AGGREGATE (SUM | MIN | "
-     "MAX)]", zinterstore, keys_counted_with_destination},
+     "MAX | COUNT)]", zinterstore, keys_counted_with_destination},
     {"ZDIFFSTORE", -4, kWrite | kDenyOom | kMovableKeys, kDestination, kGroup, "6.2.0", kUnionTime,
      "Stores the members of the first sorted set that are in none of the others in a key.",
      "destination numkeys key [key ...]", zdiffstore, keys_counted_with_destination},
