@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Reads numbers and texts from bytes that may be malformed, and appends them in the same forms:
+// Reads numbers and texts from bytes that may be malformed, and appends numbers. The forms are
 // varints as in entry.h, fixed-size numbers in little-endian order, texts after their size.
 #pragma once
 
@@ -64,10 +64,6 @@ inline void append_varint(std::string* out, uint64_t value) {
   uint8_t bytes[10];
   out->append(reinterpret_cast<const char*>(bytes),
               static_cast<size_t>(write_varint(bytes, value) - bytes));
-}
-inline void append_sized(std::string* out, std::string_view text) {
-  append_varint(out, text.size());
-  out->append(text);
 }
 template <class T>
 void append_fixed(std::string* out, T value) {
