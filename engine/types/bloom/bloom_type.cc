@@ -394,7 +394,7 @@ void add_commands(CommandTable& table) {
 
 namespace dyno {
 
-extern const DataType kBloomType{.type = kBloom,
+extern const DataType kBloomType{.type = bloom::kBloom,
                                  .name = bloom::kModuleName,
                                  .title = "Bloom filters",
                                  .group = "bloom",

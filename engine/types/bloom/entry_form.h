@@ -11,11 +11,9 @@
 #include "engine/types/bloom/filter.h"
 #include "engine/types/rdb_ops.h"
 
-namespace dyno {
+namespace dyno::bloom {
 
 inline constexpr Type kBloom{9};
-
-namespace bloom {
 
 extern const ValueOps kValueOps;
 extern const RdbOps kRdbOps;
@@ -40,5 +38,4 @@ inline void record_change(Key& key, Change change, size_t layer = 0, std::string
              static_cast<int64_t>(change));
 }
 
-}  // namespace bloom
-}  // namespace dyno
+}  // namespace dyno::bloom

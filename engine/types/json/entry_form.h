@@ -11,11 +11,9 @@
 #include "engine/types/json/document.h"
 #include "engine/types/rdb_ops.h"
 
-namespace dyno {
+namespace dyno::json {
 
 inline constexpr Type kJson{8};
-
-namespace json {
 
 extern const ValueOps kValueOps;
 extern const RdbOps kRdbOps;
@@ -47,5 +45,4 @@ void store_root(Key& key, Packed root);
 // Makes a Document of a packed value, which ends the views of it.
 Document& make_editable(Key& key);
 
-}  // namespace json
-}  // namespace dyno
+}  // namespace dyno::json

@@ -16,7 +16,7 @@ void add_json_commands(CommandTable& table) {
 
 }  // namespace
 
-extern const DataType kJsonType{.type = kJson,
+extern const DataType kJsonType{.type = json::kJson,
                                 .name = "ReJSON-RL",
                                 .title = "JSON documents",
                                 .group = "json",
