@@ -99,20 +99,24 @@ void CommandTranslator::hold_restore() {
   is_timed_ = true;
 }
 
-// The source has made its trim exact, and has checked that the entry is no duplicate.
+// The source has made its trim exact. It passes on a producer's duplicate too, but gives it no ID.
 void CommandTranslator::drop_stream_options() {
+  bool has_producer = false;
   for (size_t i = 2; i + 1 < words_.size();) {
     const std::string_view word = words_[i];
     if (is_word(word, "MAXLEN") || is_word(word, "MINID")) {
       i += words_[i + 1] == "=" || words_[i + 1] == "~" ? 3 : 2;
     } else if (is_word(word, "LIMIT") || is_word(word, "IDMPAUTO")) {
+      has_producer = has_producer || is_word(word, "IDMPAUTO");
       drop(i, 2);
     } else if (is_word(word, "IDMP")) {
+      has_producer = true;
       drop(i, 3);
     } else if (is_word(word, "NOMKSTREAM") || is_word(word, "KEEPREF") || is_word(word, "DELREF") ||
                is_word(word, "ACKED")) {
       ++i;
     } else {
+      if (has_producer && word == "*") words_.clear();
       break;
     }
   }

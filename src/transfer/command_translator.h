@@ -17,7 +17,8 @@ namespace dyno {
 
 class CommandTranslator {
  public:
-  // Valid as long as `words`, and until the next call. `name` is that of the command's row.
+  // Valid as long as `words`, and until the next call. `name` is that of the command's row. Empty
+  // if the command has changed nothing at the source.
   // REQUIRES: the words have that row's arity.
   [[nodiscard]] Args translate(std::string_view name, Args words, int64_t now_ms);
   // The last command gives its keys deadlines, or may move some to them.

@@ -178,6 +178,7 @@ bool Importer::run(Words words) {
 
 bool Importer::run_on_keys(const CommandSpec& spec, Words words) {
   const Words translated = translator_.translate(spec.name, words, unix_time_ms());
+  if (translated.empty()) return true;
   const bool is_timed = translator_.is_timed();
   has_held_ |= is_timed;
   keys_.clear();

@@ -153,6 +153,17 @@ class StartTest(FileTest):
             self.assertRegex(node.log(), "left out.*doc.*ReJSON-RM")
 
 
+class AppendedTest(FileTest):
+    def test_a_duplicate_of_an_idempotent_producer_adds_no_entry(self):
+        # As Redis 8.8 writes them.
+        lines = ["XADD s IDMP p i 1-1 f v", "XADD s IDMP p i * f v", "XADD s IDMPAUTO p * f v"]
+        path = self.write(b"".join(encode(line.split()) for line in lines), "commands.aof")
+        with Dyno() as node:
+            done = import_file(node, path)
+            self.assertEqual(done.returncode, 0, done.stderr)
+            self.assertEqual(node.must("XLEN", "s"), 1)
+
+
 class SaveTest(FileTest):
     def test_rules_and_shutdown(self):
         with Dyno("--save=1 2", folder=self.folder) as node:
