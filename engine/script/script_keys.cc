@@ -81,6 +81,10 @@ class Examiner {
     // Each further pass follows a name into one more function.
     constexpr int kPassesMax = 8;
     bind_names(/*follows_calls=*/false);
+    if (may_change_keys()) {
+      for (const std::string_view name : {"KEYS", "keys"}) bind(name, ScriptKeys::kComputed);
+      bind_names(/*follows_calls=*/false);
+    }
     for (int pass = 0; pass < kPassesMax && !functions_.empty(); ++pass) {
       const auto before = names_;
       bind_names(/*follows_calls=*/true);
@@ -94,7 +98,8 @@ class Examiner {
         // The script would swallow the error by which a node learns that it needs locks.
         const bool hides_refusal = use == ScriptKeys::kComputed && at(i + size - 1) == "pcall";
         worst = std::max(worst, hides_refusal ? ScriptKeys::kUndeclared : use);
-      } else if ((size != 0 && !aliases_.contains(i)) || (is_api(i) && at(i + 1) != ".")) {
+      } else if ((size != 0 && !aliases_.contains(i)) || (is_api(i) && at(i + 1) != ".") ||
+                 at(i) == "_G" || at(i) == "load" || at(i) == "loadstring") {
         worst = std::max(worst, ScriptKeys::kOpaque);
       }
     }
@@ -140,6 +145,68 @@ class Examiner {
       if (lexeme == ",") list.push_back({i, i});
     }
     return list;
+  }
+
+  // Where the innermost bracket around the lexeme opens; all_.size() if there is none.
+  [[nodiscard]] size_t bracket_around(size_t i) const {
+    for (int depth = 0; i-- > 0;) {
+      if (at(i) == ")" || at(i) == "]" || at(i) == "}") ++depth;
+      if ((at(i) == "(" || at(i) == "[" || at(i) == "{") && depth-- == 0) return i;
+    }
+    return all_.size();
+  }
+
+  // Whether what ends before `end` is assigned to, alone or with others.
+  [[nodiscard]] bool is_assigned(size_t end) const {
+    while (at(end) == "," || at(end) == "." || at(end) == "[") {
+      end = at(end) == "[" ? behind_bracket(end) : end + 2;
+    }
+    return at(end) == "=";
+  }
+
+  // Whether the function that begins at `i`, or is named there, is given to register_function().
+  [[nodiscard]] bool is_registered(size_t i) const {
+    return (at(i - 1) == "," && at(i - 4) == "register_function") ||
+           (at(i - 1) == "=" && at(i - 2) == "callback");
+  }
+
+  // Whether a parameter gets the declared keys, or else what bind_arguments() sees.
+  [[nodiscard]] bool is_known_parameter(size_t i, size_t open) const {
+    const bool is_first = i == open + 1;
+    if (at(open - 1) == "function" && is_registered(open - 1)) return is_first;
+    const auto named = std::ranges::find(functions_, open, [](auto& each) { return each.second; });
+    if (named == functions_.end()) return false;
+    for (size_t use = 0; use < all_.size(); ++use) {
+      if (at(use) != named->first) continue;
+      const bool is_plain = at(use + 1) == "(" || (at(use + 1) == "=" && use + 3 == open);
+      if (at(use - 1) == ":" || !(is_plain || (is_first && is_registered(use)))) return false;
+    }
+    return true;
+  }
+
+  // Whether KEYS, at this use of it, stays as it is, and gets no other name than `keys`.
+  [[nodiscard]] bool keeps_keys(size_t i) const {
+    if (at(i + 1) == "[") return !is_assigned(behind_bracket(i + 1));
+    if (at(i - 1) == "#" || at(i + 1) == "=" || (at(i - 1) == "=" && is_keys(i - 2))) return true;
+    const size_t open = bracket_around(i);
+    if (at(open) != "(") return false;
+    if (at(open - 1) == "function" || at(open - 2) == "function")
+      return is_known_parameter(i, open);
+    if (at(open - 1) == "unpack" || at(open - 1) == "ipairs" || at(open - 1) == "pairs")
+      return true;
+    const auto function = functions_.find(at(open - 1));
+    if (function == functions_.end()) return false;
+    if (function->second == open) return is_known_parameter(i, open);
+    const std::vector<Range> given = expressions(open + 1);
+    const auto place = std::ranges::find(given, i, &Range::begin) - given.begin();
+    return is_keys(function->second + 1 + 2 * static_cast<size_t>(place));
+  }
+
+  [[nodiscard]] bool may_change_keys() const {
+    for (size_t i = 0; i < all_.size(); ++i) {
+      if (is_keys(i) && !keeps_keys(i)) return true;
+    }
+    return false;
   }
 
   [[nodiscard]] ScriptKeys use_of(Range range) const {

@@ -69,6 +69,13 @@ void Participant::hold(std::vector<std::function<void()>> sends) {
   if (!all.empty()) draft_in(*all.front().tenure)->hold(std::move(sends));
 }
 
+int64_t Participant::exchange_deadline(const RequestKey& key, int64_t deadline_ms) {
+  const std::lock_guard lock(mutex_);
+  const auto former = deadlines_.extract({key.db, key.name});
+  if (deadline_ms != INT64_MAX) deadlines_[{key.db, key.name}] = deadline_ms;
+  return former.empty() ? INT64_MAX : former.mapped();
+}
+
 void Participant::prepare(const TenureName& decider, int64_t now_us, Receipt* receipt) {
   for (const auto& [tenure, draft] : joined()) {
     if (tenure->group().id == decider.group) continue;

@@ -7,6 +7,7 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <mutex>
 #include <span>
 #include <string>
@@ -52,6 +53,10 @@ class Participant {
   // What its commands have published waits for its commit.
   void hold(std::vector<std::function<void()>> sends);
 
+  // Remembers when a key that a step has used will expire, and returns what an earlier step left.
+  // INT64_MAX: never.
+  [[nodiscard]] int64_t exchange_deadline(const RequestKey& key, int64_t deadline_ms);
+
   // Prepares its drafts in all groups but the decider's. `receipt` is confirmed when those are
   // safe, and all its locks have lasted until now.
   void prepare(const TenureName& decider, int64_t now_us, Receipt* receipt);
@@ -70,8 +75,9 @@ class Participant {
   const TransactionId id_;
   SharedLogs& logs_;
   const LockPin pin_;
-  mutable std::mutex mutex_;  // Guards joined_.
+  mutable std::mutex mutex_;  // Guards what follows.
   std::vector<Joined> joined_;
+  std::map<std::pair<int, std::string>, int64_t> deadlines_;
 };
 
 }  // namespace dyno

@@ -73,6 +73,11 @@ struct LockOrder {
 // Removes the order from the context. Nothing if it is malformed. REQUIRES: has_lock_order().
 [[nodiscard]] std::optional<LockOrder> take_lock_order(std::string* context);
 
+// In the place of the replies of an atomic kStep. A script must see no key expire, so it starts
+// again.
+inline constexpr std::string_view kLapsedError =
+    "-TRYAGAIN a key has expired in the middle of the transaction\r\n";
+
 // The first byte of a reply.
 enum class LockVerdict : char {
   kDone = 'D',

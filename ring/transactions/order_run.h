@@ -41,6 +41,8 @@ class OrderRun {
   explicit OrderRun(LockOrder order) : order_(std::move(order)) {}
 
   [[nodiscard]] const LockOrder& order() const { return order_; }
+  // Null unless it is atomic, and admitted.
+  [[nodiscard]] Participant* participant() const { return participant_.get(); }
   // Its commands are the transaction's for good: it must not be refused any more.
   [[nodiscard]] bool is_admitted() const { return is_admitted_; }
 

@@ -522,8 +522,10 @@ std::string Transaction::failure(std::string cause) {
     ++counts_.unknown;
     return std::string(kUnknownError);
   }
-  const bool starts_again = is_atomic_ && cause.starts_with("-TRYAGAIN") &&
-                            restarts_ < kRestartsMax &&
+  // The last two come from an owner that has died or restarted since it granted its locks.
+  const bool may_pass = cause.starts_with("-TRYAGAIN") || cause.starts_with("-CLUSTERDOWN") ||
+                        cause.starts_with("-LOADING");
+  const bool starts_again = is_atomic_ && may_pass && restarts_ < kRestartsMax &&
                             host_.now().mono_us < born_us_ + kBusyTimeouts * timeout_us_;
   if (!starts_again) return cause;
   ++restarts_;

@@ -290,10 +290,16 @@ void RemoteRuns::try_current(bool is_late) {
     const WrittenFrames::InTenures scope(
         &node_.logs().messages(), job.run.tenures ? &made.receipt : nullptr,
         job.run.keeps_frames && made.receipt.participant() == nullptr);
+    const bool is_step = job.order && job.order->order().verb == LockOrder::Verb::kStep;
+    const int64_t began_ms = is_step ? unix_time_ms() : 0;
     if (job.order && job.order->order().may_end) [[unlikely]] {
       try_script(session, *facts, job, &attempt);
     } else {
       run_requests(session, *facts, job, &attempt);
+    }
+    if (is_step && attempt.ran == Ran::kDone && has_lapsed(job, began_ms)) {
+      session.out.clear();
+      session.out.append(kLapsedError);
     }
   }
   made.replies = session.out.view();

@@ -166,6 +166,8 @@ class RemoteRuns {
   void run_requests(Client& session, const SessionFacts& facts, const Job& job, Attempt* attempt);
   // For LockOrder::may_end. If the script needs other keys, its trace takes the place of its reply.
   void try_script(Client& session, const SessionFacts& facts, Job& job, Attempt* attempt);
+  // Whether a key of the run has expired since an earlier step of its transaction used it.
+  [[nodiscard]] bool has_lapsed(const Job& job, int64_t began_ms);
   void run_command(Client& session, Args args, int64_t now_ms, Attempt* attempt);
   [[nodiscard]] bool watches_hold(Client& session, const SessionFacts& facts, Attempt* attempt);
   [[nodiscard]] bool is_unchanged(const WatchedVersion& watched);

@@ -2,8 +2,11 @@
 //
 // The part of RemoteRuns for transactions over several owners: their orders, and the runs that have
 // to wait for their locks.
+#include <algorithm>
+#include <mutex>
 #include <utility>
 
+#include "engine/base/system_clock.h"
 #include "engine/script/script_trace.h"
 #include "src/peers/lane_driver.h"
 #include "src/peers/remote_runs.h"
@@ -74,12 +77,31 @@ void RemoteRuns::try_script(Client& session, const SessionFacts& facts, Job& job
                             Attempt* attempt) {
   ScriptTrace trace([&] { job.order->withhold(&attempt->progress.receipt); });
   session.script_trace = &trace;
+  const int64_t began_ms = unix_time_ms();
   run_requests(session, facts, job, attempt);
   session.script_trace = nullptr;
   if (!trace.has_left()) return;
   job.order->go_on();
+  (void)has_lapsed(job, began_ms);
   session.out.clear();
   session.out.append(trace.take());
+}
+
+bool RemoteRuns::has_lapsed(const Job& job, int64_t began_ms) {
+  Participant* participant = job.order->participant();
+  if (participant == nullptr) return false;
+  Keyspace& keyspace = node_.context().keyspace;
+  int64_t earliest_ms = INT64_MAX;
+  for (const RequestKey& key : job.run.keys) {
+    const KeyHash hash = keyspace.hash(key.name);
+    const std::lock_guard lock(keyspace.slot(hash.slot()).lock);
+    const uint64_t* word = keyspace.find_word(hash, key.db, key.name);
+    const Entry* entry = word == nullptr ? nullptr : EntryTable::node(*word);
+    const bool expires = entry != nullptr && entry->has_deadline() && !entry->is_expired(began_ms);
+    const int64_t deadline_ms = expires ? entry->deadline() : INT64_MAX;
+    earliest_ms = std::min(earliest_ms, participant->exchange_deadline(key, deadline_ms));
+  }
+  return earliest_ms <= std::max(unix_time_ms(), stamp_ms(store_.clock()));
 }
 
 OrderRun::Place RemoteRuns::order_place() {

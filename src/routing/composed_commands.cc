@@ -8,6 +8,7 @@
 
 #include "engine/base/errors.h"
 #include "engine/execution/permissions.h"
+#include "engine/types/stream/stream_arguments.h"
 #include "protocol/number.h"
 #include "protocol/words.h"
 #include "ring/coordinator/error_replies.h"
@@ -243,7 +244,10 @@ class Composer {
       StepWords& one = reads.emplace_back(args_.begin(), args_.begin() + indexes_.front());
       one.insert(one.end(), {key(i), args_[first + indexes_.size() + i]});
       // Reads the history behind the last possible entry, which needs only the group.
-      if (has_group) trials.emplace_back(one).back() = "18446744073709551615-0";
+      if (has_group) trials.push_back(one);
+      if (has_group && (one.back() == ">" || parse_stream_id(one.back()))) {
+        trials.back().back() = "18446744073709551615-0";
+      }
     }
     for (const std::string& reply : steps_.run_all(trials)) {
       if (is_error_reply(reply)) return reply;

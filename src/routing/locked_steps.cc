@@ -66,6 +66,7 @@ std::string LockedSteps::take_step(Transaction::Step step) {
   await([&](const StepWorkers::Done& done) {
     transaction_.step(std::move(step), [this, &bytes, done](LockReply reply) {
       (reply.verdict == LockVerdict::kDone ? bytes : failure_) = std::move(reply.bytes);
+      if (bytes == kLapsedError) failure_ = transaction_.failure(bytes);
       done();
     });
   });

@@ -26,6 +26,7 @@ def run_all(result, place, ports):
     library(result, "RQ on " + place, lambda: programs.python("rq_jobs.py", "rq", ports))
 
 
+@tally.heavy
 def under_kills(program):
     """The clients use the nodes of the last two racks, and those of the first are killed in turn."""
     with JudgedRing(nodes=2) as ring, concurrent.futures.ThreadPoolExecutor() as pool:

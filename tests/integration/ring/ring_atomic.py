@@ -221,6 +221,18 @@ class Scripts(unittest.TestCase):
         self.assertEqual(transaction(self.client, (*script, self.b)), [1])
         self.assertEqual(self.client.must("GET", tagged), b"2")
 
+    def test_and_one_that_adds_to_its_keys(self):
+        script = "redis.call('INCR', KEYS[1]) KEYS[2] = ARGV[1] return redis.call('INCR', KEYS[2])"
+        self.assertEqual(self.client.must("EVAL", script, 1, self.a, self.b), 1)
+
+    def test_a_group_reads_nothing_if_one_id_is_wrong(self):
+        for key in self.a, self.b:
+            self.client.must("XADD", key, "1-1", "f", "v")
+            self.client.must("XGROUP", "CREATE", key, "g", 0)
+        read = "XREADGROUP", "GROUP", "g", "c", "STREAMS", self.a, self.b, ">", "wrong"
+        self.assertRegex(transaction(self.client, read)[0], b"^ERR Invalid stream ID")
+        self.assertEqual(self.client.must("XPENDING", self.a, "g")[0], 0)
+
 
 class ScriptsWithoutLogs(Scripts):
     shape = {"nodes": 2, "racks": 1}
@@ -279,6 +291,17 @@ class Undone(unittest.TestCase):
                 ring.start(node)
             ring.await_ready()
             self.assertEqual(ring.call(other, "MGET", a, b, new), [large, large, None])
+
+    def test_no_key_expires_in_the_middle_of_a_script(self):
+        script = SPIN + """redis.call('INCR', KEYS[2])
+            if redis.call('EXISTS', KEYS[1]) == 0 then return redis.call('SET', KEYS[1], 'anew') end
+            spin(0.6) return redis.call('INCR', KEYS[1])"""
+        with JudgedRing(nodes=2) as ring, ring.client(ring.nodes[3]) as client:
+            ring.await_ready()
+            a, b = (ring.keys_of(node, 1)[0] for node in ring.nodes[:2])
+            client.must("SET", a, 5, "PX", 500)
+            client.must("EVAL", script, 2, a, b)
+            self.assertEqual(client.must("MGET", a, b), [b"anew", b"1"])
 
     def test_two_gets_never_see_a_part(self):
         with JudgedRing(nodes=2) as ring, concurrent.futures.ThreadPoolExecutor() as pool:

@@ -62,6 +62,23 @@ TEST_CASE("keys are followed into helper functions") {
          {"local function drop(keys) redis.call('DEL', unpack(keys)) end drop(KEYS)"});
 }
 
+TEST_CASE("KEYS may be changed") {
+  expect(ScriptKeys::kComputed,
+         {"KEYS[2] = ARGV[1] redis.call('INCR', KEYS[2])",
+          "KEYS[1], x = ARGV[1], 1 local key = KEYS[1] redis.call('INCR', key)",
+          "table.insert(KEYS, ARGV[1]) redis.call('DEL', unpack(KEYS))",
+          "local all = KEYS all[1] = ARGV[1] redis.call('DEL', KEYS[1])",
+          "local function add(to) to[1] = 'k' end add(KEYS) redis.call('DEL', KEYS[1])",
+          "local function f(keys) redis.call('DEL', keys[1]) end pcall(f, ARGV)",
+          "pcall(function(keys) redis.call('DEL', keys[1]) end, ARGV)",
+          "redis.register_function('f', function(a, keys) redis.call('GET', keys[1]) end)"});
+  expect(ScriptKeys::kOpaque, {"_G['KEYS'][1] = ARGV[1] redis.call('DEL', KEYS[1])"});
+  expect(ScriptKeys::kDeclared,
+         {"local function f(keys, args) redis.call('DEL', keys[1]) end "
+          "redis.register_function('f', f) redis.register_function{callback = f}",
+          "local keys = KEYS return {redis.call('GET', keys[1]), KEYS[2], #KEYS}"});
+}
+
 TEST_CASE("any piece of a script can be examined") {
   const std::string_view text =
       "#!lua\nlocal a, b = KEYS[1], 'x\\'' for k, v in pairs(KEYS) do redis.call('ZUNION', 2, a, "
