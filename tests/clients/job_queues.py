@@ -1,8 +1,8 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
 """Bull, BullMQ and RQ, unmodified, with producers and workers on connections of their own: to one
-node, to three racks of one node, and to three racks of two nodes with key groups. BullMQ and Sidekiq
-also run on three racks of two nodes with default settings, whose leaders are killed again and again.
+node, to three racks of one node, and to three racks of two nodes with key groups. BullMQ and
+Sidekiq also run on three racks of two nodes with default settings, whose leaders are killed.
 
 What is not installed on this machine is skipped, and counted so.
 """
@@ -28,7 +28,7 @@ def run_all(result, place, ports):
 
 @tally.heavy
 def under_kills(program):
-    """The clients use the nodes of the last two racks, and those of the first are killed in turn."""
+    """The clients use the last two racks, and the nodes of the first are killed in turn."""
     with JudgedRing(nodes=2) as ring, concurrent.futures.ThreadPoolExecutor() as pool:
         ring.await_ready()
         cases = pool.submit(program, [ring.nodes[index].port for index in (2, 3, 5)])

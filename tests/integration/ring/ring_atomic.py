@@ -68,7 +68,8 @@ class Bank:
             with contextlib.suppress(OSError, Closed), self.ring.client(node) as client:
                 while not self.is_over.is_set():
                     began = time.monotonic()
-                    is_done = dice.choice([self.transfer] * 3 + [self.move, self.look])(client, dice)
+                    act = dice.choice([self.transfer] * 3 + [self.move, self.look])
+                    is_done = act(client, dice)
                     self.longest_wait = max(self.longest_wait, time.monotonic() - began)
                     self.rounds[node] += is_done
                     time.sleep(0.005 if is_done else 0.05)
@@ -89,7 +90,8 @@ class Bank:
             keys = source, target, ids_of(source), ids_of(target)
             reply = client.call("EVAL", TRANSFER, 4, *keys, number, amount) or []
         else:
-            reply = client.call("EVAL", UNDECLARED_TRANSFER, 1, source, number, amount, target) or []
+            words = "EVAL", UNDECLARED_TRANSFER, 1, source, number, amount, target
+            reply = client.call(*words) or []
         outcome = b"done" if isinstance(reply, list) else (reply or b"changed").split()[0]
         self.transfers[number][3] = outcome
         return outcome == b"done"
@@ -170,7 +172,8 @@ class Kills(unittest.TestCase):
                     self.assertEqual(is_applied, outcome == b"done", (number, outcome))
                 balances[source] -= amount * is_applied
                 balances[target] += amount * is_applied
-            self.assertEqual(list(map(int, client.must("MGET", *ACCOUNTS))), list(balances.values()))
+            found = map(int, client.must("MGET", *ACCOUNTS))
+            self.assertEqual(list(found), list(balances.values()))
             items = [item for name in LISTS for item in client.must("LRANGE", name, 0, -1)]
             self.assertEqual(sorted(items), sorted(ITEMS))
         ring.assert_equal(ACCOUNTS + LISTS + list(map(ids_of, ACCOUNTS)))
@@ -216,7 +219,8 @@ class Scripts(unittest.TestCase):
 
     def test_so_does_one_inside_multi(self):
         tagged = "{%s}m" % self.a
-        script = ("EVAL", "redis.call('INCR', KEYS[1]) return redis.call('INCR', ARGV[1])", 1, tagged)
+        text = "redis.call('INCR', KEYS[1]) return redis.call('INCR', ARGV[1])"
+        script = "EVAL", text, 1, tagged
         self.client.must(*script, tagged + "x")
         self.assertEqual(transaction(self.client, (*script, self.b)), [1])
         self.assertEqual(self.client.must("GET", tagged), b"2")
