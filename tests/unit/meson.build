@@ -258,6 +258,7 @@ program_parts = static_library(
     '../../src/peers/node_locks.cc',
     '../../src/peers/request_text.cc',
     '../../src/peers/session_facts.cc',
+    '../../src/peers/written_frames.cc',
     '../../src/server/command_reporter.cc',
     '../../src/server/notifications.cc',
     '../../src/stats/audit_log.cc',
