@@ -322,15 +322,30 @@ void check_frozen(Body body, const std::vector<std::pair<size_t, char>>& fields)
 }
 
 TEST_CASE("the messages of the groups' logs are frozen") {
-  check_frozen(
-      Append{1, 2, 3, 4, 5, 6, 16, 7, 8, {9}, {{10, 11}}, {{12, 13, 14, 15, true, "x", "y"}}},
-      {{8, 1},  {8, 2},  {8, 3},  {8, 4}, {8, 5},  {8, 6},   {4, 16}, {8, 7},
-       {8, 8},  {4, 1},  {8, 9},  {4, 1}, {8, 10}, {8, 11},  {4, 1},  {8, 12},
-       {8, 13}, {4, 14}, {8, 15}, {1, 1}, {4, 1},  {1, 'x'}, {4, 1},  {1, 'y'}});
+  check_frozen(Append{1,
+                      2,
+                      3,
+                      4,
+                      5,
+                      6,
+                      16,
+                      7,
+                      8,
+                      {9},
+                      {{10, 11}},
+                      {{12, 13, 14, 15, true, "x", "y", "z"}},
+                      true},
+               {{8, 1},  {8, 2}, {8, 3}, {8, 4},   {8, 5},  {8, 6},   {4, 16}, {8, 7},   {8, 8},
+                {4, 1},  {8, 9}, {4, 1}, {8, 10},  {8, 11}, {4, 1},   {8, 12}, {8, 13},  {4, 14},
+                {8, 15}, {1, 1}, {4, 1}, {1, 'x'}, {4, 1},  {1, 'y'}, {4, 1},  {1, 'z'}, {1, 1}});
   check_frozen(Appended{1, 2, 3, true, 4, {}, 5, false, 6},
                {{8, 1}, {8, 2}, {8, 3}, {1, 1}, {8, 4}, {4, 0}, {8, 5}, {1, 0}, {2, 6}});
   check_frozen(Ballot{2, true, 3, 4, 5}, {{8, 2}, {1, 1}, {8, 3}, {8, 4}, {8, 5}});
-  check_frozen(Vote{2, false, 3, true, false}, {{8, 2}, {1, 0}, {8, 3}, {1, 1}, {1, 0}});
+  check_frozen(Vote{2, false, 3, true, false, true},
+               {{8, 2}, {1, 0}, {8, 3}, {1, 1}, {1, 0}, {1, 1}});
+  check_frozen(TransactionQuestion{2, {{{3, 4}, 5}}}, {{8, 2}, {4, 1}, {8, 3}, {8, 4}, {8, 5}});
+  check_frozen(TransactionAnswer{2, {{3, 4}}, {{5, 6}}},
+               {{8, 2}, {4, 1}, {8, 3}, {8, 4}, {4, 1}, {8, 5}, {8, 6}});
   check_frozen(TakeOver{2}, {{8, 2}});
   check_frozen(LogQuestion{2}, {{8, 2}});
   check_frozen(LogStatus{2, 3, true, false, true, 4, 5, 6},

@@ -235,9 +235,19 @@ TEST_CASE("what a node publishes it knows, so that no horizon up to there makes 
   CHECK(own.complete() == 450);
 }
 
+TEST_CASE("who was given up while it lived, and has written only to logs, drops all that is old") {
+  Example example;
+  Completeness own(example.topology, 0);
+  own.set_horizon(300, 450);
+  own.published(500);
+  own.heard(1, {true, 9000, 9000, 8000});
+  CHECK(own.stale_until() == 8000);
+}
+
 TEST_CASE("who was given up while it lived drops what all had known, and nothing later") {
   Example example;
   Completeness own(example.topology, 0);
+  own.note_unlogged(480);
   own.set_horizon(300, 450);
   own.published(500);
   own.heard(1, {true, 500, 500, 300});

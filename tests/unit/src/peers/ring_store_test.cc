@@ -575,7 +575,7 @@ TEST_CASE("what cannot be merged of a committed entry is reported, and holds up 
   }
 }
 
-TEST_CASE("an entry is split into frames for streams, without its flushes") {
+TEST_CASE("an entry is split into frames for streams") {
   Fixture f;
   ReplicaNode leader(2);
   const std::string own = f.key("k", true);
@@ -586,8 +586,10 @@ TEST_CASE("an entry is split into frames for streams, without its flushes") {
   const std::vector<Token> tokens = store.tokens_in(entry_of(leader));
   CHECK(std::set(tokens.begin(), tokens.end()) ==
         std::set{f.token(own), f.token(foreign), f.token("")});
+  CHECK(store.has_flush(entry_of(leader)));
   for (const Frame& frame : store.split(entry_of(leader), 7)) {
     CHECK(frame.stamp == 7);
+    if (frame.tokens.empty()) continue;
     const auto is_own = [&](Token token) { return f.topology.owns(f.self, token); };
     CHECK(std::ranges::all_of(frame.tokens, is_own) == std::ranges::any_of(frame.tokens, is_own));
   }
