@@ -101,6 +101,13 @@ struct Serves {
   void visit(auto& codec) { codec(host, port, tls_port); }
 };
 
+// Likewise: the sender's port that answers only as a Sentinel, at the host of Serves.
+inline constexpr uint8_t kSentinelTag = 180;
+struct SentinelPort {
+  uint16_t port = 0;
+  void visit(auto& codec) { codec(port); }
+};
+
 struct Refusal {
   std::string_view reason;
   std::string_view extensions = {};  // See append_extension().

@@ -27,11 +27,13 @@ std::string read_claim(const Hello& hello, std::string_view from, PlaceClaim* cl
   Serves serves;
   if (!read_extension(hello.extensions, kClaimTag, &said)) return "a broken claim";
   if (!read_extension(hello.extensions, kServesTag, &serves)) return "a broken address for clients";
+  SentinelPort sentinel;
+  if (!read_extension(hello.extensions, kSentinelTag, &sentinel)) return "a broken Sentinel port";
   if (said.draw == 0) return "";
   PeerAddress listens{std::string(said.host.empty() ? from : said.host), said.port};
   PeerAddress listed{std::string(said.listed_host), said.listed_port};
   ClientAddress clients{std::string(serves.host.empty() ? from : serves.host), serves.port,
-                        serves.tls_port};
+                        serves.tls_port, sentinel.port};
   bool is_good = (listens.host.empty() || may_be_host(listens.host)) && listens.port != 0 &&
                  (listed.port == 0 || may_be_host(listed.host)) &&
                  (clients.host.empty() || may_be_host(clients.host));
@@ -91,7 +93,9 @@ void Lane::make_extensions() {
   Claim claim{draw, listens.host, listens.port, listed.host, listed.port};
   if (draw != 0) append_extension(kClaimTag, claim, &extensions_);
   Serves serves{clients.host, clients.port, clients.tls_port};
-  if (clients.port != 0) append_extension(kServesTag, serves, &extensions_);
+  if (clients.has_port()) append_extension(kServesTag, serves, &extensions_);
+  SentinelPort sentinel{clients.sentinel_port};
+  if (sentinel.port != 0) append_extension(kSentinelTag, sentinel, &extensions_);
   ShorterLists lists{topology_.fingerprints()};
   lists.topologies.pop_back();
   if (!lists.topologies.empty()) append_extension(kShorterListsTag, lists, &extensions_);

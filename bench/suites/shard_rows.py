@@ -41,6 +41,7 @@ class ShardRows:
 
     def ring_cluster(self, level: str) -> Figures:
         flags = ["--ring-redis-cluster", "yes", "--ring-write-consistency", level]
+        flags += ["--ring-redirect", "no"]
         with start_ring(self.arguments, self.root, nodes=NODES, flags=flags) as ring:
             return self.as_cluster_clients(ring)
 

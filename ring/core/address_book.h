@@ -43,10 +43,16 @@ struct ProcessId {
 // Where a process serves clients.
 struct ClientAddress {
   std::string host;
-  uint16_t port = 0;      // 0: no port known to others.
-  uint16_t tls_port = 0;  // 0: none.
+  uint16_t port = 0;           // 0: no port known to others.
+  uint16_t tls_port = 0;       // 0: none.
+  uint16_t sentinel_port = 0;  // Likewise.
 
   [[nodiscard]] uint16_t port_for(bool is_tls) const { return is_tls ? tls_port : port; }
+  [[nodiscard]] bool has_port() const { return port != 0 || tls_port != 0; }
+  // Or else the one of the other kind: a client may use TLS only for its data, or only to find it.
+  [[nodiscard]] uint16_t any_port_for(bool is_tls) const {
+    return port_for(port_for(is_tls) != 0 ? is_tls : !is_tls);
+  }
   friend bool operator==(const ClientAddress&, const ClientAddress&) = default;
 };
 

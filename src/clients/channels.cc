@@ -90,7 +90,7 @@ void Channels::unsubscribe_all(Client& client) {
 }
 
 Channels::Audience Channels::publish(ChannelKind kind, std::string_view channel,
-                                     std::string_view message) {
+                                     std::string_view message, Speaker speaker) {
   Audience audience;
   if (subscriptions_.load() == 0) return audience;
   std::vector<Hearing> hearings;
@@ -132,7 +132,7 @@ Channels::Audience Channels::publish(ChannelKind kind, std::string_view channel,
   for (Hearing& each : hearings) {
     std::string bytes = message_bytes(each.kind, each.name, channel, message);
     auto publication = std::make_shared<const Publication>(
-        Publication{each.kind, std::move(each.name), std::move(bytes)});
+        Publication{each.kind, std::move(each.name), std::move(bytes), speaker});
     for (auto& [thread, listeners] : each.threads) {
       auto deliver = [this, home = thread, publication, ids = std::move(listeners)]() mutable {
         if (!home->deliver(publication, std::move(ids))) note_dropped(1);

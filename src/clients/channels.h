@@ -33,11 +33,15 @@ inline constexpr size_t kChannelKinds = 3;
   return static_cast<size_t>(kind);
 }
 
+// Who publishes. A Sentinel's events name ports, which are others for clients with TLS.
+enum class Speaker : uint8_t { kClient, kSentinel, kTlsSentinel };
+
 // A message as its listeners receive it, without the first byte, which depends on their protocol.
 struct Publication {
   ChannelKind kind;
   std::string name;  // The channel or pattern subscribed to.
   std::string bytes;
+  Speaker speaker = Speaker::kClient;
 };
 
 class Channels {
@@ -53,7 +57,8 @@ class Channels {
   };
   // `kind` is kChannel, which also reaches pattern subscriptions, or kShardChannel. The message of
   // a leader's command is delivered later (ring/consensus/held_publications.h).
-  Audience publish(ChannelKind kind, std::string_view channel, std::string_view message);
+  Audience publish(ChannelKind kind, std::string_view channel, std::string_view message,
+                   Speaker speaker = Speaker::kClient);
 
   [[nodiscard]] size_t count(ChannelKind kind) const;
   [[nodiscard]] size_t listeners(ChannelKind kind, std::string_view name) const;

@@ -82,6 +82,7 @@ struct ClientFacts {
   std::atomic<bool> monitor{false};
   std::atomic<bool> no_evict{false};
   std::atomic<bool> no_touch{false};
+  std::atomic<bool> reads_at_replicas{false};  // READONLY.
   std::atomic<int64_t> tracking_redirect{-1};  // 0: to itself; -1: it does not track keys.
   std::atomic<bool> tracks_prefixes{false};
   std::atomic<const CommandSpec*> last_command{nullptr};
@@ -109,6 +110,7 @@ struct AcceptedSocket {
   bool from_loopback = true;
   std::unique_ptr<TlsStream> tls;  // Null: the connection is not encrypted.
   bool is_internal = false;
+  bool is_at_sentinel_port = false;
 };
 
 // Why a connection ends, for the log and for metrics.
@@ -207,6 +209,7 @@ class Client : public LoopMember, public Session {
   std::vector<std::string_view> held_args;             // Arguments of the long command.
   Stamp watermark_hold = 0;                            // See RingStore::hold_watermark().
   std::vector<ClientWriter> writers;  // Since WAIT last found all writes in all racks.
+  bool has_unlogged_writes = false;   // Since then, at a level without a leader.
   bool wait_tells_loss = false;       // Writes may be lost with one: the next WAIT answers 0,
   bool waitaof_tells_loss = false;    // and so does the next WAITAOF.
   bool waits_for_write = false;       // The socket took no more; EPOLLOUT is armed.
@@ -223,7 +226,8 @@ class Client : public LoopMember, public Session {
   uint64_t shared_turn = 0;
   size_t sharing_bytes = 0;
   bool monitor = false;
-  bool is_internal = false;  // Another thread of this process, which has all permissions.
+  bool is_internal = false;          // Another thread of this process, which has all permissions.
+  bool is_at_sentinel_port = false;  // It gets at no data: see sentinel_port.h.
   // An import or export: it is neither redirected nor closed for a limit, and scans a whole rack.
   bool is_transfer = false;
   bool wants_only_functions = false;  // From its SYNC.

@@ -27,6 +27,7 @@ std::string flag_letters(const ClientFacts& facts) {
   if (facts.queued.load() >= 0) flags += 'x';
   if (facts.tracking_redirect.load() >= 0) flags += 't';
   if (facts.tracks_prefixes.load()) flags += 'B';
+  if (facts.reads_at_replicas.load()) flags += 'r';
   if (facts.unix_socket) flags += 'U';
   if (facts.no_evict.load()) flags += 'e';
   if (facts.no_touch.load()) flags += 'T';

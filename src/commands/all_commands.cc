@@ -7,13 +7,14 @@ namespace dyno {
 
 CommandTable all_commands() {
   CommandTable table;
-  for (auto rows : {kGenericCommands,  kExpiryCommands,      kScanCommands,       kSortCommands,
-                    kDumpCommands,     kTransactionCommands, kConnectionCommands, kClientCommands,
-                    kTrackingCommands, kScriptCommands,      kPubSubCommands,     kServerCommands,
-                    kConfigCommands,   kInfoCommands,        kCommandCommands,    kSlowLogCommands,
-                    kLatencyCommands,  kMemoryCommands,      kDebugCommands,      kMigrateCommands,
-                    kRingCommands,     kClusterCommands,     kStorageCommands,    kAclCommands,
-                    kFunctionCommands, kTransferCommands,    kMemberCommands}) {
+  for (auto rows :
+       {kGenericCommands,  kExpiryCommands,      kScanCommands,       kSortCommands,
+        kDumpCommands,     kTransactionCommands, kConnectionCommands, kClientCommands,
+        kTrackingCommands, kScriptCommands,      kPubSubCommands,     kServerCommands,
+        kConfigCommands,   kInfoCommands,        kCommandCommands,    kSlowLogCommands,
+        kLatencyCommands,  kMemoryCommands,      kDebugCommands,      kMigrateCommands,
+        kRingCommands,     kClusterCommands,     kStorageCommands,    kAclCommands,
+        kFunctionCommands, kTransferCommands,    kMemberCommands,     kSentinelCommands}) {
     table.add(rows);
   }
   for (const DataType* type : all_types()) type->add_commands(table);

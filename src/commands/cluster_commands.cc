@@ -8,6 +8,7 @@
 
 #include "protocol/number.h"
 #include "src/commands/all_commands.h"
+#include "src/commands/own_host.h"
 #include "src/peers/cluster_map.h"
 #include "src/peers/ring_node.h"
 #include "src/server/server.h"
@@ -33,11 +34,9 @@ SharedMap map_of(Context& c) {
         ClusterMap::of_one(server.run_id(), client_address_of(server.config())));
   }
   const std::string& own_host = map->nodes[map->self()].clients.host;
-  if (may_be_host(own_host) && own_host != "*") return map;
-  // This node listens on all addresses: show the one to which this client has connected.
+  if (host_for(client, own_host) == own_host) return map;
   ClusterMap told = *map;
-  const std::string& local = client.facts.local_address;
-  told.nodes[told.self()].clients.host = local.substr(0, local.rfind(':'));
+  told.nodes[told.self()].clients.host = host_for(client, own_host);
   return std::make_shared<const ClusterMap>(std::move(told));
 }
 
@@ -45,22 +44,31 @@ uint16_t port_for(Context& c, const ClientAddress& address) {
   return address.port_for(client_of(c).tls != nullptr);
 }
 
-// Each range with its node: the address, the id, and no further names.
+// Each range with its master and the replicas that are up: the address, the id, no further names.
 void slots(Context& c) {
   const SharedMap map = map_of(c);
   if (map == nullptr) return;
   c.reply.array(map->ranges.size());
   for (const ClusterMap::Range& range : map->ranges) {
-    const ClusterMap::Node& node = map->nodes[range.node];
-    c.reply.array(3);
+    std::vector<size_t> places = map->replicas_of(range.node);
+    std::erase_if(places, [&](size_t place) { return !map->nodes[place].is_up; });
+    places.insert(places.begin(), range.node);
+    c.reply.array(2 + places.size());
     c.reply.integer(range.first);
     c.reply.integer(range.last);
-    c.reply.array(4);
-    c.reply.bulk(node.clients.host);
-    c.reply.integer(port_for(c, node.clients));
-    c.reply.bulk(node.id);
-    c.reply.map(0);
+    for (const size_t place : places) {
+      const ClusterMap::Node& node = map->nodes[place];
+      c.reply.array(4);
+      c.reply.bulk(node.clients.host);
+      c.reply.integer(port_for(c, node.clients));
+      c.reply.bulk(node.id);
+      c.reply.map(0);
+    }
   }
+}
+
+bool is_master(const ClusterMap::Node& node) {
+  return node.master == ClusterMap::kNobody;
 }
 
 void reply_shard_node(Context& c, const ClusterMap::Node& node) {
@@ -82,7 +90,7 @@ void reply_shard_node(Context& c, const ClusterMap::Node& node) {
   c.reply.bulk("endpoint");
   c.reply.bulk(node.clients.host);
   c.reply.bulk("role");
-  c.reply.bulk("master");
+  c.reply.bulk(is_master(node) ? "master" : "replica");
   c.reply.bulk("replication-offset");
   c.reply.integer(0);
   c.reply.bulk("health");
@@ -92,8 +100,9 @@ void reply_shard_node(Context& c, const ClusterMap::Node& node) {
 void shards(Context& c) {
   const SharedMap map = map_of(c);
   if (map == nullptr) return;
-  c.reply.array(map->nodes.size());
+  c.reply.array(static_cast<size_t>(std::ranges::count_if(map->nodes, is_master)));
   for (size_t i = 0; i < map->nodes.size(); ++i) {
+    if (!is_master(map->nodes[i])) continue;
     std::vector<SlotIndex> bounds;
     for (const ClusterMap::Range& range : map->ranges) {
       if (range.node == i) bounds.insert(bounds.end(), {range.first, range.last});
@@ -103,29 +112,36 @@ void shards(Context& c) {
     c.reply.array(bounds.size());
     for (SlotIndex bound : bounds) c.reply.integer(bound);
     c.reply.bulk("nodes");
-    c.reply.array(1);
+    const std::vector<size_t> places = map->replicas_of(i);
+    c.reply.array(1 + places.size());
     reply_shard_node(c, map->nodes[i]);
+    for (const size_t place : places) reply_shard_node(c, map->nodes[place]);
   }
 }
 
-// A line for each node, as in nodes.conf of Redis Cluster.
+// As in nodes.conf of Redis Cluster.
+std::string node_line(Context& c, const ClusterMap& map, size_t place) {
+  const ClusterMap::Node& node = map.nodes[place];
+  const size_t epoch = (is_master(node) ? place : node.master) + 1;
+  std::string line = node.id + " " + node.clients.host + ":" +
+                     std::to_string(port_for(c, node.clients)) + "@" +
+                     std::to_string(node.peer_port) + (node.is_self ? " myself," : " ") +
+                     (is_master(node) ? "master" : "slave") + (node.is_up ? " " : ",fail ") +
+                     (is_master(node) ? "-" : map.nodes[node.master].id) + " 0 0 " +
+                     std::to_string(epoch) + (node.is_up ? " connected" : " disconnected");
+  for (const ClusterMap::Range& range : map.ranges) {
+    if (range.node != place) continue;
+    line += " " + std::to_string(range.first);
+    if (range.last != range.first) line += "-" + std::to_string(range.last);
+  }
+  return line;
+}
+
 void nodes(Context& c) {
   const SharedMap map = map_of(c);
   if (map == nullptr) return;
   std::string text;
-  for (size_t i = 0; i < map->nodes.size(); ++i) {
-    const ClusterMap::Node& node = map->nodes[i];
-    text += node.id + " " + node.clients.host + ":" + std::to_string(port_for(c, node.clients)) +
-            "@" + std::to_string(node.peer_port) + (node.is_self ? " myself,master" : " master") +
-            (node.is_up ? "" : ",fail") + " - 0 0 " + std::to_string(i + 1) +
-            (node.is_up ? " connected" : " disconnected");
-    for (const ClusterMap::Range& range : map->ranges) {
-      if (range.node != i) continue;
-      text += " " + std::to_string(range.first);
-      if (range.last != range.first) text += "-" + std::to_string(range.last);
-    }
-    text += "\n";
-  }
+  for (size_t i = 0; i < map->nodes.size(); ++i) text += node_line(c, *map, i) + "\n";
   c.reply.verbatim(text);
 }
 
@@ -133,8 +149,9 @@ void cluster_info(Context& c) {
   const SharedMap map = map_of(c);
   if (map == nullptr) return;
   const size_t served = map->served();
-  const auto up = std::count_if(map->nodes.begin(), map->nodes.end(),
-                                [](const ClusterMap::Node& node) { return node.is_up; });
+  const auto up =
+      std::count_if(map->nodes.begin(), map->nodes.end(),
+                    [](const ClusterMap::Node& node) { return node.is_up && is_master(node); });
   std::string text;
   const auto add = [&text](std::string_view name, const std::string& value) {
     text.append(name).append(":").append(value).append("\r\n");
@@ -158,14 +175,22 @@ void myid(Context& c) {
   if (const SharedMap map = map_of(c)) c.reply.bulk(map->nodes[map->self()].id);
 }
 
-// No node has replicas.
+void myshardid(Context& c) {
+  const SharedMap map = map_of(c);
+  if (map == nullptr) return;
+  const ClusterMap::Node& own = map->nodes[map->self()];
+  c.reply.bulk(is_master(own) ? own.id : map->nodes[own.master].id);
+}
+
 void replicas(Context& c) {
   const SharedMap map = map_of(c);
   if (map == nullptr) return;
-  const bool is_known = std::any_of(map->nodes.begin(), map->nodes.end(),
-                                    [&](const auto& node) { return node.id == c.args[2]; });
-  if (!is_known) return c.error("ERR Unknown node " + std::string(c.args[2]));
-  c.reply.array(0);
+  const auto found = std::ranges::find(map->nodes, c.args[2], &ClusterMap::Node::id);
+  if (found == map->nodes.end()) return c.error("ERR Unknown node " + std::string(c.args[2]));
+  if (!is_master(*found)) return c.error("ERR The specified node is not a master");
+  const auto places = map->replicas_of(static_cast<size_t>(found - map->nodes.begin()));
+  c.reply.array(places.size());
+  for (const size_t place : places) c.reply.bulk(node_line(c, *map, place));
 }
 
 void keyslot(Context& c) {
@@ -219,7 +244,7 @@ const CommandSpec kRows[] = {
     {"CLUSTER|SLOTS", 2, kAny, {}, kGroup, "3.0.0", "O(N) with N the number of nodes",
      "Returns which node has which slots.", "", slots},
     {"CLUSTER|SHARDS", 2, kAny, {}, kGroup, "7.0.0", "O(N) with N the number of nodes",
-     "Returns every node with its slots.", "", shards},
+     "Returns every master with its slots and replicas.", "", shards},
     {"CLUSTER|NODES", 2, kAny, {}, kGroup, "3.0.0", "O(N) with N the number of nodes",
      "Returns every node with its slots as text.", "", nodes},
     {"CLUSTER|INFO", 2, kAny, {}, kGroup, "3.0.0", "O(N) with N the number of nodes",
@@ -227,11 +252,11 @@ const CommandSpec kRows[] = {
     {"CLUSTER|MYID", 2, kAny, {}, kGroup, "3.0.0", "O(1)", "Returns the id of this node.", "",
      myid},
     {"CLUSTER|MYSHARDID", 2, kAny, {}, kGroup, "7.2.0", "O(1)",
-     "Returns the id of this node: none shares its slots.", "", myid},
+     "Returns the id of this node's master, or its own.", "", myshardid},
     {"CLUSTER|REPLICAS", 3, kAny | kAdmin, {}, kGroup, "5.0.0", "O(N) with N the number of nodes",
-     "Returns nothing: no node is shown as a replica.", "node-id", replicas},
+     "Returns the replicas of a master.", "node-id", replicas},
     {"CLUSTER|SLAVES", 3, kAny | kAdmin, {}, kGroup, "3.0.0", "O(N) with N the number of nodes",
-     "Returns nothing: no node is shown as a replica.", "node-id", replicas},
+     "Returns the replicas of a master.", "node-id", replicas},
     {"CLUSTER|KEYSLOT", 3, kLoading | kStale, {}, kGroup, "3.0.0",
      "O(N) with N the length of the key", "Returns the slot of a key.", "key", keyslot},
     {"CLUSTER|COUNTKEYSINSLOT", 3, kAny | kLocksItself, {}, kGroup, "3.0.0", "O(1)",

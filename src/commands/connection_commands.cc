@@ -158,7 +158,8 @@ void hello(Context& c) {
   }
   client.protocol = version;
   c.reply.set_version(version);
-  c.reply.map(7);
+  const bool is_sentinel = client.is_at_sentinel_port;
+  c.reply.map(is_sentinel ? 6 : 7);
   c.reply.bulk("server");
   c.reply.bulk("redis");
   c.reply.bulk("version");
@@ -168,9 +169,16 @@ void hello(Context& c) {
   c.reply.bulk("id");
   c.reply.integer(static_cast<int64_t>(client.id));
   c.reply.bulk("mode");
-  c.reply.bulk(server_of(c).config().ring.redis_cluster ? "cluster" : "standalone");
-  c.reply.bulk("role");
-  c.reply.bulk(server_of(c).config().import.source.empty() ? "master" : "replica");
+  Server& server = server_of(c);
+  const bool is_cluster = server.config().ring.redis_cluster;
+  c.reply.bulk(is_sentinel ? "sentinel" : is_cluster ? "cluster" : "standalone");
+  if (!is_sentinel) {
+    const std::optional<Sentinel::Picture> roles = server.sentinel().roles();
+    const bool is_replica =
+        !server.config().import.source.empty() || (roles && !roles->is_master());
+    c.reply.bulk("role");
+    c.reply.bulk(is_replica ? "replica" : "master");
+  }
   c.reply.bulk("modules");
   reply_modules(c.reply);
 }
@@ -190,6 +198,7 @@ void reset(Context& c) {
   if (client.reply_mode != ReplyMode::kSkipThis) client.reply_mode = ReplyMode::kOn;
   client.no_touch = false;
   client.no_evict = false;
+  client.facts.reads_at_replicas = false;
   client.read_level.reset();
   client.write_level.reset();
   client.authenticated = !server_of(c).acl().requires_password();

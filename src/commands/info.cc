@@ -415,7 +415,26 @@ void for_each_info_field(Server& server, const VisitField& visit, Args names) {
 
 namespace {
 
+// Its clients may not have signed in.
+std::string sentinel_port_text(Server& server, const Client& client, Args names) {
+  const Wanted wanted(names);
+  std::string text;
+  if (wanted("server")) {
+    Section s(&text, "Server");
+    s.add("redis_version", kRedisVersion);
+    s.add("redis_mode", "sentinel");
+    s.add("server_name", "dyno");
+    s.add("run_id", server.run_id());
+    s.add("tcp_port", server.config().sentinel.port.load());
+  }
+  if (wanted("sentinel")) add_sentinel(server, client, &text);
+  return text;
+}
+
 void info(Context& c) {
+  if (client_of(c).is_at_sentinel_port) {
+    return c.reply.verbatim(sentinel_port_text(server_of(c), client_of(c), c.args.subspan(1)));
+  }
   c.reply.verbatim(sections_text(server_of(c), c.args.subspan(1), /*may_lock=*/!c.in_exec));
 }
 

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// INFO replication and ROLE: a node is a master, unless it imports from a running server.
+// INFO replication and ROLE: a node is a master, unless it imports from a running server, or
+// sentinel.replica_role has it pass for a replica.
 #include <algorithm>
 
 #include "engine/base/system_clock.h"
@@ -55,18 +56,68 @@ void add_source(Server& server, const ImportStatus& status, Section& s) {
   s.add("import_missing_users", status.missing_users);
 }
 
+std::vector<Sentinel::Node> replicas_online(const std::optional<Sentinel::Picture>& roles) {
+  if (!roles || !roles->is_master()) return {};
+  std::vector<Sentinel::Node> replicas = roles->replicas();
+  std::erase_if(replicas, [](const Sentinel::Node& node) { return !node.is_up; });
+  return replicas;
+}
+
+void add_named_master(const ClientAddress& master, Section& s) {
+  s.add("master_host", master.host);
+  s.add("master_port", master.any_port_for(/*is_tls=*/false));
+  s.add("master_link_status", "up");
+  s.add("master_sync_in_progress", 0);
+  s.add("slave_repl_offset", 0);
+  s.add("slave_priority", 0);
+  s.add("slave_read_only", 0);
+}
+
+void reply_role_in_ring(Server& server, bool is_tls, Reply& reply) {
+  const std::optional<Sentinel::Picture> roles = server.sentinel().roles();
+  if (roles && !roles->is_master()) {
+    reply.array(5);
+    reply.bulk("slave");
+    reply.bulk(roles->master()->clients.host);
+    reply.integer(roles->master()->clients.any_port_for(is_tls));
+    reply.bulk("connected");
+    return reply.integer(0);
+  }
+  const std::vector<Sentinel::Node> replicas = replicas_online(roles);
+  reply.array(3);
+  reply.bulk("master");
+  reply.integer(0);
+  reply.array(replicas.size());
+  for (const Sentinel::Node& node : replicas) {
+    reply.array(3);
+    reply.bulk(node.clients.host);
+    reply.bulk_int(node.clients.any_port_for(is_tls));
+    reply.bulk_int(0);
+  }
+}
+
 }  // namespace
 
 void add_replication(Server& server, std::string* text) {
   ImportStatus status = server.transfers().follower().status();
   const bool imports = status.phase != ImportPhase::kNone;
   Section s(text, "Replication");
-  s.add("role", imports ? "slave" : "master");
+  const std::optional<Sentinel::Picture> roles = imports ? std::nullopt : server.sentinel().roles();
+  const bool follows = roles && !roles->is_master();
+  s.add("role", imports || follows ? "slave" : "master");
+  if (follows) add_named_master(roles->master()->clients, s);
   if (imports) add_source(server, status, s);
   std::ranges::replace_if(
       status.error, [](char ch) { return ch == '\r' || ch == '\n'; }, ' ');
   if (imports || !status.error.empty()) s.add("import_error", status.error);
-  s.add("connected_slaves", int64_t{0});
+  const std::vector<Sentinel::Node> replicas = replicas_online(roles);
+  s.add("connected_slaves", replicas.size());
+  for (size_t i = 0; i < replicas.size(); ++i) {
+    const ClientAddress& address = replicas[i].clients;
+    s.add("slave" + std::to_string(i),
+          "ip=" + address.host + ",port=" + std::to_string(address.any_port_for(/*is_tls=*/false)) +
+              ",state=online,offset=0,lag=0");
+  }
   s.add("master_failover_state", "no-failover");
   s.add("master_replid", status.history.empty() ? server.run_id() : status.history);
   s.add("master_replid2", std::string(40, '0'));
@@ -78,13 +129,16 @@ void add_replication(Server& server, std::string* text) {
   s.add("repl_backlog_histlen", int64_t{0});
 }
 
-void reply_role(Server& server, Reply& reply) {
+void reply_role(Server& server, const Client& client, Reply& reply) {
+  if (client.is_at_sentinel_port) {
+    reply.array(2);
+    reply.bulk("sentinel");
+    reply.array(1);
+    return reply.bulk(server.config().sentinel.master_name.get());
+  }
   const ImportStatus status = server.transfers().follower().status();
   if (status.phase == ImportPhase::kNone) {
-    reply.array(3);
-    reply.bulk("master");
-    reply.integer(0);
-    return reply.array(0);
+    return reply_role_in_ring(server, client.tls != nullptr, reply);
   }
   reply.array(5);
   reply.bulk("slave");

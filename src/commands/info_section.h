@@ -14,6 +14,7 @@
 
 namespace dyno {
 
+class Client;
 class Reply;
 class RingNode;
 class Server;
@@ -52,7 +53,8 @@ class Section {
 
 void add_persistence(Server& server, std::string* text);
 void add_replication(Server& server, std::string* text);
-void reply_role(Server& server, Reply& reply);
+void add_sentinel(Server& server, const Client& client, std::string* text);
+void reply_role(Server& server, const Client& client, Reply& reply);
 // The snapshots and RDB files of the node together.
 [[nodiscard]] Snapshots::State state_of_backups(Server& server);
 void add_ring(RingNode& ring, std::string* text);

@@ -32,7 +32,7 @@ void time_command(Context& c) {
 }
 
 void role(Context& c) {
-  reply_role(server_of(c), c.reply);
+  reply_role(server_of(c), client_of(c), c.reply);
 }
 
 // After a success the client gets no reply: its connection ends with the process.
@@ -96,8 +96,14 @@ void wait(Context& c) {
   c.reply.integer(0);
 }
 
-// Clients of Redis Cluster ask before they read from a replica; here every node can be read.
-void read_anywhere(Context& c) {
+// No slot is ever shown as moving.
+void asking(Context& c) {
+  c.reply.ok();
+}
+
+template <bool IsOn>
+void read_at_replicas(Context& c) {
+  client_of(c).facts.reads_at_replicas = IsOn;
   c.reply.ok();
 }
 
@@ -239,11 +245,12 @@ const CommandSpec kRows[] = {
     {"MODULE|LIST", 2, kAdmin | kNoScript, {}, kGroup, "4.0.0", "O(1)",
      "Lists the modules of Redis whose types are built in.", "", module_list},
     {"ASKING", 1, kFast | kConnection, {}, CommandGroup::kConnection, "3.0.0", "O(1)",
-     "Does nothing: no node answers ASK.", "", read_anywhere},
+     "Does nothing: no node answers ASK.", "", asking},
     {"READONLY", 1, kLoading | kStale | kFast | kConnection, {}, CommandGroup::kConnection, "3.0.0",
-     "O(1)", "Does nothing: no node is a replica.", "", read_anywhere},
+     "O(1)", "Has a replica answer reads of its master's slots instead of MOVED.", "",
+     read_at_replicas<true>},
     {"READWRITE", 1, kLoading | kStale | kFast | kConnection, {}, CommandGroup::kConnection,
-     "3.0.0", "O(1)", "Does nothing: no node is a replica.", "", read_anywhere},
+     "3.0.0", "O(1)", "Undoes READONLY.", "", read_at_replicas<false>},
     {"LOLWUT", -1, kReadonly | kFast, {}, kGroup, "5.0.0", "O(1)", "Returns the version.",
      "[VERSION version]", lolwut},
 };

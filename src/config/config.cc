@@ -246,9 +246,11 @@ bool ConfigTable::is_shared(std::string_view name) const {
                                                       "memory.maxmemory_samples",
                                                       "notify.",
                                                       "ring.log_conflicts",
+                                                      "ring.min_replicas",
                                                       "ring.move_rate",
                                                       "ring.redirect",
                                                       "ring.timeout",
+                                                      "sentinel.",
                                                       "server.active_expire_effort",
                                                       "server.hz",
                                                       "storage.fsync"};

@@ -99,6 +99,7 @@ struct Config {
     ConfigText listen;  // addresses joined with spaces; see src/config/listen_address.h
     ConfigText requirepass;
     ConfigText announce;
+    std::atomic<int64_t> announce_tls_port{0};  // 0: tls_port
     ConfigText acl_file;
     std::vector<ConfiguredUser> users;  // Constant after the start.
     std::atomic<int64_t> acl_log_entries_max{0};
@@ -125,6 +126,16 @@ struct Config {
     ConfigText tls_ca_file;
     std::atomic<TlsAuthClients> tls_auth_clients{TlsAuthClients::kAuto};
   } client;
+
+  struct Sentinel {
+    ConfigText master_name;
+    ConfigText listen;                      // as client.tls_listen
+    std::atomic<int64_t> port{0};           // as client.port
+    std::atomic<int64_t> announce_port{0};  // 0: port
+    std::atomic<bool> tls{false};
+    std::atomic<bool> require_auth{true};
+    std::atomic<bool> replica_role{false};
+  } sentinel;
 
   struct Peer {
     ConfigText listen;
@@ -171,6 +182,8 @@ struct Config {
     std::atomic<bool> redirect{false};
     std::atomic<bool> refuses_cross_slot{false};
     SharedLevels levels;
+    std::atomic<int64_t> min_replicas{0};
+    std::atomic<int64_t> min_replicas_lag_s{0};
     ConfigText primary_rack;
     std::atomic<RingScope> scope{RingScope::kNode};
     std::atomic<bool> trust_own_users{false};
@@ -186,6 +199,12 @@ struct Config {
     std::atomic<int64_t> link_idle_ms{0};
     std::atomic<bool> wan_compression{true};
     std::atomic<int64_t> wan_rate{0};  // bytes per second; 0: no limit
+
+    [[nodiscard]] bool redirects() const { return redis_cluster && redirect; }
+    // As in Redis, a lag of 0 turns it off.
+    [[nodiscard]] bool demands_replicas() const {
+      return min_replicas.load(std::memory_order_relaxed) != 0 && min_replicas_lag_s != 0;
+    }
   } ring;
 
   struct Storage {

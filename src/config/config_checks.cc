@@ -123,6 +123,13 @@ std::optional<ConfigRefusal> check_tls_listen(const std::string& current, std::s
                  "from 0 to 65535");
 }
 
+// Clients split the messages of a Sentinel at blanks.
+std::optional<ConfigRefusal> check_master_name(const std::string&, std::string& text) {
+  const auto is_visible = [](char ch) { return ch > ' ' && ch <= '~' && ch != ','; };
+  if (!text.empty() && std::ranges::all_of(text, is_visible)) return std::nullopt;
+  return refusal("argument must be one word", "a name in ASCII without blanks and commas");
+}
+
 std::optional<ConfigRefusal> check_hash_tag(const std::string&, std::string& text) {
   if (text.empty() || text.size() == 2) return std::nullopt;
   return refusal("argument must be two characters", "two ASCII characters such as \"{}\", or none");
@@ -198,6 +205,10 @@ void commit_output_limits(Config& config, const std::string& text) {
 
 void commit_listen(Config& config, const std::string& text) {
   config.client.port.store(first_port(text), std::memory_order_relaxed);
+}
+
+void commit_sentinel_listen(Config& config, const std::string& text) {
+  config.sentinel.port.store(first_port(text), std::memory_order_relaxed);
 }
 
 void commit_tls_listen(Config& config, const std::string& text) {

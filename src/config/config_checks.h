@@ -17,6 +17,7 @@ std::optional<ConfigRefusal> check_listen(const std::string& current, std::strin
 std::optional<ConfigRefusal> check_announce(const std::string& current, std::string& text);
 std::optional<ConfigRefusal> check_monitor_listen(const std::string& current, std::string& text);
 std::optional<ConfigRefusal> check_tls_listen(const std::string& current, std::string& text);
+std::optional<ConfigRefusal> check_master_name(const std::string& current, std::string& text);
 std::optional<ConfigRefusal> check_hash_tag(const std::string& current, std::string& text);
 std::optional<ConfigRefusal> check_renamed_commands(const std::string& current, std::string& text);
 std::optional<ConfigRefusal> check_percentiles(const std::string& current, std::string& text);
@@ -26,6 +27,7 @@ std::optional<ConfigRefusal> check_output_limits(const std::string& current, std
 // REQUIRES: a text that its check accepted.
 void commit_listen(Config& config, const std::string& text);
 void commit_tls_listen(Config& config, const std::string& text);
+void commit_sentinel_listen(Config& config, const std::string& text);
 void commit_output_limits(Config& config, const std::string& text);
 
 }  // namespace dyno

@@ -53,8 +53,8 @@ void add_client_rows(std::vector<ConfigRow>& rows, Config::Client& client, Limit
         .fallback = "",
         .text = &client.announce,
         .check = check_announce,
-        .doc = "The host:port advertised to Redis Cluster clients (ring.redis_cluster), if it is "
-               "not the first address of client.listen."},
+        .doc = "The host:port advertised to Sentinel and Redis Cluster clients, if it is not the "
+               "first address of client.listen."},
        {.name = "client.requirepass",
         .shape = {.kind = ConfigKind::kText},
         .fallback = "",
@@ -472,6 +472,7 @@ std::vector<ConfigRow> config_rows(Config& config, Limits& limits) {
   add_client_rows(rows, config.client, limits);
   add_client_buffer_rows(rows, config.client, limits);
   add_client_tls_rows(rows, config.client);
+  add_sentinel_rows(rows, config.sentinel);
   add_peer_rows(rows, config.peer);
   add_ring_config_rows(rows, config);
   add_transfer_rows(rows, config);
@@ -494,8 +495,9 @@ std::vector<ConfigView> config_views() {
 }
 
 std::string_view config_section_doc(std::string_view section) {
-  static constexpr std::array<std::pair<std::string_view, std::string_view>, 14> kDocs = {{
+  static constexpr std::array<std::pair<std::string_view, std::string_view>, 15> kDocs = {{
       {"client", "Connections from clients."},
+      {"sentinel", "How the node answers clients of Redis Sentinel."},
       {"peer", "Connections from the other nodes of the ring."},
       {"admin", "Monitoring and state changes over HTTP."},
       {"monitor", "The same without the paths that change anything."},

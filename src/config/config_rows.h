@@ -77,6 +77,7 @@ struct ConfigView {
 // Those of client.tls_listen, and of the section peer.
 void add_client_tls_rows(std::vector<ConfigRow>& rows, Config::Client& client);
 void add_peer_rows(std::vector<ConfigRow>& rows, Config::Peer& peer);
+void add_sentinel_rows(std::vector<ConfigRow>& rows, Config::Sentinel& sentinel);
 // Those of the sections admin, monitor, ring and storage.
 void add_ring_config_rows(std::vector<ConfigRow>& rows, Config& config);
 // Those of the sections rdb and import.

@@ -55,7 +55,6 @@ constexpr IgnoredNumber kIgnoredNumbers[] = {
     {"cluster-node-timeout", "", "15000"},
     {"list-compress-depth", "", "0"},
     {"maxmemory-eviction-tenacity", "", "10"},
-    {"min-replicas-max-lag", "min-slaves-max-lag", "10"},
     {"repl-backlog-size", "", "1mb", true},
     {"repl-backlog-ttl", "", "3600"},
     {"repl-diskless-sync-delay", "", "5"},
@@ -108,7 +107,6 @@ void add_redis_rows(std::vector<ConfigRow>& rows) {
     return add_fixed_row(rows, name, shape, value, doc);
   };
   const ConfigShape text{.kind = ConfigKind::kText};
-  const ConfigShape number = integer(0, kInt64Max);
   constexpr std::string_view kNoDaemon = "whoever starts the process looks after it";
   fixed("appendonly", flag(), "no",
         "it follows storage.mode, so restart the node with the other value")
@@ -117,8 +115,6 @@ void add_redis_rows(std::vector<ConfigRow>& rows) {
   fixed("aof-timestamp-enabled", flag(), "no", "the log can only be read up to its end");
   fixed("replica-serve-stale-data", flag(), "yes", "read_consistency says what reads may miss")
       .old_alias = "slave-serve-stale-data";
-  fixed("min-replicas-to-write", number, "0", "write_consistency says how many racks have a write")
-      .old_alias = "min-slaves-to-write";
   fixed("cluster-require-full-coverage", flag(), "no", "keys whose owners are there are served");
   fixed("supervised", text, "no", kNoDaemon);
   fixed("oom-score-adj", text, "no", kNoDaemon);

@@ -163,12 +163,34 @@ void add_place_rows(std::vector<ConfigRow>& rows, Config& config) {
                "and can never change."},
        {.name = "ring.redirect",
         .shape = flag(),
-        .fallback = "no",
+        .fallback = "yes",
         .change = ConfigChange::kLive,
         .number = bind(ring.redirect),
-        .doc =
-            "With ring.redis_cluster, return MOVED for keys that CLUSTER shows at another node, so "
-            "that clients reload their slot map. Standalone clients treat that as an error."}});
+        .doc = "With ring.redis_cluster, return MOVED for keys that CLUSTER shows at another node, "
+               "so that clients reload their slot map. Turn it off for standalone clients."}});
+}
+
+void add_min_replicas_rows(std::vector<ConfigRow>& rows, Config::Ring& ring) {
+  rows.insert(
+      rows.end(),
+      {{.name = "ring.min_replicas",
+        .alias = "min-replicas-to-write",
+        .old_alias = "min-slaves-to-write",
+        .shape = integer(0, kInt32Max),
+        .fallback = "0",
+        .change = ConfigChange::kLive,
+        .number = bind(ring.min_replicas),
+        .doc = "Refuse a write with NOREPLICAS unless its key has so many replicas up in this "
+               "datacenter, besides the one that runs it. A single node has none."},
+       {.name = "ring.min_replicas_max_lag",
+        .alias = "min-replicas-max-lag",
+        .old_alias = "min-slaves-max-lag",
+        .shape = duration(ConfigUnit::kSeconds, 0, kInt32Max),
+        .fallback = "10",
+        .change = ConfigChange::kLive,
+        .number = bind(ring.min_replicas_lag_s),
+        .doc = "How long a replica that is connected but silent counts for ring.min_replicas. 0 "
+               "turns that check off."}});
 }
 
 // How it joins a ring that runs.
@@ -245,7 +267,7 @@ void add_request_rows(std::vector<ConfigRow>& rows, Config& config) {
         .change = ConfigChange::kLive,
         .number = bind(ring.refuses_cross_slot),
         .doc = "Return CROSSSLOT for a command whose keys have several owners, instead of locking "
-               "them. ring.redirect implies it."},
+               "them. Redirects imply it."},
        {.name = "ring.shutdown_wait",
         .alias = "ring-shutdown-wait",
         .shape = duration(ConfigUnit::kSeconds, 0, kInt32Max),
@@ -422,6 +444,7 @@ void add_ring_config_rows(std::vector<ConfigRow>& rows, Config& config) {
   add_http_rows(rows, config);
   add_place_rows(rows, config);
   add_join_rows(rows, config.ring);
+  add_min_replicas_rows(rows, config.ring);
   add_request_rows(rows, config);
   add_hint_rows(rows, config.ring);
   add_mesh_rows(rows, config);

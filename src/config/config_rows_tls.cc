@@ -47,6 +47,11 @@ void add_client_tls_rows(std::vector<ConfigRow>& rows, Config::Client& client) {
         .commit = commit_tls_listen,
         .doc = "Addresses for TLS clients, in addition to client.listen: host:port, [ipv6]:port or "
                "*:port. Port 0 picks a free port, which the log shows at startup. Empty: none."},
+       {.name = "client.announce_tls_port",
+        .shape = integer(0, UINT16_MAX),
+        .fallback = "0",
+        .number = bind(client.announce_tls_port),
+        .doc = "The port advertised for client.tls_listen. 0: that of its first address."},
        file("client.tls_cert_file", "tls-cert-file", client.tls_cert_file,
             "PEM certificate for client.tls_listen, followed by any intermediates. CONFIG SET "
             "reloads the file, even if its name is unchanged."),

@@ -11,6 +11,7 @@ dyno_config_sources += files(
   'config_rows.cc',
   'config_rows_redis.cc',
   'config_rows_ring.cc',
+  'config_rows_sentinel.cc',
   'config_rows_tls.cc',
   'config_rows_transfer.cc',
   'config_typos.cc',

@@ -53,7 +53,7 @@ constexpr UnkeptPromise kUnkeptPromises[] = {
     {"gopher-enabled", "no", "only RESP is served; use a Redis client"},
     {"import-mode", "no", "keys expire during an import; use replicaof to import"},
     {"rdma-port", "0", "there is no RDMA; use port"},
-    {"sentinel", "", "there is no Sentinel; use a ring (ring.seeds), which fails over by itself"},
+    {"sentinel", "", "each node of a ring answers as a Sentinel; use sentinel.master_name"},
     {"server-cpulist", "", kNoPinning},
     {"shutdown-on-sigint", "default", kOneShutdown},
     {"shutdown-on-sigterm", "default", kOneShutdown},

@@ -162,7 +162,11 @@ uint64_t digest_secret(const Config& config) {
 
 ClientAddress client_address_of(const Config& config) {
   ClientAddress clients;
-  clients.tls_port = static_cast<uint16_t>(config.client.tls_port.load());
+  const auto announced = [](int64_t bound, int64_t instead) {
+    return static_cast<uint16_t>(bound != 0 && instead != 0 ? instead : bound);
+  };
+  clients.tls_port = announced(config.client.tls_port, config.client.announce_tls_port);
+  clients.sentinel_port = announced(config.sentinel.port, config.sentinel.announce_port);
   std::vector<std::string> addresses = split_config_list(config.client.announce.get());
   if (addresses.empty()) addresses = split_config_list(config.client.listen.get());
   for (const std::string& text : addresses) {

@@ -46,7 +46,7 @@ std::string text_of(const asio::ip::tcp::endpoint& endpoint) {
 }  // namespace
 
 // Who connects to an address.
-enum class Callers : uint8_t { kClients, kTlsClients, kPeers };
+enum class Callers : uint8_t { kClients, kTlsClients, kSentinelClients, kPeers };
 
 // What the acceptors of all addresses use.
 struct Reception {
@@ -119,7 +119,9 @@ class Acceptor {
     if (callers_ == Callers::kPeers) {
       return reception_.accept_peer(std::move(accepted));
     }
-    if (callers_ == Callers::kTlsClients) {
+    accepted.is_at_sentinel_port = callers_ == Callers::kSentinelClients;
+    if (callers_ == Callers::kTlsClients ||
+        (accepted.is_at_sentinel_port && reception_.config.sentinel.tls)) {
       accepted.tls = std::make_unique<TlsStream>(*reception_.certificates.for_clients(),
                                                  accepted.fd, TlsStream::Side::kAccepts);
     }
@@ -201,10 +203,14 @@ std::optional<std::string> Listener::Loop::listen_tcp(const ListenAddress& addre
     return std::nullopt;
   }
   const bool has_tls = callers == Callers::kTlsClients;
-  Config::Client& client = reception.config.client;
-  std::atomic<int64_t>& port = has_tls ? client.tls_port : client.port;
+  const bool is_sentinel = callers == Callers::kSentinelClients;
+  Config& config = reception.config;
+  std::atomic<int64_t>& port = is_sentinel ? config.sentinel.port
+                               : has_tls   ? config.client.tls_port
+                                           : config.client.port;
   if (port.load() == 0) port.store(endpoint.port());
-  bound += (bound.empty() ? "" : " ") + std::string(has_tls ? "tls://" : "") + text_of(endpoint);
+  const std::string scheme = is_sentinel ? "sentinel://" : has_tls ? "tls://" : "";
+  bound += (bound.empty() ? "" : " ") + scheme + text_of(endpoint);
   return std::nullopt;
 }
 
@@ -274,6 +280,15 @@ std::optional<std::string> Listener::listen(const std::string& addresses) {
 std::optional<std::string> Listener::listen_tls(const std::string& addresses) {
   auto error = loop_->listen_all(addresses, Callers::kTlsClients);
   return error ? "client.tls_listen: " + *error : error;
+}
+
+std::optional<std::string> Listener::listen_as_sentinel(const std::string& addresses) {
+  const Config& config = loop_->reception.config;
+  if (config.sentinel.tls && config.client.tls_listen.empty()) {
+    return "sentinel.tls: expected client.tls_listen too, whose certificates it uses";
+  }
+  auto error = loop_->listen_all(addresses, Callers::kSentinelClients);
+  return error ? "sentinel.listen: " + *error : error;
 }
 
 std::optional<std::string> Listener::listen_to_peers(const std::string& text) {

@@ -29,6 +29,7 @@ class Listener {
   [[nodiscard]] std::optional<std::string> listen(const std::string& addresses);
   // The same for clients that use TLS; there may be no address.
   [[nodiscard]] std::optional<std::string> listen_tls(const std::string& addresses);
+  [[nodiscard]] std::optional<std::string> listen_as_sentinel(const std::string& addresses);
   // The same for the address to which other nodes connect. They wait until accept_peers().
   [[nodiscard]] std::optional<std::string> listen_to_peers(const std::string& address);
   void accept_peers(Accept accept_peer);

@@ -15,6 +15,7 @@
 #include "engine/types/shared/element_prefetch.h"
 #include "protocol/words.h"
 #include "src/clients/long_commands.h"
+#include "src/clients/sentinel_port.h"
 #include "src/clients/tracking.h"
 #include "src/network/client_placement.h"
 #include "src/peers/catalog_keeper.h"
@@ -307,6 +308,8 @@ void NetworkThread::run_request(Request request) {
   if (command_names.has_changes() && !args.empty() && !client.is_internal) [[unlikely]] {
     if (!take_true_name(request, args)) return;
   }
+  if (client.is_at_sentinel_port && !args.empty()) [[unlikely]]
+    return run_as_sentinel(request, args);
   if (context_.replica_mode.get() != ReplicaMode::State::kOff && !args.empty()) [[unlikely]] {
     if (replica_mode_takes(request, args)) return;
   }
@@ -318,6 +321,9 @@ void NetworkThread::run_request(Request request) {
   if ((client.subscribed || client.monitor) && !args.empty() && awaits_messages(client, args))
       [[unlikely]]
     return;
+  if (context_.config.ring.demands_replicas() && !args.empty()) [[unlikely]] {
+    if (replica_minimum_takes(request, args)) return;
+  }
   if (has_disk_or_ring_ && !args.empty()) [[unlikely]] {
     if (holds_clients_ || (is_of_ring() && context_.fence.holds())) return pause(client);
     if (is_dormant_) {
@@ -338,6 +344,36 @@ void NetworkThread::run_request(Request request) {
   if (!client.awaits_disk) [[likely]]
     client.parsed -= request.size;
   end_request(client, request.size);
+}
+
+// Neither a pause, the disk nor the ring holds these requests back.
+void NetworkThread::run_as_sentinel(const Request& request, Args args) {
+  const CommandSpec* spec = context_.executor.commands().find(args);
+  if (spec == nullptr || !is_for_sentinel_port(*spec))
+    return refuse(request, unknown_command(args));
+  Client& client = *request.client;
+  execute(request, args);
+  client.parsed -= request.size;
+  end_request(client, request.size);
+}
+
+bool NetworkThread::replica_minimum_takes(const Request& request, Args args) {
+  Client& client = *request.client;
+  if (client.is_internal || !client.authenticated || is_dormant_) return false;
+  const CommandSpec* spec = context_.executor.commands().find(args);
+  if (spec == nullptr || !spec->has_arity(args)) return false;
+  const auto is_refused = [&](const CommandSpec& each, Args its_args) {
+    return each.writes(its_args) && !(is_of_ring() && gate_->has_enough_replicas(each, its_args));
+  };
+  if (spec->name == "EXEC") {
+    client.multi_failed |= std::ranges::any_of(client.queue, [&](const QueuedCommand& queued) {
+      return is_refused(*queued.spec, queued.args);
+    });
+    return false;
+  }
+  if (!is_refused(*spec, args)) return false;
+  refuse(request, *spec, "NOREPLICAS Not enough good replicas to write.");
+  return true;
 }
 
 bool NetworkThread::dormancy_takes(const Request& request, Args args) {

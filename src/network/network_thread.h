@@ -201,6 +201,9 @@ class NetworkThread final : public LaneHost {
   void prefetch_elements();
   void prefetch_stamps();
   void run_request(Request request);
+  void run_as_sentinel(const Request& request, Args args);
+  // True when the request is refused because of ring.min_replicas.
+  [[nodiscard]] bool replica_minimum_takes(const Request& request, Args args);
   // True when the request is refused, or has to wait for wake().
   [[nodiscard]] bool dormancy_takes(const Request& request, Args args);
   // True when the request is refused, since the node's data comes from elsewhere.

@@ -82,7 +82,7 @@ void NetworkThread::parse(Client& client) {
   if (!client.authenticated && !context_.acl.requires_password()) client.authenticated = true;
   RequestLimits limits;
   limits.bulk_bytes_max = context_.executor.limits().bulk_bytes_max;
-  limits.authenticated = client.authenticated;
+  limits.authenticated = client.authenticated && !client.is_at_sentinel_port;
   const int64_t reply_max = output_limit(client).bytes_hard.load(std::memory_order_relaxed);
   // Even without a limit, a reply that the machine cannot hold is too much.
   const int64_t machine_max = context_.executor.limits().machine_bytes / 2;

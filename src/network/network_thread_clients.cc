@@ -60,6 +60,7 @@ void NetworkThread::adopt(AcceptedSocket socket, std::string_view farewell) {
                                std::move(socket.local_address), socket.unix_socket));
   (*client)->tls = std::move(socket.tls);
   (*client)->is_internal = socket.is_internal;
+  (*client)->is_at_sentinel_port = socket.is_at_sentinel_port;
   (*client)->out.append(farewell);
   (*client)->close_after_reply = !farewell.empty();
   // Counted at once: otherwise a burst of connections could exceed maxclients while the thread is
@@ -68,8 +69,10 @@ void NetworkThread::adopt(AcceptedSocket socket, std::string_view farewell) {
   loop_.post([this, client] {
     Client& added = **client;
     added.id = context_.clients.add(added.facts, *this);
-    added.authenticated = added.is_internal || !context_.acl.requires_password();
-    if (!added.is_internal) log_in(added, context_.acl.default_user());
+    const bool needs_no_user =
+        added.is_internal || (added.is_at_sentinel_port && !context_.config.sentinel.require_auth);
+    added.authenticated = needs_no_user || !context_.acl.requires_password();
+    if (!needs_no_user) log_in(added, context_.acl.default_user());
     settle(std::move(*client));
   });
 }

@@ -8,6 +8,7 @@
 #include "protocol/words.h"
 #include "src/clients/channels.h"
 #include "src/clients/client.h"
+#include "src/clients/sentinel_port.h"
 #include "src/network/network_thread.h"
 #include "src/peers/lane_driver.h"
 
@@ -78,6 +79,7 @@ bool NetworkThread::is_late() const {
 void NetworkThread::hear(Client& client, const Publication& publication) {
   // The client may have unsubscribed meanwhile, and would take the message for a reply.
   if (!client.subscriptions[index_of(publication.kind)].contains(publication.name)) return;
+  if (!is_meant_for(client, publication)) return;
   client.out.push_back(client.protocol == 3 ? '>' : '*');
   client.out.append(publication.bytes);
   send_heard(client);

@@ -13,8 +13,6 @@
 namespace dyno {
 namespace {
 
-constexpr size_t kNobody = SIZE_MAX;
-
 std::string id_of(std::string_view cluster, const Topology& topology, NodeIndex index) {
   const Topology::Node& node = topology.node(index);
   const std::vector<Token>& tokens = topology.member(index).founded_with;
@@ -29,24 +27,53 @@ std::string id_of(std::string_view cluster, const Topology& topology, NodeIndex 
   return digits;
 }
 
+void choose_masters(const Topology& topology, ClusterMap* map) {
+  for (size_t place = 0; place < map->nodes.size(); ++place) {
+    if (std::ranges::count(map->ranges, place, &ClusterMap::Range::node) != 0) continue;
+    ClusterMap::Node& node = map->nodes[place];
+    std::vector<size_t> shared(map->nodes.size());
+    for (const ClusterMap::Range& range : map->ranges) {
+      if (!topology.overlap(node.index, map->nodes[range.node].index)) continue;
+      for (uint32_t slot = range.first; slot <= range.last; ++slot) {
+        if (topology.owns(node.index, first_token_of(static_cast<SlotIndex>(slot))))
+          ++shared[range.node];
+      }
+    }
+    const auto most = std::ranges::max_element(shared);
+    if (*most != 0) node.master = static_cast<size_t>(most - shared.begin());
+  }
+}
+
 }  // namespace
 
-ClusterMap ClusterMap::of_ring(const Topology& topology, const Identity& identity, const View& view,
-                               const LevelRule& of_writes) {
-  ClusterMap map;
+std::vector<ClusterMap::Node> ClusterMap::nodes_of(const Topology& topology,
+                                                   const Identity& identity, const View& view) {
+  std::vector<Node> found;
   const uint16_t dc = topology.serving_dc(identity.self);
-  std::vector<size_t> places(topology.nodes().size(), kNobody);
   for (NodeIndex index = 0; index < topology.nodes().size(); ++index) {
     const Topology::Node& node = topology.node(index);
     if (index != identity.self && (node.dc_index != dc || !topology.is_listed(index))) continue;
     const NodeAddresses& known = (*view.addresses)[index];
-    Node shown{id_of(identity.cluster, topology, index), known.clients, known.dialed.front().port,
-               index == identity.self, false};
+    Node shown{id_of(identity.cluster, topology, index),
+               known.clients,
+               known.dialed.front().port,
+               index == identity.self,
+               false,
+               index};
     if (shown.clients.host.empty()) shown.clients.host = known.dialed.front().host;
-    shown.is_up = view.nodes[index].may_write() && shown.clients.port != 0;
-    places[index] = map.nodes.size();
-    map.nodes.push_back(std::move(shown));
+    shown.is_up = view.nodes[index].may_write() && shown.clients.has_port();
+    found.push_back(std::move(shown));
   }
+  return found;
+}
+
+ClusterMap ClusterMap::of_ring(const Topology& topology, const Identity& identity, const View& view,
+                               const LevelRule& of_writes) {
+  ClusterMap map;
+  map.nodes = nodes_of(topology, identity, view);
+  const uint16_t dc = topology.serving_dc(identity.self);
+  std::vector<size_t> places(topology.nodes().size(), kNobody);
+  for (size_t place = 0; place < map.nodes.size(); ++place) places[map.nodes[place].index] = place;
   for (uint32_t i = 0; i < kSlotCount; ++i) {
     const auto slot = static_cast<SlotIndex>(i);
     const Token token = first_token_of(slot);
@@ -57,6 +84,7 @@ ClusterMap ClusterMap::of_ring(const Topology& topology, const Identity& identit
     const RackNumber rack = topology.preferred_rack(dc, slot, healthy);
     if (rack == 0) continue;
     NodeIndex runner = of_writes.has_leader() ? view.leaders->of(dc, token) : kNoNode;
+    if (runner != kNoNode && !map.nodes[places[runner]].is_up) runner = kNoNode;
     if (runner == kNoNode && of_writes.has_one_runner())
       runner = view.primary_of(topology, dc, token);
     const size_t node = places[runner == kNoNode ? topology.owner(rack, token) : runner];
@@ -68,6 +96,7 @@ ClusterMap ClusterMap::of_ring(const Topology& topology, const Identity& identit
       map.ranges.push_back({slot, slot, node});
     }
   }
+  choose_masters(topology, &map);
   return map;
 }
 
@@ -95,14 +124,27 @@ size_t ClusterMap::served() const {
   return count;
 }
 
-Keyspace::SlotBits ClusterMap::hidden() const {
-  Keyspace::SlotBits hidden;
-  hidden.set();
-  for (const Range& range : ranges) {
-    if (!nodes[range.node].is_self) continue;
-    for (size_t slot = range.first; slot <= range.last; ++slot) hidden.reset(slot);
+std::vector<size_t> ClusterMap::replicas_of(size_t master) const {
+  std::vector<size_t> places;
+  for (size_t place = 0; place < nodes.size(); ++place) {
+    if (nodes[place].master == master) places.push_back(place);
   }
-  return hidden;
+  return places;
+}
+
+Keyspace::SlotBits ClusterMap::all_but(size_t master) const {
+  Keyspace::SlotBits others;
+  others.set();
+  for (const Range& range : ranges) {
+    if (range.node != master) continue;
+    for (size_t slot = range.first; slot <= range.last; ++slot) others.reset(slot);
+  }
+  return others;
+}
+
+Keyspace::SlotBits ClusterMap::hidden() const {
+  const size_t master = nodes[self()].master;
+  return all_but(master == kNobody ? self() : master);
 }
 
 }  // namespace dyno

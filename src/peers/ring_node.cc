@@ -380,12 +380,12 @@ void RingNode::draw_cluster_map(const View& view) {
   if (!context_.config.ring.redis_cluster) return;
   auto map = std::make_shared<ClusterMap>(
       ClusterMap::of_ring(*view.epoch, identity_, view, rule_of(view, /*write=*/true)));
-  const Keyspace::SlotBits hidden = map->hidden();
   const std::shared_ptr<const ClusterMap> former = cluster_map();
   if (former != nullptr) {
-    map->since_us = former->hidden() == hidden ? former->since_us : monotonic_us();
+    const bool has_same = former->all_but(former->self()) == map->all_but(map->self());
+    map->since_us = has_same ? former->since_us : monotonic_us();
   }
-  context_.keyspace.hide(hidden);
+  context_.keyspace.hide(map->hidden());
   std::lock_guard lock(mutex_);
   cluster_map_ = std::move(map);
 }

@@ -36,7 +36,7 @@ class CrossOwner {
 
   // The settings allow locks, and all nodes know them.
   [[nodiscard]] bool is_enabled() const {
-    return !config_.ring.refuses_cross_slot && !config_.ring.redirect && locks_.is_everywhere();
+    return !config_.ring.refuses_cross_slot && !config_.ring.redirects() && locks_.is_everywhere();
   }
   // The next two REQUIRE is_enabled().
   // Whether a request on these keys needs locks.

@@ -42,13 +42,21 @@ Take ReplicaWaits::take_wait(Client& client, Args args) {
       timeout_ms && *timeout_ms >= 0 && *timeout_ms <= INT64_MAX - unix_time_ms();
   // The command itself knows the right answer.
   if (!replicas || !has_timeout || racks == 1) return Take::kHere;
+  const bool is_all_logged =
+      !client.has_unlogged_writes && planner_.rule_of(client, /*write=*/true).has_leader();
+  const int64_t known = is_all_logged ? static_cast<int64_t>(planner_.copies_at_commit()) - 1 : 0;
+  if (*replicas > 0 && *replicas <= known) {
+    replies_.settle(client.id, replies_.add_place(client, false, {}),
+                    ":" + std::to_string(known) + "\r\n");
+    return Take::kTaken;
+  }
   const int64_t now_us = monotonic_us();
   Wait wait{.end_us = end_of_timeout_us(now_us, *timeout_ms)};
   if (*replicas <= 0) {
     replicas = static_cast<int64_t>(racks) - 1;
     wait.end_us = std::min(wait.end_us, now_us + kGlanceUs);
   }
-  wait.goal = ForReplicas{replies_.add_place(client, false, {}), *replicas};
+  wait.goal = ForReplicas{replies_.add_place(client, false, {}), *replicas, known};
   // The rest of the client's pipeline waits, as on a node without a ring.
   hold_pipeline(client);
   client.waits_on_ring = true;
@@ -195,7 +203,7 @@ bool ReplicaWaits::answer_count(const Wait& wait, const ForReplicas& goal, int64
   Client* client = replies_.find_client(wait.client);
   if (client != nullptr) note_lost_writes(*view, *client);
   if (client != nullptr && std::exchange(client->wait_tells_loss, false)) {
-    replies_.settle(wait.client, goal.place, ":0\r\n");
+    replies_.settle(wait.client, goal.place, ":" + std::to_string(goal.known) + "\r\n");
     return true;
   }
   const std::vector<RackNumber>& racks = planner_.near_racks();
@@ -212,10 +220,11 @@ bool ReplicaWaits::answer_count(const Wait& wait, const ForReplicas& goal, int64
     });
   };
   const auto complete = std::count_if(racks.begin(), racks.end(), has_all);
-  const int64_t replicas = std::max<int64_t>(complete - 1, 0);
+  const int64_t replicas = std::max<int64_t>(complete - 1, goal.known);
   if (replicas < goal.replicas && now_us < wait.end_us) return false;
   if (client != nullptr && complete == std::ssize(racks)) {
     for (ClientWriter& writer : client->writers) writer.is_replicated = true;
+    client->has_unlogged_writes = false;
   }
   replies_.settle(wait.client, goal.place, ":" + std::to_string(replicas) + "\r\n");
   return true;

@@ -7,6 +7,8 @@
 // One of these racks counts as the place of the write itself. As a rule it is the client's own, but
 // the owner there may be away. A node that has died or restarted names none: see client_writers.h.
 //
+// Nobody is asked for as many replicas as a commit takes, if all writes went through leaders.
+//
 // WAITAOF runs on this node and on all others that ran writes of the client since it last
 // succeeded.
 #pragma once
@@ -65,6 +67,7 @@ class ReplicaWaits {
   struct ForReplicas {
     ReplyPlace place;
     int64_t replicas;
+    int64_t known;  // So many have the writes, since they are committed.
   };
   // await_writes().
   struct ForRacks {

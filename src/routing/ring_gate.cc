@@ -75,6 +75,9 @@ Take RingGate::take(Client& client, Args args, std::string_view bytes, const Key
     spec = &executor_.commands().narrowest(*spec, args);
     client.script_reach = planner_.script_reach(client, (spec->flags & kWrite) != 0);
   }
+  if (!client.has_unlogged_writes && ((spec->flags & kWrite) != 0 || special == Special::kExec)) {
+    client.has_unlogged_writes = !planner_.rule_of(client, /*write=*/true).has_leader();
+  }
   if (!client.pending.empty() && in_flight_.is_full()) return park(client);
   if (client.in_multi && (spec->flags & kControlsMulti) == 0) {
     client.queues_for_ring = true;
@@ -85,8 +88,8 @@ Take RingGate::take(Client& client, Args args, std::string_view bytes, const Key
     return refuse_here();
   indexes_.clear();
   if (!CommandTable::key_indexes(*spec, args, &indexes_)) return Take::kHere;
-  if (config_.ring.redirect && !client.in_multi && !client.is_transfer) [[unlikely]] {
-    const std::string moved = redirection(client, args, indexes_);
+  if (config_.ring.redirects() && !client.in_multi && !client.is_transfer) [[unlikely]] {
+    const std::string moved = redirection(client, *spec, args, indexes_);
     if (!moved.empty()) return replies_.refuse(client, moved);
   }
   if (special == Special::kElementScan && wide_.scanning_node(client, args) == kNoNode) {
@@ -134,17 +137,18 @@ Take RingGate::take_special(Client& client, Special special, const KeyedCommand&
   }
 }
 
-std::string RingGate::redirection(const Client& client, Args args,
-                                  std::span<const int> indexes) const {
+std::string RingGate::redirection(const Client& client, const CommandSpec& spec, Args args,
+                                  std::span<const int> indexes) {
   if (indexes.empty()) return {};
+  if (cluster_map_ == nullptr) cluster_map_ = ring_.cluster_map();
+  const ClusterMap* map = cluster_map_.get();
   const Keyspace& keyspace = executor_.keyspace();
   auto slot_at = [&](int index) { return keyspace.hash(args[static_cast<size_t>(index)]).slot(); };
   const SlotIndex slot = slot_at(indexes.front());
-  if (!keyspace.is_hidden(slot)) return {};
-  if (!std::ranges::all_of(indexes, [&](int index) { return slot_at(index) == slot; })) return {};
-  const std::shared_ptr<const ClusterMap> map = ring_.cluster_map();
   const ClusterMap::Node* shown = map == nullptr ? nullptr : map->node_of(slot);
   if (shown == nullptr || shown->is_self) return {};
+  if (!std::ranges::all_of(indexes, [&](int index) { return slot_at(index) == slot; })) return {};
+  if (client.facts.reads_at_replicas && !spec.writes(args) && !keyspace.is_hidden(slot)) return {};
   // The other node may not know yet that the slot has left this one, and send the client back.
   constexpr int64_t kSettleUs = 1'000'000;
   const uint16_t port = shown->clients.port_for(client.tls != nullptr);
@@ -160,6 +164,7 @@ void RingGate::take_waiter(Client& client, const Waiter& waiter) {
 }
 
 void RingGate::look_at_waits() {
+  cluster_map_.reset();
   if (next_look_us() == kNever) return;
   const int64_t now_us = monotonic_us();
   pops_.alarms().call_due(now_us);
@@ -182,6 +187,16 @@ bool RingGate::is_closed() const {
 
 void RingGate::close() {
   if (!std::exchange(is_closed_, true)) pops_.close();
+}
+
+bool RingGate::has_enough_replicas(const CommandSpec& spec, Args args) {
+  indexes_.clear();
+  if (!CommandTable::key_indexes(spec, args, &indexes_)) return true;
+  std::vector<Token> tokens;
+  for (const int at : indexes_) tokens.push_back(planner_.token_of(args[static_cast<size_t>(at)]));
+  const int64_t lag_us = config_.ring.min_replicas_lag_s * 1000 * kMicrosPerMs;
+  return std::cmp_greater(planner_.copies_in_touch(tokens, lag_us),
+                          config_.ring.min_replicas.load());
 }
 
 bool RingGate::serves_reads() const {

@@ -69,6 +69,8 @@ class RingGate final : public LaneGate {
   [[nodiscard]] bool is_for_lane(const Client& client, bool write, Token token) const {
     return planner_.is_for_lane(client, write, token);
   }
+  // As many as ring.min_replicas demands, for all keys of the command.
+  [[nodiscard]] bool has_enough_replicas(const CommandSpec& spec, Args args);
   [[nodiscard]] bool serves_reads() const;
   [[nodiscard]] bool owns_all() const { return planner_.topology().owns_all(ring_.self()); }
   // Whether the client reads the key at its runner, and every change that follows comes here too.
@@ -97,8 +99,8 @@ class RingGate final : public LaneGate {
   // REQUIRES: all earlier requests of the client are answered.
   [[nodiscard]] Take take_special(Client& client, Special special, const KeyedCommand& command);
   // The error MOVED, if the keys have one slot that CLUSTER shows at another node; else empty.
-  [[nodiscard]] std::string redirection(const Client& client, Args args,
-                                        std::span<const int> indexes) const;
+  [[nodiscard]] std::string redirection(const Client& client, const CommandSpec& spec, Args args,
+                                        std::span<const int> indexes);
 
   const RingState& ring_;
   Executor& executor_;
@@ -119,6 +121,7 @@ class RingGate final : public LaneGate {
   ReplicaWaits waits_;
   ClusterWideCommands wide_;
   std::vector<int> indexes_;  // Of the keys of the request that is being taken; keeps its capacity.
+  std::shared_ptr<const ClusterMap> cluster_map_;  // Kept for a turn; may be null.
   bool is_closed_ = false;
 };
 

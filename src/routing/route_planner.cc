@@ -3,6 +3,7 @@
 
 #include <algorithm>
 
+#include "engine/base/system_clock.h"
 #include "protocol/contains.h"
 #include "src/peers/request_text.h"
 
@@ -117,6 +118,32 @@ std::vector<NodeIndex> RoutePlanner::leaders() const {
     if (!contains(nodes, node)) nodes.push_back(node);
   }
   return nodes;
+}
+
+size_t RoutePlanner::copies_at_commit() const {
+  size_t least = near_racks().size();
+  for (const Group& group : replicas_.view().leaders->groups->all()) {
+    if (group.dc == replicas_.dc()) least = std::min(least, group.quorum(topology_));
+  }
+  return least;
+}
+
+size_t RoutePlanner::copies_in_touch(std::span<const Token> tokens, int64_t silence_us) const {
+  const View& view = replicas_.view();
+  if (view.leaders == nullptr) return 0;
+  const auto is_in_touch = [&](NodeIndex node) {
+    const View::NodeView& seen = view.nodes[node];
+    if (seen.state != NodeState::kDown) return !seen.is_being_filled();
+    return lane_.is_linked(node) && monotonic_us() - seen.heard_us < silence_us;
+  };
+  size_t least = near_racks().size();
+  for (const Group& group : view.leaders->groups->all()) {
+    const auto is_covered = [&](Token token) { return group.covers(token); };
+    if (group.dc != replicas_.dc()) continue;
+    if (!tokens.empty() && std::ranges::none_of(tokens, is_covered)) continue;
+    least = std::min(least, static_cast<size_t>(std::ranges::count_if(group.members, is_in_touch)));
+  }
+  return least;
 }
 
 bool RoutePlanner::has_one_place(const Client& client) const {

@@ -128,6 +128,11 @@ class RoutePlanner {
   }
   // The leaders of all groups of the data center; none if a group lacks one.
   [[nodiscard]] std::vector<NodeIndex> leaders() const;
+  // The fewest copies in the data center that have an entry when a leader has committed it.
+  [[nodiscard]] size_t copies_at_commit() const;
+  // The fewest copies that any of these tokens has there, or any at all if there are none, on nodes
+  // that have their data, and are up or have been linked but silent for under `silence_us`.
+  [[nodiscard]] size_t copies_in_touch(std::span<const Token> tokens, int64_t silence_us) const;
   [[nodiscard]] SessionFacts facts_of(const Client& client) const;
 
   // Scripts reach keys that they do not name only on a node that has all.

@@ -11,6 +11,7 @@
 #include "src/os/process_memory.h"
 #include "src/peers/ring_node.h"
 #include "src/peers/written_frames.h"
+#include "src/server/sentinel.h"
 #include "src/storage/disk_tier.h"
 #include "src/storage/storage.h"
 
@@ -65,6 +66,7 @@ void Housekeeping::tick(int64_t now_ms) {
   if (Storage* storage = parts_.disks.storage()) storage->let_clock_run();
   parts_.threads.limit_client_memory();
   parts_.log.flush();
+  if (ring_ != nullptr) parts_.sentinel.look();
   const ProcessMemory process = read_process_memory();
   const LaneFigures ring = ring_ == nullptr ? LaneFigures{} : ring_->figures();
   parts_.memory.look(now_ms, {.allocated_bytes = process.allocated,

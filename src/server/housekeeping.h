@@ -18,6 +18,7 @@ class DiskTier;
 class MemoryBudget;
 class NetworkThreads;
 class RingNode;
+class Sentinel;
 
 class Housekeeping final : public Chores {
  public:
@@ -30,6 +31,7 @@ class Housekeeping final : public Chores {
     ClientPause& pause;
     DiskTier& disks;
     NetworkThreads& threads;
+    Sentinel& sentinel;
   };
   explicit Housekeeping(const Parts& parts) : parts_(parts), expirer_(parts.executor) {}
 

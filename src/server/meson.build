@@ -9,6 +9,7 @@ dyno_server_sources += files(
   'resume_watch.cc',
   'ring_founding.cc',
   'ring_start.cc',
+  'sentinel.cc',
   'server.cc',
   'server_ring.cc',
   'shared_state.cc',

@@ -81,7 +81,8 @@ Server::Server(Config& config, ConfigTable& config_table, Limits& limits, Comman
       pause_(commands_, keyspace_, [this] { threads_.resume_paused(); }),
       notifications_(config, config_table, keyspace_, channels_),
       tracking_(executor_, clients_, config.client.tracked_keys_max),
-      housekeeping_({config, log_, executor_, evictor_, memory_, pause_, disks_, threads_}),
+      housekeeping_(
+          {config, log_, executor_, evictor_, memory_, pause_, disks_, threads_, sentinel_}),
       disks_({.config = config,
               .log = log_,
               .executor = executor_,
@@ -135,6 +136,11 @@ int Server::run(ServerCompanion& companion) {
                "client.requirepass has no effect: the configured default user is off, "
                "or has nopass or other passwords");
   }
+  if (membership_.alone && config_.ring.demands_replicas()) {
+    log_.write(LogLevel::kWarning,
+               "min-replicas-to-write refuses all writes until this node is of a ring with more "
+               "racks than that");
+  }
   guard_peer_port(config_, config_table_, acl_, [this] { return ring_ != nullptr; });
   systemd_.await([] { return "opening the data"; });
   auto error = judge_clock(!membership_.alone || config_.storage.mode == StorageMode::kDurable);
@@ -155,6 +161,7 @@ int Server::run(ServerCompanion& companion) {
   if (!error && !may_open_peer_port()) return kExitBadConfig;
   if (!error) error = listener_.listen(config_.client.listen.get());
   if (!error) error = open_tls();
+  if (!error) error = listener_.listen_as_sentinel(config_.sentinel.listen.get());
   if (!error && !reads_first) error = companion.open();
   if (!error) return serve(companion);
   log_.write(LogLevel::kWarning, "cannot start: " + *error);

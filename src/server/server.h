@@ -39,6 +39,7 @@
 #include "src/server/housekeeping.h"
 #include "src/server/notifications.h"
 #include "src/server/ring_founding.h"
+#include "src/server/sentinel.h"
 #include "src/stats/log.h"
 #include "src/storage/disk_tier.h"
 
@@ -97,6 +98,7 @@ class Server final : public CommandObserver {
   [[nodiscard]] ClientPause& pause() { return pause_; }
   [[nodiscard]] Channels& channels() { return channels_; }
   [[nodiscard]] Tracking& tracking() { return tracking_; }
+  [[nodiscard]] Sentinel& sentinel() { return sentinel_; }
   // ConfigTable::set(), unless the ring is not ready for a value.
   [[nodiscard]] std::optional<std::string> set_config(std::span<const ConfigTable::Pair> pairs);
   // Null on a node without a ring.
@@ -183,6 +185,7 @@ class Server final : public CommandObserver {
   Channels channels_;
   Notifications notifications_;
   Tracking tracking_;
+  Sentinel sentinel_{config_, channels_, run_id_};
   Housekeeping housekeeping_;
   std::unique_ptr<RingNode> ring_node_;
   LatePointer<RingNode> ring_;

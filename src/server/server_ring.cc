@@ -72,6 +72,7 @@ void Server::make_ring() {
   for (const auto& thread : threads_.all()) thread->join_ring(*ring_node_);
   ring_.set(ring_node_.get());
   housekeeping_.join_ring(*ring_);
+  sentinel_.join_ring(*ring_);
   // While a thread runs a script for another node, it does nothing else for the ring.
   const auto limit_scripts = [this] { limits_.script_ms_max = config_.ring.timeout_ms.load(); };
   limit_scripts();

@@ -328,7 +328,8 @@ class Clients(MoveTest):
                 for node in ring.nodes:
                     with ring.client(node) as client:
                         until(lambda own=client: set(owners(own)) == leaders, "leaders are shown")
-                self.assertEqual(sum(ring.call(node, "DBSIZE") for node in ring.nodes), 50)
+                masters = [node for node in ring.nodes if node.port in leaders]
+                self.assertEqual(sum(ring.call(node, "DBSIZE") for node in masters), 50)
                 self.assertEqual([ring.call(n, "CLUSTER", "MYID") for n in ring.founders], ids)
                 ring.leave(*ring.founders)
                 clients.go_on(50)

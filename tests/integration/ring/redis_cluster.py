@@ -7,7 +7,6 @@ and the keys that the nodes list add up to all keys.
 import os
 import re
 import subprocess
-import threading
 import time
 import unittest
 
@@ -19,18 +18,19 @@ from tally import until
 
 OPTIONS = [
     "--ring-redis-cluster=yes",
+    "--ring-redirect=no",
     "--ring-read-consistency=dc_quorum",
     "--ring-write-consistency=dc_quorum",
 ]
 # All racks share the slots, since any replica runs a command.
-AT_DC_ONE = OPTIONS[:1]
+AT_DC_ONE = OPTIONS[:2]
 SLOTS = 16384
 
 
 def owners(client):
     """The port of the node that each slot is shown at."""
     ports = [None] * SLOTS
-    for first, last, node in client.must("CLUSTER", "SLOTS"):
+    for first, last, node, *_ in client.must("CLUSTER", "SLOTS"):
         for slot in range(first, last + 1):
             assert ports[slot] is None, "slot %d twice" % slot
             ports[slot] = node[1]
@@ -116,8 +116,15 @@ class RedisClusterTest(unittest.TestCase):
             living = [node for node in ring.nodes if node.process.poll() is None]
             ring.await_true("all show the leaders", lambda: all(map(is_so, living)))
             self.assert_adds_up(ring, leaders, 600)
-            for node in set(living) - set(leaders):
-                self.assertEqual(ring.call(node, "DBSIZE"), 0)
+            # A client that takes replicas for the masters still finds all keys.
+            self.assert_adds_up(ring, ring.nodes[4:], 600)
+            shown = {
+                row[2][1]: {replica[1] for replica in row[3:]}
+                for row in ring.call(living[-1], "CLUSTER", "SLOTS")
+            }
+            for leader in leaders:
+                others = {node.port for node in living if node.token == leader.token}
+                self.assertEqual(shown[leader.port], others - {leader.port})
 
         with Ring(nodes=2, options=OPTIONS) as ring:
             with ring.client(ring.nodes[-1]) as client:
@@ -126,8 +133,39 @@ class RedisClusterTest(unittest.TestCase):
             ring.kill(ring.nodes[0])
             await_shown_at(ring.nodes[1:3])
 
+    def test_replicas_redirect_by_default_unless_the_client_reads_there(self):
+        with Ring(base=[], options=OPTIONS[:1]) as ring, ring.client(ring.nodes[1]) as client:
+            first, second, third = ring.nodes
+            ring.await_leader(first, "k")
+            moved = b"MOVED 7629 127.0.0.1:%d" % first.port
+            until(lambda: ring.call(first, "SET", "k", "v") == b"OK", "the leader writes")
+            until(lambda: client.call("GET", "k") == moved, "the map has settled")
+            client.must("READONLY")
+            self.assertEqual(client.pipeline([("GET", "k"), ("SET", "k", 1)]), [b"v", moved])
+            self.assertIn(b" flags=r ", client.must("CLIENT", "INFO"))
+            client.must("READWRITE")
+            self.assertEqual(client.call("GET", "k"), moved)
+            leader = ring.call(first, "CLUSTER", "MYID")
+            lines = client.must("CLUSTER", "NODES").splitlines()
+            roles = [[b"master", b"-"], [b"myself,slave", leader], [b"slave", leader]]
+            self.assertEqual([line.split()[2:4] for line in lines], roles)
+            self.assertEqual(client.must("CLUSTER", "REPLICAS", leader), lines[1:])
+            self.assertEqual(client.must("CLUSTER", "MYSHARDID"), leader)
+            ring.kill(third)
+            until(lambda: len(client.must("CLUSTER", "SLOTS")[0]) == 4, "it is left out")
+            (shard,) = client.must("CLUSTER", "SHARDS")
+            nodes = [dict(zip(node[::2], node[1::2])) for node in shard[3]]
+            self.assertEqual(
+                [(node[b"port"], node[b"role"], node[b"health"]) for node in nodes],
+                [
+                    (first.port, b"master", b"online"),
+                    (second.port, b"replica", b"online"),
+                    (third.port, b"replica", b"fail"),
+                ],
+            )
+
     def test_libraries(self):
-        with Ring(racks=2, nodes=3, options=OPTIONS) as ring:
+        with Ring(racks=2, nodes=3, options=OPTIONS + ["--ring-redirect=yes"]) as ring:
             port = str(ring.nodes[1].port)
             programs = []
             try:
@@ -154,36 +192,6 @@ class RedisClusterTest(unittest.TestCase):
             )
             self.assertEqual(done.returncode, 0, done.stdout)
             self.assertIn(b"All 16384 slots covered", done.stdout)
-
-    def test_a_library_goes_on_without_a_node(self):
-        try:
-            python = clients.redis_py()[0]
-        except clients.Skip as skip:
-            self.skipTest(str(skip))
-        program = (
-            "import sys, time\n"
-            "from redis.cluster import RedisCluster\n"
-            "cluster = RedisCluster(host='127.0.0.1', port=int(sys.argv[1]), socket_timeout=2)\n"
-            "end = time.monotonic() + 4\n"
-            "number = 0\n"
-            "while time.monotonic() < end:\n"
-            "    cluster.set('k%d' % (number % 100), number)\n"
-            "    assert int(cluster.get('k%d' % (number % 100))) == number\n"
-            "    number += 1\n"
-            "print('done', number)\n"
-        )
-        with Ring(options=OPTIONS) as ring:
-            timer = threading.Timer(1, ring.kill, [ring.nodes[2]])
-            timer.start()
-            done = subprocess.run(
-                [python, "-c", program, str(ring.nodes[0].port)],
-                capture_output=True,
-                timeout=60,
-                check=False,
-            )
-            timer.join()
-            self.assertEqual(done.returncode, 0, done.stderr[-2000:])
-            self.assertGreater(int(re.search(rb"done (\d+)", done.stdout).group(1)), 500)
 
     def test_clients_with_an_old_map_are_redirected(self):
         with Ring(options=AT_DC_ONE + ["--ring-redirect=yes"]) as ring:

@@ -266,7 +266,7 @@ class CommandTest(unittest.TestCase):
 
 class SettingTest(unittest.TestCase):
     def test_cluster_slots_follow_the_level(self):
-        with Ring(nodes=2, options=["--ring-redis-cluster=yes"]) as ring:
+        with Ring(nodes=2, options=["--ring-redis-cluster=yes", "--ring-redirect=no"]) as ring:
             last = ring.nodes[-1]
 
             def shown():

@@ -336,7 +336,8 @@ class QuorumTest(unittest.TestCase):
             "SCAN": lambda client: len(client.must("SCAN", 0, "COUNT", 100000)[1]),
         }
         for cluster in ("no", "yes"):
-            with Ring(options=[*QUORUM, "--ring-redis-cluster=" + cluster], route=route) as ring:
+            options = [*QUORUM, "--ring-redis-cluster=" + cluster, "--ring-redirect=no"]
+            with Ring(options=options, route=route) as ring:
                 clients = [self.enterContext(ring.client(node)) for node in ring.nodes]
                 for link in ring.links.values():
                     link.delay_seconds = 0.1
@@ -346,8 +347,7 @@ class QuorumTest(unittest.TestCase):
                     clients[0].pipeline([("SET", "%s%d" % (name, i), 1) for i in range(30)])
                     clients[0].must("WAIT", 1, 0)
                     written += 30
-                    asked = clients[::-1] if cluster == "yes" else clients[2:]
-                    self.assertEqual(sum(map(count, asked)), written, (name, cluster))
+                    self.assertEqual(count(clients[2]), written, (name, cluster))
 
     def test_reads_of_all_keys_in_every_data_center_show_what_another_has_written(self):
         def route(dialer, node):

@@ -138,9 +138,9 @@ TEST_CASE("a directive that cannot be kept, or read, is refused with its line") 
   CHECK(error("rename-command FLUSHALL").find("and its new name") != std::string::npos);
   CHECK(error("cluster-enabled yes").find("use ring.seeds") != std::string::npos);
   CHECK(error("tls-key-file-pass secret").find("secret") == std::string::npos);
-  CHECK(error("min-replicas-to-write 1") ==
-        "FILE:2: min-replicas-to-write: only '0' is possible: write_consistency says how many "
-        "racks have a write; got \"1\"\n");
+  CHECK(error("replica-serve-stale-data no") ==
+        "FILE:2: replica-serve-stale-data: only 'yes' is possible: read_consistency says what "
+        "reads may miss; got \"no\"\n");
 }
 
 TEST_CASE("CONFIG SET accepts the log file and the daemon mode that are in force") {

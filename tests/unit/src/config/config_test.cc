@@ -251,9 +251,9 @@ TEST_CASE("output buffer limits are set class by class") {
 TEST_CASE("settings with one value take that value only, and say why") {
   Fixture f;
   CHECK(f.set({{"save", ""}, {"appendonly", "yes"}}) == "OK");
-  CHECK(f.set({{"min-slaves-to-write", "1"}}) ==
-        "CONFIG SET failed (possibly related to argument 'min-slaves-to-write') - only '0' is "
-        "possible: write_consistency says how many racks have a write");
+  CHECK(f.set({{"slave-serve-stale-data", "no"}}) ==
+        "CONFIG SET failed (possibly related to argument 'slave-serve-stale-data') - only 'yes' is "
+        "possible: read_consistency says what reads may miss");
 }
 
 TEST_CASE("the settings of RDB files and of the import have the names and forms of Redis") {

@@ -65,9 +65,9 @@ TEST_CASE_FIXTURE(Rig,
   config.ring.refuses_cross_slot = true;
   CHECK(is_refused());
   config.ring.refuses_cross_slot = false;
-  config.ring.redirect = true;
+  config.ring.redirect = config.ring.redis_cluster = true;
   CHECK(is_refused());
-  config.ring.redirect = false;
+  config.ring.redis_cluster = false;
   CHECK_FALSE(is_refused());
   CHECK(locks.counts().running == 1);
 }
