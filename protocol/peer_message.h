@@ -108,6 +108,12 @@ enum class MessageKind : uint8_t {
   kLeads = 107,
   kTransactionQuestion = 108,
   kTransactionAnswer = 109,
+
+  // See client_messages.h.
+  kListeners = 120,
+  kListenersKnown = 121,
+  kChangesWanted = 122,
+  kChanges = 123,
 };
 [[nodiscard]] std::string_view kind_name(MessageKind kind);
 

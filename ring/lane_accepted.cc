@@ -214,6 +214,12 @@ std::string Lane::handle_accepted(Now now, LinkId id, AcceptedLink& link,
     case MessageKind::kDiagnosis:
       outbox_.figures.push_back({link.node, message.kind, std::string(message.body)});
       return "";
+    case MessageKind::kListeners:
+    case MessageKind::kListenersKnown:
+    case MessageKind::kChangesWanted:
+    case MessageKind::kChanges:
+      outbox_.client_news.push_back({link.node, message.kind, std::string(message.body)});
+      return "";
     case MessageKind::kPublished: {
       Published published;
       if (!read_body(message.body, &published)) return bad();

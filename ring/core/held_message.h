@@ -68,6 +68,10 @@ class HeldMessages {
       case MessageKind::kLeads:
       case MessageKind::kTransactionQuestion:
       case MessageKind::kTransactionAnswer:
+      case MessageKind::kListeners:
+      case MessageKind::kListenersKnown:
+      case MessageKind::kChangesWanted:
+      case MessageKind::kChanges:
         return true;
       default:
         return false;

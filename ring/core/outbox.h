@@ -64,7 +64,7 @@ struct Outbox {
     std::string channel;
     std::string message;
   };
-  // A message of protocol/figure_messages.h.
+  // A message of protocol/figure_messages.h, or of client_messages.h.
   struct Figures {
     NodeIndex from = kNoNode;
     MessageKind kind{};
@@ -100,6 +100,7 @@ struct Outbox {
   std::vector<Publication> publications;
   std::vector<std::pair<NodeIndex, std::string>> catalog_news;  // For CatalogExchange::received().
   std::vector<Figures> figures;
+  std::vector<Figures> client_news;
   std::vector<Refusal> refusals;
   std::vector<Note> notes;  // For the steward, or for lanes.
 
@@ -107,7 +108,7 @@ struct Outbox {
     auto is_empty = [](const auto& entry) { return entry.second.empty(); };
     return dials.empty() && hangups.empty() && closes.empty() && runs.empty() && answers.empty() &&
            withdrawn.empty() && publications.empty() && refusals.empty() && notes.empty() &&
-           catalog_news.empty() && figures.empty() &&
+           catalog_news.empty() && figures.empty() && client_news.empty() &&
            std::all_of(to_nodes.begin(), to_nodes.end(), is_empty) &&
            std::all_of(to_links.begin(), to_links.end(), is_empty);
   }
@@ -123,6 +124,7 @@ struct Outbox {
     publications.clear();
     catalog_news.clear();
     figures.clear();
+    client_news.clear();
     refusals.clear();
     notes.clear();
     auto empty = [](auto& buffers) {

@@ -42,26 +42,42 @@ std::string message_bytes(ChannelKind kind, std::string_view name, std::string_v
   return std::string(bytes.view().substr(1));
 }
 
+}  // namespace
+
 // Updates the client's flag for subscriptions, which its commands check, and the counts that other
-// threads see.
-void note_change(Client& client, ChannelKind kind) {
-  const auto& names = client.subscriptions;
+// threads and nodes see.
+void Channels::note_change(Client& client, ChannelKind kind, std::string_view name) {
+  const auto& own = client.subscriptions;
   client.subscribed =
-      std::any_of(names.begin(), names.end(), [](const auto& each) { return !each.empty(); });
+      std::any_of(own.begin(), own.end(), [](const auto& each) { return !each.empty(); });
   const auto index = index_of(kind);
-  client.facts.subscriptions[index].store(static_cast<int64_t>(names[index].size()));
+  client.facts.subscriptions[index].store(static_cast<int64_t>(own[index].size()));
+  if (Observer* observer = observer_.load()) {
+    observer->note_change(kind, name);
+    client.has_news = true;
+  }
 }
 
-}  // namespace
+void Channels::add_elsewhere(ChannelKind kind, std::string_view name, int64_t count) {
+  const std::lock_guard lock(mutex_);
+  const auto found = names_[index_of(kind)].try_emplace(std::string(name)).first;
+  found->second.elsewhere += count;
+  if (found->second.empty()) names_[index_of(kind)].erase(found);
+  subscriptions_.fetch_add(count);
+}
 
 void Channels::subscribe(Client& client, ChannelKind kind, std::string_view name) {
   const auto index = index_of(kind);
   if (!client.subscriptions[index].emplace(name).second) return;
   client.subscription_bytes += kSubscriptionBytes + 2 * name.size();
-  note_change(client, kind);
-  std::lock_guard lock(mutex_);
-  names_[index][std::string(name)].emplace(client.id, client.thread);
-  subscriptions_.fetch_add(1);
+  {
+    std::lock_guard lock(mutex_);
+    auto& here = names_[index][std::string(name)].here;
+    if (here.empty()) ++names_here_[index];
+    here.emplace(client.id, client.thread);
+    subscriptions_.fetch_add(1);
+  }
+  note_change(client, kind, name);
 }
 
 void Channels::unsubscribe(Client& client, ChannelKind kind, std::string_view name) {
@@ -71,13 +87,14 @@ void Channels::unsubscribe(Client& client, ChannelKind kind, std::string_view na
   {
     std::lock_guard lock(mutex_);
     auto found = names_[index].find(name);
-    found->second.erase(client.id);
+    found->second.here.erase(client.id);
+    if (found->second.here.empty()) --names_here_[index];
     if (found->second.empty()) names_[index].erase(found);
     subscriptions_.fetch_sub(1);
   }
   client.subscription_bytes -= kSubscriptionBytes + 2 * own->size();
   client.subscriptions[index].erase(own);
-  note_change(client, kind);
+  note_change(client, kind, name);
 }
 
 void Channels::unsubscribe_all(Client& client) {
@@ -95,15 +112,16 @@ Channels::Audience Channels::publish(ChannelKind kind, std::string_view channel,
   if (subscriptions_.load() == 0) return audience;
   std::vector<Hearing> hearings;
   auto add = [&](ChannelKind heard_as, const std::string& name, const Listeners& listeners) {
+    audience.subscriptions += std::ssize(listeners.here) + listeners.elsewhere;
+    if (listeners.here.empty()) return;
     auto& threads = hearings.emplace_back(Hearing{heard_as, name, {}}).threads;
-    for (const auto& [id, home] : listeners) {
+    for (const auto& [id, home] : listeners.here) {
       ClientHome* thread = home;
       auto known = std::find_if(threads.begin(), threads.end(),
                                 [&](const auto& each) { return each.first == thread; });
       if (known == threads.end()) known = threads.insert(known, {thread, {}});
       known->second.push_back(id);
     }
-    audience.subscriptions += static_cast<int64_t>(listeners.size());
   };
   std::vector<std::string> long_patterns;
   {
@@ -146,19 +164,26 @@ Channels::Audience Channels::publish(ChannelKind kind, std::string_view channel,
 
 size_t Channels::count(ChannelKind kind) const {
   std::shared_lock lock(mutex_);
+  return names_here_[index_of(kind)];
+}
+
+size_t Channels::count_in_ring(ChannelKind kind) const {
+  std::shared_lock lock(mutex_);
   return names(kind).size();
 }
 
 size_t Channels::listeners(ChannelKind kind, std::string_view name) const {
   std::shared_lock lock(mutex_);
   auto found = names(kind).find(name);
-  return found == names(kind).end() ? 0 : found->second.size();
+  return found == names(kind).end() ? 0 : found->second.here.size();
 }
 
 void Channels::for_each(ChannelKind kind,
                         const std::function<void(const std::string&)>& visit) const {
   std::shared_lock lock(mutex_);
-  for (const auto& [name, listeners] : names(kind)) visit(name);
+  for (const auto& [name, listeners] : names(kind)) {
+    if (!listeners.here.empty()) visit(name);
+  }
 }
 
 }  // namespace dyno

@@ -46,13 +46,25 @@ struct Publication {
 
 class Channels {
  public:
+  class Observer {
+   public:
+    // Another number of this node's clients listens to it. Any thread; no lock is held.
+    virtual void note_change(ChannelKind kind, std::string_view name) = 0;
+
+   protected:
+    ~Observer() = default;
+  };
+  void set_observer(Observer* observer) { observer_.store(observer); }
+  // So many more clients of other nodes listen to it, or fewer.
+  void add_elsewhere(ChannelKind kind, std::string_view name, int64_t count);
+
   // Called by the thread that runs the client's command. Idempotent.
   void subscribe(Client& client, ChannelKind kind, std::string_view name);
   void unsubscribe(Client& client, ChannelKind kind, std::string_view name);
   void unsubscribe_all(Client& client);
 
   struct Audience {
-    int64_t subscriptions = 0;
+    int64_t subscriptions = 0;   // With those of other nodes, which the caller has to reach.
     ClientHome* late = nullptr;  // Has a long backlog: the publisher should wait for it.
   };
   // `kind` is kChannel, which also reaches pattern subscriptions, or kShardChannel. The message of
@@ -60,6 +72,8 @@ class Channels {
   Audience publish(ChannelKind kind, std::string_view channel, std::string_view message,
                    Speaker speaker = Speaker::kClient);
 
+  // The names that anybody in the ring listens to. The next three are of this node's clients.
+  [[nodiscard]] size_t count_in_ring(ChannelKind kind) const;
   [[nodiscard]] size_t count(ChannelKind kind) const;
   [[nodiscard]] size_t listeners(ChannelKind kind, std::string_view name) const;
   // Calls visit(name) for each name with subscriptions, under the lock.
@@ -70,13 +84,22 @@ class Channels {
   [[nodiscard]] int64_t dropped() const { return dropped_.load(); }
 
  private:
-  using Listeners = std::unordered_map<uint64_t, ClientHome*>;  // By the client's id.
+  struct Listeners {
+    [[nodiscard]] bool empty() const { return here.empty() && elsewhere == 0; }
+
+    std::unordered_map<uint64_t, ClientHome*> here;  // By the client's id.
+    int64_t elsewhere = 0;
+  };
   using Names = std::unordered_map<std::string, Listeners, NameHash, std::equal_to<>>;
 
   [[nodiscard]] const Names& names(ChannelKind kind) const { return names_[index_of(kind)]; }
 
+  void note_change(Client& client, ChannelKind kind, std::string_view name);
+
+  std::atomic<Observer*> observer_{nullptr};
   mutable std::shared_mutex mutex_;
-  std::array<Names, kChannelKinds> names_;  // Guarded by mutex_.
+  std::array<Names, kChannelKinds> names_;  // Guarded by mutex_, as is the next.
+  std::array<size_t, kChannelKinds> names_here_{};
   // Lets publishers skip the lock while there are no subscriptions.
   std::atomic<int64_t> subscriptions_{0};
   std::atomic<int64_t> dropped_{0};

@@ -176,7 +176,8 @@ class Client : public LoopMember, public Session {
   // Its replies wait for other nodes or for the disk, not for other clients. Writes that CLIENT
   // PAUSE holds back do not happen when their client leaves.
   [[nodiscard]] bool is_owed_replies() const {
-    return (!waits_on_ring || pops_on_ring) && !postponed && (!pending.empty() || held || paused);
+    return (!waits_on_ring || pops_on_ring) && !postponed &&
+           (!pending.empty() || held || paused || awaits_nodes);
   }
   // The client sends no more, and has received all its replies.
   [[nodiscard]] bool is_done() const {
@@ -268,7 +269,11 @@ class Client : public LoopMember, public Session {
   bool has_caught_up = false;            // With messages, so that it may unsubscribe.
   ClientHome* awaited_thread = nullptr;  // Its backlog of messages is what the client waits for.
   std::shared_ptr<Tracker> tracker;      // If it keeps copies of values (tracking.h).
-  bool is_reported_elsewhere = false;    // See SessionFacts::is_reported.
+  // It has subscribed, unsubscribed or begun to track. Nothing is sent to it before the other nodes
+  // know (ClientNews::await()), which it then awaits.
+  bool has_news = false;
+  bool awaits_nodes = false;
+  bool is_reported_elsewhere = false;  // See SessionFacts::is_reported.
   // Its last command has changed the catalog, so the reply waits for other nodes. Set by the
   // observer of commands.
   mutable bool has_changed_catalog = false;

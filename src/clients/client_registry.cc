@@ -3,6 +3,11 @@
 
 namespace dyno {
 
+void ClientRegistry::join_ring(NodeIndex self) {
+  std::lock_guard lock(mutex_);
+  next_id_ += uint64_t{self} << kOwnIdBits;
+}
+
 uint64_t ClientRegistry::add(ClientFacts& facts, ClientHome& thread) {
   std::lock_guard lock(mutex_);
   facts.id = next_id_++;

@@ -15,6 +15,13 @@ namespace dyno {
 
 class ClientRegistry {
  public:
+  // Ids are unique in a ring: they begin with the number of their node. JavaScript counts exactly
+  // that far.
+  static constexpr int kOwnIdBits = 42;
+  static_assert(kNodesMax <= size_t{1} << (53 - kOwnIdBits));
+  [[nodiscard]] static uint64_t node_of(uint64_t id) { return id >> kOwnIdBits; }
+  void join_ring(NodeIndex self);
+
   // Assigns the next id and stores it in the facts.
   uint64_t add(ClientFacts& facts, ClientHome& thread);
   void remove(uint64_t id);

@@ -100,6 +100,9 @@ class PendingReplies {
 
   [[nodiscard]] bool empty() const { return waiting_.empty(); }
   [[nodiscard]] size_t size() const { return size_; }
+  // Count the places since the client connected.
+  [[nodiscard]] uint64_t added() const { return handed_over_ + waiting_.size(); }
+  [[nodiscard]] uint64_t handed_over() const { return handed_over_; }
   // Some request has yet to run; the replies of the others are only held.
   [[nodiscard]] bool has_requests() const { return held_ != waiting_.size(); }
   // The place that was added last. REQUIRES: !empty().
@@ -170,6 +173,7 @@ class PendingReplies {
       if (!first.place->silent) out->append(first.place->bytes());
       if (first.replies > 1) out->append(first.place->take_behind());
       size_ -= first.replies;
+      ++handed_over_;
       held_ -= first.is_held ? 1 : 0;
       has_batch |= first.ends_batch;
     }
@@ -211,6 +215,7 @@ class PendingReplies {
   std::deque<Waiting> waiting_;
   size_t size_ = 0;
   size_t held_ = 0;
+  uint64_t handed_over_ = 0;
   // A bit for each token of all requests, and of exclusive ones, since nothing was last pending.
   Marks keys_;
   Marks exclusive_;

@@ -99,6 +99,7 @@ std::string Tracking::start(Client& client, const Options& options) {
   executor_.keyspace().set_tracker(this);
   client.tracker = std::move(tracker);
   client.tracks_keys = true;
+  client.has_news |= is_of_ring_.load();
   return {};
 }
 
@@ -133,13 +134,19 @@ void Tracking::stop(Client& client) {
   remove_prefixes(tracker);
   trackers_.erase(client.id);
   if (!trackers_.empty()) return;
-  executor_.keyspace().set_tracker(nullptr);
+  if (relay_.load() == nullptr) executor_.keyspace().set_tracker(nullptr);
   for (Shard& each : shards_) {
     const std::lock_guard shard_lock(each.mutex);
     each.keys.clear();
   }
   keys_.store(0);
   items_.store(0);
+}
+
+void Tracking::set_relay(Relay* relay) {
+  const std::lock_guard lock(mutex_);
+  relay_.store(relay);
+  executor_.keyspace().set_tracker(relay != nullptr || !trackers_.empty() ? this : nullptr);
 }
 
 Tracking::Figures Tracking::figures() const {
@@ -163,14 +170,19 @@ void advance(Tracker& tracker, const CommandSpec& spec, bool in_multi) {
   }
 }
 
+template <class Visit>
+void for_each_named_key(const CommandSpec& spec, Args args, const Visit& visit) {
+  std::vector<int> indexes;
+  if (!CommandTable::key_indexes(spec, args, &indexes)) return;
+  for (const int index : indexes) visit(args[static_cast<size_t>(index)]);
+}
+
 // Calls visit(key) for the keys that a command reads.
 template <class Visit>
 void for_each_read(const CommandSpec& spec, Args args, const Visit& visit) {
   // A script's own commands are noted as they run.
   if ((spec.flags & kReadonly) == 0 || (spec.flags & kRunsScript) != 0) return;
-  std::vector<int> indexes;
-  if (!CommandTable::key_indexes(spec, args, &indexes)) return;
-  for (const int index : indexes) visit(args[static_cast<size_t>(index)]);
+  for_each_named_key(spec, args, visit);
 }
 
 }  // namespace
@@ -204,21 +216,44 @@ Tracking::ExecKeys Tracking::keys_of_exec(const Client& client, Args args) {
 }
 
 void Tracking::note_read_elsewhere(Client& client, Args args, const ExecKeys& queued,
-                                   bool serves_reads,
                                    const std::function<bool(std::string_view)>& is_followed) {
   const std::shared_ptr<Tracker>& tracker = client.tracker;
   const CommandSpec* spec = executor_.commands().find(args);
   if (spec == nullptr) return;
   advance(*tracker, *spec, client.in_multi);
   const bool is_broadcast = tracker->mode == Tracker::Mode::kBroadcast;
-  if (is_broadcast ? serves_reads : !tracker->keeps_copies()) return;
-  if (!queued || (spec->flags & kRunsScript) != 0) return tell_all(tracker);
+  if (!is_broadcast && !tracker->keeps_copies()) return;
+  // Nobody here knows what a script reads. A BCAST client need not be told if it hears of all.
+  if (!queued || (spec->flags & kRunsScript) != 0) {
+    if (!is_broadcast || !is_followed({})) tell_all(tracker);
+    return;
+  }
   const auto note = [&](std::string_view key) {
-    if (!is_broadcast && is_followed(key)) return remember(tracker, key);
-    if (!is_broadcast || tracker->has_prefix_of(key)) tell(tracker, {std::string(key)});
+    if (is_broadcast && !tracker->has_prefix_of(key)) return;
+    if (!is_followed(key)) return tell(tracker, {std::string(key)});
+    if (!is_broadcast) remember(tracker, key);
   };
   for (const std::string& key : *queued) note(key);
   for_each_read(*spec, args, note);
+}
+
+std::vector<std::string> Tracking::keys_to_write(const Client& client, Args args) const {
+  std::vector<std::string> keys;
+  if (keys_.load(std::memory_order_relaxed) == 0) return keys;
+  const auto add = [&keys](const CommandSpec& spec, Args its_args) {
+    if (!spec.has_arity(its_args) || !spec.writes(its_args)) return;
+    for_each_named_key(spec, its_args, [&](std::string_view key) { keys.emplace_back(key); });
+  };
+  if (is_word(args[0], "EXEC")) {
+    for (const QueuedCommand& queued : client.queue) add(*queued.spec, queued.args);
+  } else if (const CommandSpec* spec = executor_.commands().find(args)) {
+    add(*spec, args);
+  }
+  return keys;
+}
+
+void Tracking::note_write_elsewhere(const Client& client, std::span<const std::string> keys) {
+  for (const std::string& key : keys) tell_readers(key, client.id);
 }
 
 void Tracking::remember(const std::shared_ptr<Tracker>& tracker, std::string_view key) {
@@ -263,12 +298,27 @@ void Tracking::forget_one(Shard& shard) {
 // --- What changes -------------------------------------------------------------------------------
 
 void Tracking::note_change(std::string_view key, uint64_t by) {
+  // Only commands make batches.
+  if (Relay* relay = relay_.load()) relay->note_change(key, broadcast_batch.depth != 0);
+  note_change_here(key, by);
+}
+
+void Tracking::note_changes_elsewhere(std::span<const std::string_view> keys) {
+  const ChangeBatch batch(this);
+  for (const std::string_view key : keys) note_change_here(key, 0);
+}
+
+void Tracking::note_change_here(std::string_view key, uint64_t by) {
   if (prefix_count_.load(std::memory_order_relaxed) != 0) {
     BroadcastBatch& batch = broadcast_batch;
     batch.bytes += key.size() + sizeof(batch.changes[0]);
     batch.changes.emplace_back(key, by);
     if (batch.depth == 0 || batch.bytes > BroadcastBatch::kBytesMax) tell_broadcasts();
   }
+  tell_readers(key, by);
+}
+
+void Tracking::tell_readers(std::string_view key, uint64_t by) {
   if (keys_.load(std::memory_order_relaxed) == 0) return;
   Shard& home = shard(key);
   const std::lock_guard lock(home.mutex);
@@ -321,6 +371,11 @@ void Tracking::tell_broadcasts() {
 }
 
 void Tracking::note_change_of_all() {
+  if (Relay* relay = relay_.load()) relay->note_change_of_all();
+  note_loss();
+}
+
+void Tracking::note_loss() {
   const std::shared_lock lock(mutex_);
   for (const auto& [_, tracker] : trackers_) tell_all(tracker);
 }
@@ -354,35 +409,81 @@ void send_invalidation(ClientHome& home, Client& client, const std::vector<std::
   home.send_message(client, bytes.view());
 }
 
+size_t bytes_of_names(const std::vector<std::string>& keys) {
+  size_t bytes = 0;
+  for (const std::string& key : keys) bytes += key.size();
+  return bytes;
+}
+
 }  // namespace
+
+uint64_t Tracking::first_stop(const Tracker& tracker) const {
+  return is_of_ring_.load() ? tracker.id : tracker.target();
+}
 
 void Tracking::tell(const std::shared_ptr<Tracker>& tracker, std::vector<std::string> keys) {
   if (tracker->is_over.load()) return;
-  const uint64_t target = tracker->target();
-  ClientHome* home = clients_.home_of(target);
+  const uint64_t stop = first_stop(*tracker);
+  ClientHome* home = clients_.home_of(stop);
   if (home == nullptr) return end_redirect(*tracker);
-  if (tracker->forgetting.load() == target) return;
-  const bool is_redirected = tracker->redirect.load() != 0;
-  size_t bytes = 0;
-  for (const std::string& key : keys) bytes += key.size();
-  auto send = [names = std::move(keys), is_redirected](ClientHome& thread, Client& client) {
-    send_invalidation(thread, client, names, is_redirected);
+  if (tracker->forgetting.load() == stop) return;
+  const size_t bytes = bytes_of_names(keys);
+  auto send = [this, tracker, names = std::move(keys)](ClientHome& thread, Client& client) {
+    arrive(tracker, thread, client, names);
   };
   // A client that is too far behind hears later that all its copies are invalid.
-  if (!home->try_reach(target, bytes, std::move(send))) tell_all(tracker);
+  if (!home->try_reach(stop, bytes, std::move(send))) tell_all(tracker);
 }
 
 void Tracking::tell_all(const std::shared_ptr<Tracker>& tracker) {
   if (tracker->is_over.load()) return;
+  const uint64_t stop = first_stop(*tracker);
+  ClientHome* home = clients_.home_of(stop);
+  if (home == nullptr) return end_redirect(*tracker);
+  if (tracker->forgetting.exchange(stop) == stop) return;
+  home->reach(stop, [this, tracker](ClientHome& thread, Client& client) {
+    tracker->forgetting.store(0);
+    arrive(tracker, thread, client, {});
+  });
+}
+
+void Tracking::arrive(const std::shared_ptr<Tracker>& tracker, ClientHome& home, Client& client,
+                      std::vector<std::string> keys) {
+  constexpr size_t kHeldMax = 65'536;
+  const uint64_t redirect = tracker->redirect.load();
+  if (client.id != tracker->id || redirect == 0 || redirect == client.id) {
+    return send_invalidation(home, client, keys, client.id != tracker->id || redirect != 0);
+  }
+  // A blocking command may wait for ever, and so may a client that does not read.
+  const bool is_owed = !client.pending.empty() || !client.out.empty();
+  if (!is_owed || client.waits_on_ring || client.waits_for_write) {
+    return pass_on(tracker, std::move(keys));
+  }
+  if (tracker->held.size() >= kHeldMax) {
+    tracker->held.clear();
+    keys.clear();
+  }
+  tracker->held.emplace_back(client.pending.added(), std::move(keys));
+}
+
+void Tracking::release(Client& client) {
+  auto& held = client.tracker->held;
+  for (; !held.empty() && held.front().first <= client.pending.handed_over(); held.pop_front()) {
+    pass_on(client.tracker, std::move(held.front().second));
+  }
+}
+
+void Tracking::pass_on(const std::shared_ptr<Tracker>& tracker, std::vector<std::string> keys) {
   const uint64_t target = tracker->target();
   ClientHome* home = clients_.home_of(target);
   if (home == nullptr) return end_redirect(*tracker);
-  if (tracker->forgetting.exchange(target) == target) return;
-  const bool is_redirected = tracker->redirect.load() != 0;
-  home->reach(target, [tracker, is_redirected](ClientHome& thread, Client& client) {
-    tracker->forgetting.store(0);
-    send_invalidation(thread, client, {}, is_redirected);
-  });
+  const bool is_all = keys.empty();
+  const size_t bytes = bytes_of_names(keys);
+  auto send = [names = std::move(keys)](ClientHome& thread, Client& client) {
+    send_invalidation(thread, client, names, /*is_redirected=*/true);
+  };
+  if (is_all) return home->reach(target, std::move(send));
+  if (!home->try_reach(target, bytes, std::move(send))) tell_all(tracker);
 }
 
 void Tracking::end_redirect(Tracker& tracker) {

@@ -9,8 +9,9 @@
 //
 // A client never keeps an outdated copy for good: it hears of a change after the reply that the
 // change made outdated. It may hear of changes that do not concern it: when the table is full, when
-// it does not read its messages, and on a ring of values that another node has read for it.
-// With REDIRECT the message takes another connection, and may arrive first.
+// it does not read its messages, and on a ring (src/peers/change_feeds.h).
+// With REDIRECT the message takes another connection. On a ring, where replies take a while, it
+// leaves only when those that the client was owed have left.
 //
 // Keys of all databases count as one if they have the same name, as in Redis.
 #pragma once
@@ -18,6 +19,7 @@
 #include <array>
 #include <atomic>
 #include <cstdint>
+#include <deque>
 #include <functional>
 #include <map>
 #include <memory>
@@ -57,6 +59,8 @@ struct Tracker {
   std::atomic<bool> is_over{false};  // The client has left, or tracks no longer.
   // The client to which a message is on its way that no copy is valid. It stays if that one leaves.
   std::atomic<uint64_t> forgetting{0};
+  // Redirected messages, each with the number of replies that have to leave first.
+  std::deque<std::pair<uint64_t, std::vector<std::string>>> held;
 
   [[nodiscard]] uint64_t target() const {
     const uint64_t other = redirect.load();
@@ -80,6 +84,24 @@ class Tracking final : public KeyTracker {
   Tracking(Executor& executor, const ClientRegistry& clients, const std::atomic<int64_t>& keys_max)
       : executor_(executor), clients_(clients), keys_max_(keys_max) {}
 
+  // Passes this node's changes on to others. Any thread; slots are locked.
+  class Relay {
+   public:
+    // `is_by_command`: one that runs here, as opposed to a merge or an expiry.
+    virtual void note_change(std::string_view key, bool is_by_command) = 0;
+    virtual void note_change_of_all() = 0;
+
+   protected:
+    ~Relay() = default;
+  };
+  void join_ring() { is_of_ring_.store(true); }
+  // Null: none. One that was set must last as long as keys change.
+  void set_relay(Relay* relay);
+  [[nodiscard]] bool has_clients() const { return figures().clients != 0; }
+  // These are not relayed. The second: any key may have changed unnoticed.
+  void note_changes_elsewhere(std::span<const std::string_view> keys);
+  void note_loss();
+
   struct Options {
     Tracker::Mode mode = Tracker::Mode::kAll;
     bool no_loop = false;
@@ -90,14 +112,20 @@ class Tracking final : public KeyTracker {
   // success.
   [[nodiscard]] std::string start(Client& client, const Options& options);
   void stop(Client& client);
-  // Another node has run the command, or will, so that nobody here knows when its keys change: the
-  // client is told at once, behind the reply, that its copies are invalid.
-  // `queued` is what keys_of_exec() has returned before, since the queue is gone by now. While
-  // the node `serves_reads` it has all keys of a BCAST client, which hears of their changes anyway.
-  // A key that `is_followed` is tracked as if it were read here, since its changes will arrive.
+  // Another node has run the command, or will. A key that `is_followed` is tracked as if it were
+  // read here, since its changes will arrive. Of any other, the client is told at once, behind the
+  // reply, that its copy is invalid.
+  // `queued` is what keys_of_exec() has returned before, since the queue is gone by now.
   using ExecKeys = std::optional<std::vector<std::string>>;
-  void note_read_elsewhere(Client& client, Args args, const ExecKeys& queued, bool serves_reads,
+  void note_read_elsewhere(Client& client, Args args, const ExecKeys& queued,
                            const std::function<bool(std::string_view)>& is_followed);
+  // The keys that the request may write, if some client may have a copy of any.
+  [[nodiscard]] std::vector<std::string> keys_to_write(const Client& client, Args args) const;
+  // Another node will write them. The news of that could come after the reply, and a program that
+  // has written a key would read its old copy.
+  void note_write_elsewhere(const Client& client, std::span<const std::string> keys);
+  // Output has been sent to the client, so messages that were held for it may follow.
+  void release(Client& client);
   // If the request is EXEC, the keys that it reads. Nothing if a script may read any.
   [[nodiscard]] static ExecKeys keys_of_exec(const Client& client, Args args);
 
@@ -137,9 +165,17 @@ class Tracking final : public KeyTracker {
   void forget_one(Shard& shard);
   // Tells of the changes in this thread's batch, and empties it.
   void tell_broadcasts();
+  void note_change_here(std::string_view key, uint64_t by);
+  void tell_readers(std::string_view key, uint64_t by);
   // Tells the client that its copies of the keys are invalid; tell_all(): all its copies.
   void tell(const std::shared_ptr<Tracker>& tracker, std::vector<std::string> keys);
   void tell_all(const std::shared_ptr<Tracker>& tracker);
+  // The client whose thread a message goes to first: the target, unless it may have to be held.
+  [[nodiscard]] uint64_t first_stop(const Tracker& tracker) const;
+  // On that thread. No keys: all.
+  void arrive(const std::shared_ptr<Tracker>& tracker, ClientHome& home, Client& client,
+              std::vector<std::string> keys);
+  void pass_on(const std::shared_ptr<Tracker>& tracker, std::vector<std::string> keys);
   void end_redirect(Tracker& tracker);
 
   Executor& executor_;
@@ -148,6 +184,8 @@ class Tracking final : public KeyTracker {
   std::array<Shard, kShards> shards_;
   std::atomic<int64_t> keys_{0};
   std::atomic<int64_t> items_{0};
+  std::atomic<Relay*> relay_{nullptr};
+  std::atomic<bool> is_of_ring_{false};
 
   mutable std::shared_mutex mutex_;  // Guards what follows.
   std::unordered_map<uint64_t, std::shared_ptr<Tracker>> trackers_;

@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // The commands of publish and subscribe. On a ring a message reaches the subscribers of every node.
-// Counts and lists cover this node; ClusterWideCommands joins those of all nodes.
+// PUBLISH and NUMPAT count by the ListenerCensus. The other counts and lists cover this node, and
+// ClusterWideCommands joins those of all nodes.
 //
 // Confirmations are not replies but messages to the subscriber: CLIENT REPLY does not silence them.
 #include <optional>
@@ -120,7 +121,7 @@ void numbers(Context& c) {
 }
 
 void pattern_count(Context& c) {
-  const size_t count = server_of(c).channels().count(ChannelKind::kPattern);
+  const size_t count = server_of(c).channels().count_in_ring(ChannelKind::kPattern);
   c.reply.integer(static_cast<int64_t>(count));
 }
 
@@ -153,11 +154,11 @@ const CommandSpec kRows[] = {
      unsubscribe<kShard>},
     {"PUBLISH", 3, kAsks | kFast, {}, kGroup, "2.0.0",
      "O(N+M) with N the listeners of the channel and M the patterns that anybody listens to",
-     "Sends a message to whoever listens to a channel; returns how many do on this node.",
+     "Sends a message to whoever listens to a channel; returns how many do.",
      "channel message", publish<kChannel>},
     {"SPUBLISH", 3, kAsks | kFast, {}, kGroup, "7.0.0",
      "O(N) with N the listeners of the channel",
-     "Sends a message to whoever listens to a shard channel; returns how many do on this node.",
+     "Sends a message to whoever listens to a shard channel; returns how many do.",
      "shardchannel message", publish<kShard>},
     {"PUBSUB", -2, 0, {}, kGroup, "2.8.0", "Depends on the subcommand.",
      "Tells who listens to what.", "", nullptr},
@@ -167,7 +168,7 @@ const CommandSpec kRows[] = {
      "Counts the listeners of channels, without those by patterns.", "[channel [channel ...]]",
      numbers<kChannel>},
     {"PUBSUB|NUMPAT", 2, kAsks, {}, kGroup, "2.8.0", "O(1)",
-     "Counts the patterns that somebody listens to on this node.", "", pattern_count},
+     "Counts the patterns that somebody listens to.", "", pattern_count},
     {"PUBSUB|SHARDCHANNELS", -2, kAsks, {}, kGroup, "7.0.0", "O(N) with N the number of channels",
      "Lists the shard channels that somebody listens to.", "[pattern]", names<kShard>},
     {"PUBSUB|SHARDNUMSUB", -2, kAsks, {}, kGroup, "7.0.0", kPerName,

@@ -27,12 +27,19 @@ struct Request {
   }
 };
 
+bool is_of_other_node(const RingNode* ring, uint64_t id) {
+  const uint64_t node = ClientRegistry::node_of(id);
+  return ring != nullptr && node != ring->self() && node < ring->topology()->nodes().size();
+}
+
 bool read_redirect(Context& c, std::string_view text, uint64_t* redirect) {
   const auto id = parse_int64(text);
   if (!id) {
     c.error(errors::kNotInteger);
   } else if (*redirect != 0) {
     c.error("ERR A client can only redirect to a single other client");
+  } else if (is_of_other_node(server_of(c).ring(), static_cast<uint64_t>(*id))) {
+    c.error("ERR The client ID you want redirect to is of another node: connect both to the same");
   } else if (!server_of(c).clients().with(static_cast<uint64_t>(*id), [](auto&, auto&) {})) {
     c.error("ERR The client ID you want redirect to does not exist");
   } else {
@@ -100,10 +107,11 @@ void client_tracking(Context& c) {
   if (!is_word(c.args[2], "ON")) return c.error(errors::kSyntax);
   const std::string_view refusal = conflict(client, request);
   if (!refusal.empty()) return c.error(refusal);
-  // The node sees the changes of all keys only if it has them all.
+  // An older node tells of no changes.
   RingNode* ring = server_of(c).ring();
-  if (request.broadcasts && ring != nullptr && !ring->topology()->owns_all(ring->self())) {
-    return c.error("ERR BCAST needs a node that has all keys, but this rack has several nodes");
+  if (request.broadcasts && ring != nullptr && !ring->topology()->owns_all(ring->self()) &&
+      ring->view()->leaders->has_older_nodes) {
+    return c.error("ERR BCAST needs a node that has all keys, until all nodes are upgraded");
   }
   request.options.mode = request.mode();
   const std::string error = server_of(c).tracking().start(client, request.options);

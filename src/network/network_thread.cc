@@ -19,6 +19,7 @@
 #include "src/clients/tracking.h"
 #include "src/network/client_placement.h"
 #include "src/peers/catalog_keeper.h"
+#include "src/peers/client_news.h"
 #include "src/peers/lane_driver.h"
 #include "src/peers/request_text.h"
 #include "src/peers/ring_node.h"
@@ -98,6 +99,7 @@ void NetworkThread::join_ring(RingNode& node) {
   gate_ = std::make_unique<RingGate>(node, node.replica(), context_.executor, context_.config,
                                      lane_->lane(), *this, &node.locks());
   lane_->set_gate(*gate_);
+  news_ = &node.client_news();
   catalog_ = node.catalog();
   has_disk_or_ring_ = is_dormant_ = true;
 }
@@ -445,6 +447,7 @@ bool NetworkThread::ring_takes(const Request& request, Args args) {
   Tracking::ExecKeys queued;
   if (client.tracks_keys) [[unlikely]]
     queued = Tracking::keys_of_exec(client, args);
+  const std::vector<std::string> written = context_.tracking.keys_to_write(client, args);
   ForwardedCommands::Queue transaction;
   if (client.in_multi) [[unlikely]]
     transaction = forwarded_.queue_of(client, args);
@@ -457,10 +460,12 @@ bool NetworkThread::ring_takes(const Request& request, Args args) {
       break;
   }
   if (client.tracks_keys) [[unlikely]] {
-    context_.tracking.note_read_elsewhere(
-        client, args, queued, gate_->serves_reads(),
-        [&](std::string_view key) { return gate_->follows_primary(client, key); });
+    context_.tracking.note_read_elsewhere(client, args, queued, [&](std::string_view key) {
+      return gate_->is_followed(client, key, news_->feeds());
+    });
   }
+  if (!written.empty()) [[unlikely]]
+    context_.tracking.note_write_elsewhere(client, written);
   forwarded_.note_taken(client, args, bytes, std::move(transaction));
   client.in.consume(request.size);
   client.parsed -= request.size;
@@ -673,6 +678,8 @@ bool NetworkThread::over_limits(Client& client, int64_t now_ms) {
 void NetworkThread::flush(Client& client) {
   client.replies_due_us = 0;
   if (is_durable() && disk_holds_reply(client)) return;
+  if (client.has_news && news_hold_output(client)) [[unlikely]]
+    return;
   int64_t in_before = client.net_in;
   int64_t out_before = client.net_out;
   if (client.is_gone) client.out.clear();
@@ -685,6 +692,8 @@ void NetworkThread::flush(Client& client) {
   add_to(stats_.output_bytes, client.net_out - out_before);
   client.net_in = 0;
   if (!open) return lose(client);
+  if (client.tracks_keys) [[unlikely]]
+    context_.tracking.release(client);
   bool wants = client.wants_room();
   if (wants != client.waits_for_write) {
     client.waits_for_write = wants;

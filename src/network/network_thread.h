@@ -45,6 +45,7 @@ class DiskTier;
 class LaneDriver;
 class Replica;
 class CatalogKeeper;
+class ClientNews;
 class RingNode;
 class RingGate;
 class Spill;
@@ -242,6 +243,8 @@ class NetworkThread final : public LaneHost {
   // Calls hand(client) if the client is still here: now, or when it is back.
   template <class Hand>
   void hand_to(uint64_t id, const Hand& hand);
+  // True if the client's output has to wait: see Client::has_news.
+  [[nodiscard]] bool news_hold_output(Client& client);
   void hear(Client& client, const Publication& publication);
   void watch(Client& client, std::string_view line);
   // Sends messages that were put into the client's buffer without a request.
@@ -306,6 +309,7 @@ class NetworkThread final : public LaneHost {
   NetworkStats stats_;
   std::unique_ptr<LaneDriver> lane_;  // Null on a node without a ring.
   std::unique_ptr<RingGate> gate_;    // Likewise.
+  ClientNews* news_ = nullptr;        // Likewise.
   CatalogKeeper* catalog_ = nullptr;  // Null unless ring.scope is "ring".
   Replica* replica_ = nullptr;        // Null without a ring or durable data.
   Storage* storage_ = nullptr;        // Null unless data outlives the process.

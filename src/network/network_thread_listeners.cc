@@ -10,6 +10,7 @@
 #include "src/clients/client.h"
 #include "src/clients/sentinel_port.h"
 #include "src/network/network_thread.h"
+#include "src/peers/client_news.h"
 #include "src/peers/lane_driver.h"
 
 namespace dyno {
@@ -74,6 +75,22 @@ void NetworkThread::send_message(Client& client, std::string_view bytes) {
 
 bool NetworkThread::is_late() const {
   return undelivered_bytes_.load() > kLateBytes;
+}
+
+// What the client changes meanwhile is not waited for: one that never stops would get no output.
+bool NetworkThread::news_hold_output(Client& client) {
+  if (is_dormant_) {
+    client.has_news = false;
+    return false;
+  }
+  if (std::exchange(client.awaits_nodes, true)) return true;
+  news_->await([this, id = client.id] {
+    reach(id, [](ClientHome& home, Client& waiting) {
+      waiting.has_news = waiting.awaits_nodes = false;
+      of(home).after_requests(waiting);
+    });
+  });
+  return true;
 }
 
 void NetworkThread::hear(Client& client, const Publication& publication) {

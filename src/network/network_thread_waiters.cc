@@ -70,10 +70,6 @@ void NetworkThread::hand_waiter_to_ring(Client& client) {
 void NetworkThread::move_waiters() {
   for (auto& [id, client] : clients_) {
     if (!client->detached && client->waiter != nullptr) hand_waiter_to_ring(*client);
-    // It would never hear of the keys that have moved. A client drops its copies with a connection.
-    if (client->facts.tracks_prefixes.load() && !gate_->owns_all()) {
-      close_client(id, CloseReason::kAsked);
-    }
   }
 }
 

@@ -10,6 +10,7 @@
 #include "engine/maintenance/evictor.h"
 #include "src/clients/channels.h"
 #include "src/peers/catalog_keeper.h"
+#include "src/peers/client_news.h"
 #include "src/peers/lane_log.h"
 #include "src/peers/ring_node.h"
 #include "src/peers/written_frames.h"
@@ -419,6 +420,7 @@ void LaneDriver::act(Outbox& box) {
   }
   for (auto& [node, body] : box.catalog_news) node_.catalog()->received(node, std::move(body));
   for (Outbox::Figures& each : box.figures) node_.figure_exchange().received(std::move(each));
+  for (Outbox::Figures& each : box.client_news) node_.client_news().received(std::move(each));
   for (const Note& note : box.notes) node_.deliver(note);
 }
 

@@ -2,7 +2,10 @@
 dyno_server_sources += files(
   'adoption.cc',
   'catalog_keeper.cc',
+  'change_feeds.cc',
+  'change_relay.cc',
   'change_tasks.cc',
+  'client_news.cc',
   'clock_guard.cc',
   'cluster_map.cc',
   'collector.cc',
@@ -24,6 +27,7 @@ dyno_server_sources += files(
   'link_authentication.cc',
   'link_encryption.cc',
   'link_proof.cc',
+  'listener_census.cc',
   'log_record_disk.cc',
   'logged_flush.cc',
   'node_locks.cc',

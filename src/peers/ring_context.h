@@ -20,6 +20,7 @@ class DiskTier;
 class Evictor;
 class MemoryBudget;
 class WriteRefusals;
+class Tracking;
 
 struct RingContext {
   Config& config;
@@ -33,6 +34,7 @@ struct RingContext {
   Acl& acl;
   Channels& channels;
   WriteRefusals& refusals;
+  Tracking& tracking;
   // Any thread: ends the process, for this reason.
   std::function<void(std::string_view why, int exit_code)> fail;
   // Called at the start, and by the steward's thread before any lane knows another epoch.

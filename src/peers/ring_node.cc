@@ -15,6 +15,7 @@
 #include "protocol/check.h"
 #include "ring/change/change_text.h"
 #include "src/peers/catalog_keeper.h"
+#include "src/peers/client_news.h"
 #include "src/peers/epoch_log.h"
 #include "src/peers/log_record_disk.h"
 #include "src/peers/steward_store.h"
@@ -181,6 +182,7 @@ RingNode::RingNode(RingContext context, RingMembership membership, int lanes)
   own_keys_.follow(topology, steward_->is_cleaning());
   desk_.publish(steward_->member_facts(), {});
   context_.follow(topology, self());
+  client_news_ = std::make_unique<ClientNews>(*this);
   if (!identity_.keeps_catalog) return;
   const auto send = [this](NodeIndex node, std::string message) {
     LaneDriver& lane = lane_of(0);
@@ -614,6 +616,7 @@ void RingNode::publish_steward() {
   held_watches_.look(monotonic_us() / kMicrosPerMs);
   if (catalog_ != nullptr) catalog_->look();
   figure_exchange_.look();
+  client_news_->look();
   look_at_levels();
   clock_guard_.look(*steward_->view());
   const View::NodeView own = steward_->view()->nodes[self()];

@@ -51,6 +51,7 @@
 namespace dyno {
 
 class CatalogKeeper;
+class ClientNews;
 class StewardStore;
 
 class RingNode final : public RingListener, public RingState {
@@ -81,6 +82,7 @@ class RingNode final : public RingListener, public RingState {
   [[nodiscard]] Backlog& backlog() { return backlog_; }
   [[nodiscard]] FigureExchange& figure_exchange() { return figure_exchange_; }
   [[nodiscard]] const FigureExchange& figure_exchange() const { return figure_exchange_; }
+  [[nodiscard]] ClientNews& client_news() { return *client_news_; }
   [[nodiscard]] const OwnKeys& own_keys() const { return own_keys_; }
   // Any thread. Whether WATCH goes by the versions of keys, and not by held watches.
   [[nodiscard]] bool has_versions() const;
@@ -207,6 +209,7 @@ class RingNode final : public RingListener, public RingState {
   ChangeTasks change_tasks_;
   OwnKeys own_keys_{context_.keyspace, self()};
   FigureExchange figure_exchange_{*this, self()};
+  std::unique_ptr<ClientNews> client_news_;
   // By node, as of when it was last heard from.
   std::vector<std::atomic<bool>> was_being_filled_;
   std::atomic<uint64_t> answers_to_filled_{0};  // See ShutdownHold.

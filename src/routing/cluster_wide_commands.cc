@@ -13,6 +13,7 @@
 #include "protocol/contains.h"
 #include "protocol/words.h"
 #include "ring/membership/failure_detector.h"
+#include "src/clients/client_registry.h"
 #include "src/peers/request_text.h"
 #include "src/routing/keyspace_info.h"
 #include "src/routing/merged_replies.h"
@@ -26,6 +27,16 @@ constexpr std::string_view kBehind =
 constexpr std::string_view kNeedsAll =
     "CLUSTERDOWN a node of this rack is away, and the command needs all";
 constexpr int64_t kMovePauseUs = 10 * kMicrosPerMs;
+
+// If a subcommand of CLIENT concerns only the client with some id.
+std::optional<uint64_t> node_of_named_client(const CommandSpec& spec, Args args) {
+  std::optional<uint64_t> id;
+  if (spec.name == "CLIENT|UNBLOCK") id = parse_uint64(args[2]);
+  for (size_t i = 2; spec.name == "CLIENT|KILL" && i + 1 < args.size(); i += 2) {
+    if (is_word(args[i], "ID")) id = parse_uint64(args[i + 1]);
+  }
+  return id ? std::optional(ClientRegistry::node_of(*id)) : std::nullopt;
+}
 
 }  // namespace
 
@@ -421,7 +432,6 @@ void ClusterWideCommands::ask_ring(Client& client, Args args, const Join& join,
   const Topology& topology = planner_.topology();
   std::vector<NodeIndex> others;
   std::vector<NodeIndex> away;
-  std::vector<RoutedRequest> requests;
   for (NodeIndex node = 0; node < topology.nodes().size(); ++node) {
     if (node == ring_.self() || topology.is_gone(node)) continue;
     if (view->nodes[node].may_read()) {
@@ -430,13 +440,22 @@ void ClusterWideCommands::ask_ring(Client& client, Args args, const Join& join,
       away.push_back(node);
     }
   }
-  if (others.empty()) return replies_.settle(client.id, place, join({own}, away));
   std::vector<std::string_view> words(args.begin(), args.end());
   const std::string last = last_word ? last_word() : std::string();
   if (last_word) words.push_back(last);
+  ask_others(client, place, std::move(own), words, std::move(others), std::move(away), join);
+}
+
+void ClusterWideCommands::ask_others(const Client& client, const ReplyPlace& place, std::string own,
+                                     Args args, std::vector<NodeIndex> others,
+                                     std::vector<NodeIndex> away, const Join& join) {
+  if (others.empty()) return replies_.settle(client.id, place, join({own}, away));
+  const SharedView view = ring_.view();
+  std::vector<RoutedRequest> requests;
   for (NodeIndex node : others) {
-    requests.push_back(planner_.request_for(node, client, words, false));
-    requests.back().blocks_us = 0;
+    RoutedRequest& request = requests.emplace_back(planner_.request_for(node, client, args, false));
+    request.blocks_us = 0;
+    if (view->nodes[node].is_resting()) request.kind = RoutedRequest::Kind::kInquiry;
   }
   in_flight_.ask_all(client.id, std::move(requests),
                      [=, this, id = client.id](const std::vector<std::string>& replies) {
@@ -462,6 +481,40 @@ Take ClusterWideCommands::take_pubsub(Client& client, Special special, Args args
   const Merging merging = special == Special::kChannels ? Merging::kUnion : Merging::kSumByName;
   ask_ring(client, args,
            [merging](const auto& replies, const auto&) { return merged_reply(merging, replies); });
+  return Take::kTaken;
+}
+
+Take ClusterWideCommands::take_clients(Client& client, const CommandSpec& spec, Args args) {
+  static constexpr std::string_view kNoSuchClient = "-ERR No such client\r\n";
+  const Config::Ring& settings = config_.ring;
+  const std::optional<uint64_t> only = node_of_named_client(spec, args);
+  const bool is_per_node = settings.scope != RingScope::kRing || settings.redis_cluster;
+  if (is_per_node || client.is_transfer || only == ring_.self()) return Take::kHere;
+  std::string own;
+  const ReplyPlace place = run_here(client, args, &own);
+  if (is_error_reply(own) && own != kNoSuchClient) {
+    replies_.settle(client.id, place, own, /*is_counted=*/true);
+    return Take::kTaken;
+  }
+  const SharedView view = ring_.view();
+  std::vector<NodeIndex> others;
+  for (NodeIndex node = 0; node < planner_.topology().nodes().size(); ++node) {
+    const View::NodeView& seen = view->nodes[node];
+    const bool answers = (seen.may_read() || seen.is_resting()) && !seen.lacks_logs;
+    if (node != ring_.self() && answers && only.value_or(node) == node) others.push_back(node);
+  }
+  const Merging merging = spec.name == "CLIENT|LIST" ? Merging::kJoinTexts
+                          : own.starts_with(':')     ? Merging::kSum
+                                                     : Merging::kAllOk;
+  // A client that kills itself still gets the reply.
+  const bool closes = std::exchange(client.close_after_reply, false);
+  const auto join = [=, this, id = client.id](std::vector<std::string> replies, const auto&) {
+    if (Client* found = replies_.find_client(id)) found->close_after_reply |= closes;
+    std::erase(replies, kNoSuchClient);
+    return replies.empty() ? std::string(kNoSuchClient) : merged_reply(merging, replies);
+  };
+  ask_others(client, place, std::move(own), args, std::move(others), {}, join);
+  hold_pipeline(client);
   return Take::kTaken;
 }
 

@@ -5,6 +5,7 @@
 //
 // PUBSUB asks the whole ring, since subscribers may be anywhere. It leaves out nodes that are away:
 // messages do not reach their subscribers either. RING CONSISTENCY names the nodes that it missed.
+// CLIENT does as PUBSUB, but also leaves out older nodes, whose ids of clients are not unique.
 //
 // A read at a quorum level still asks one rack, but first waits until that has *caught up*: it has
 // applied all that the nodes of the data center had written when the command came. A scan does so
@@ -59,6 +60,8 @@ class ClusterWideCommands {
   // DBSIZE, KEYS, SCAN, RANDOMKEY and the flushes.
   [[nodiscard]] Take take_wide(Client& client, Special special, Args args);
   [[nodiscard]] Take take_pubsub(Client& client, Special special, Args args);
+  // CLIENT LIST, KILL, UNBLOCK, PAUSE and UNPAUSE.
+  [[nodiscard]] Take take_clients(Client& client, const CommandSpec& spec, Args args);
   // RING CONSISTENCY.
   [[nodiscard]] Take take_levels(Client& client, Args args);
   // INFO: with ring.scope = "ring", its section Keyspace adds up a rack.
@@ -106,6 +109,9 @@ class ClusterWideCommands {
   // `last_word` is asked when the command has run here, for a further argument for the others.
   void ask_ring(Client& client, Args args, const Join& join,
                 const std::function<std::string()>& last_word = {});
+  // Sends the request to these nodes, and settles the place with what `join` makes of the replies.
+  void ask_others(const Client& client, const ReplyPlace& place, std::string own, Args args,
+                  std::vector<NodeIndex> others, std::vector<NodeIndex> away, const Join& join);
 
   const RingState& ring_;
   Executor& executor_;

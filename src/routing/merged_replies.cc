@@ -57,6 +57,18 @@ std::string summed_by_name(const std::vector<std::string>& arrays) {
   return out;
 }
 
+std::string joined_texts(const std::vector<std::string>& texts) {
+  const char kind = texts.front().front();
+  const std::string_view format = kind == '=' ? "txt:" : "";
+  std::string all(format);
+  for (const std::string& text : texts) {
+    const size_t begin = text.find("\r\n") + 2 + format.size();
+    if (!text.starts_with(kind) || begin + 2 > text.size()) return std::string(kNotUnderstood);
+    all.append(text, begin, text.size() - 2 - begin);
+  }
+  return kind + std::to_string(all.size()) + "\r\n" + all + "\r\n";
+}
+
 }  // namespace
 
 std::string merged_reply(Merging merging, const std::vector<std::string>& replies) {
@@ -67,6 +79,7 @@ std::string merged_reply(Merging merging, const std::vector<std::string>& replie
     const auto null = std::ranges::find_if(replies, is_null_reply);
     return null != replies.end() ? *null : replies.front();
   }
+  if (merging == Merging::kJoinTexts) return joined_texts(replies);
   if (merging == Merging::kFirstFound) {
     for (const std::string& reply : replies) {
       if (!is_null_reply(reply)) return reply;

@@ -20,6 +20,7 @@ enum class Merging : uint8_t {
   kAllOk,        // The first that is null, or else the first.
   kUnion,        // The elements of arrays, each once.
   kSumByName,    // Arrays of the same names in the same order, each followed by a number.
+  kJoinTexts,    // Bulk or verbatim strings, one after another.
 };
 
 // With both, the first error stands for all. REQUIRES: at least one reply.

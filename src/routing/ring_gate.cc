@@ -7,6 +7,7 @@
 #include "engine/base/system_clock.h"
 #include "engine/execution/permissions.h"
 #include "engine/replica/replica.h"
+#include "src/peers/change_feeds.h"
 #include "src/peers/cluster_map.h"
 #include "src/routing/cross_owner.h"
 
@@ -126,6 +127,8 @@ Take RingGate::take_special(Client& client, Special special, const KeyedCommand&
     case Special::kChannels:
     case Special::kSubscribers:
       return wide_.take_pubsub(client, special, args);
+    case Special::kClients:
+      return wide_.take_clients(client, command.spec, args);
     case Special::kLevels:
       return wide_.take_levels(client, args);
     case Special::kInfo:
@@ -199,13 +202,21 @@ bool RingGate::has_enough_replicas(const CommandSpec& spec, Args args) {
                           config_.ring.min_replicas.load());
 }
 
-bool RingGate::serves_reads() const {
-  return planner_.may_ask(ring_.self(), /*write=*/false);
-}
-
-bool RingGate::follows_primary(const Client& client, std::string_view key) const {
-  return planner_.rule_of(client, /*write=*/false).has_one_runner() &&
-         planner_.topology().owns(ring_.self(), planner_.token_of(key)) && serves_reads();
+bool RingGate::is_followed(const Client& client, std::string_view key, ChangeFeeds& feeds) const {
+  const Token token = planner_.token_of(key);
+  const auto follows = [&](Level level) {
+    const NodeIndex reader = planner_.reader_of(token, level);
+    return feeds.follows(planner_.rule(level).place, reader);
+  };
+  const Level level = planner_.level_of(client, /*write=*/false);
+  // A feed leaves out what this node is going to merge anyway, which it may not do in time.
+  if (planner_.topology().owns(ring_.self(), token) && !planner_.may_ask(ring_.self(), false)) {
+    return false;
+  }
+  // In a transaction, after WATCH or under locks, a read may go where writes run.
+  return follows(level) && follows(planner_.level_of(client, /*write=*/true)) &&
+         (!client.used_streams.has_all({&token, 1}) ||
+          follows(planner_.level_for_streams(client, level)));
 }
 
 }  // namespace dyno

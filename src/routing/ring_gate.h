@@ -38,6 +38,7 @@
 
 namespace dyno {
 
+class ChangeFeeds;
 class NodeLocks;
 
 // Network thread only.
@@ -71,10 +72,9 @@ class RingGate final : public LaneGate {
   }
   // As many as ring.min_replicas demands, for all keys of the command.
   [[nodiscard]] bool has_enough_replicas(const CommandSpec& spec, Args args);
-  [[nodiscard]] bool serves_reads() const;
-  [[nodiscard]] bool owns_all() const { return planner_.topology().owns_all(ring_.self()); }
-  // Whether the client reads the key at its runner, and every change that follows comes here too.
-  [[nodiscard]] bool follows_primary(const Client& client, std::string_view key) const;
+  // Whether the client will hear when the key changes, wherever it reads it now.
+  [[nodiscard]] bool is_followed(const Client& client, std::string_view key,
+                                 ChangeFeeds& feeds) const;
 
   // See Session::awaits_lock.
   [[nodiscard]] uint64_t lock_epoch() const;

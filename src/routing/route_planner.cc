@@ -90,6 +90,12 @@ Plan RoutePlanner::plan_of(std::span<const Token> tokens, bool write, bool may_s
   return plan;
 }
 
+NodeIndex RoutePlanner::reader_of(Token token, Level level) const {
+  if (rule(level).has_one_runner()) return replicas_.runner_of({&token, 1}, level).node;
+  const NodeIndex owner = topology_.owner(near_rack().number, token);
+  return may_ask(owner, /*write=*/false) ? owner : kNoNode;
+}
+
 bool RoutePlanner::has_near_owner(std::span<const Token> tokens) const {
   const RackNumber rack = near_rack().number;
   const NodeIndex owner = topology_.owner(rack, tokens.front());

@@ -104,6 +104,8 @@ class RoutePlanner {
                                       Level level) const {
     return lane_.plan(tokens, write, may_split, level);
   }
+  // Where a read of the token runs at present, if all goes well; kNoNode: that is not known.
+  [[nodiscard]] NodeIndex reader_of(Token token, Level level) const;
   // Whether a command on these keys runs on this node at once.
   [[nodiscard]] bool runs_here(std::span<const Token> tokens, bool write, Level level) const {
     return lane_.plan(tokens, write, false, level).kind == Plan::Kind::kLocal;

@@ -32,6 +32,11 @@ SpecialCommands::SpecialCommands(const CommandTable& commands)
       {"PUBSUB|SHARDCHANNELS", Special::kChannels},
       {"PUBSUB|NUMSUB", Special::kSubscribers},
       {"PUBSUB|SHARDNUMSUB", Special::kSubscribers},
+      {"CLIENT|LIST", Special::kClients},
+      {"CLIENT|KILL", Special::kClients},
+      {"CLIENT|UNBLOCK", Special::kClients},
+      {"CLIENT|PAUSE", Special::kClients},
+      {"CLIENT|UNPAUSE", Special::kClients},
       {"RING|CONSISTENCY", Special::kLevels},
       {"INFO", Special::kInfo},
   };
@@ -47,7 +52,8 @@ bool SpecialCommands::is_wide(const CommandSpec& spec, Args args) const {
   return special != Special::kNone && special != Special::kForgetsWatches &&
          special != Special::kExec && special != Special::kElementScan &&
          special != Special::kWait && special != Special::kWaitForDisks &&
-         special != Special::kInfo && spec.group != CommandGroup::kPubSub;
+         special != Special::kInfo && special != Special::kClients &&
+         spec.group != CommandGroup::kPubSub;
 }
 
 }  // namespace dyno

@@ -27,6 +27,7 @@ enum class Special : uint8_t {
   kWaitForDisks,
   kChannels,
   kSubscribers,
+  kClients,
   kLevels,
   kInfo,
 };

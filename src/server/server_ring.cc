@@ -67,12 +67,14 @@ void Server::make_ring() {
   certificates_.name_own(membership_.topology.member(membership_.self).founded_with);
   ring_node_ = std::make_unique<RingNode>(
       RingContext{config_, log_, executor_, keyspace_, evictor_, memory_, disks_, certificates_,
-                  acl_, channels_, refusals_, end, follow},
+                  acl_, channels_, refusals_, tracking_, end, follow},
       std::move(membership_), static_cast<int>(threads_.all().size()));
   for (const auto& thread : threads_.all()) thread->join_ring(*ring_node_);
   ring_.set(ring_node_.get());
   housekeeping_.join_ring(*ring_);
   sentinel_.join_ring(*ring_);
+  clients_.join_ring(ring_->self());
+  tracking_.join_ring();
   // While a thread runs a script for another node, it does nothing else for the ring.
   const auto limit_scripts = [this] { limits_.script_ms_max = config_.ring.timeout_ms.load(); };
   limit_scripts();

@@ -4,6 +4,7 @@
 // first worker's and the second worker's node.
 import { createRequire } from 'node:module'
 import assert from 'node:assert/strict'
+import { setTimeout as sleep } from 'node:timers/promises'
 import { run, finish } from './cases.mjs'
 
 const require = createRequire(process.env.CLIENT_MODULES + '/')
@@ -23,6 +24,13 @@ async function withQueue(name, work, body) {
     await Promise.all([queue, events, ...workers].map((each) => each.close()))
   }
 }
+
+await run('the workers of all nodes are listed', async () => {
+  await withQueue('listed', async () => {}, async (queue) => {
+    while ((await queue.getWorkers()).length < consumers.length) await sleep(10)
+    assert.equal((await queue.getWorkers()).length, consumers.length)
+  })
+})
 
 await run('each job runs once, and its result comes as an event', async () => {
   const ran = []

@@ -50,11 +50,12 @@ def main():
         run_all(result, "one node", [server.port] * 3)
     local_ring.SERVER[:] = [os.path.abspath(options.server)]
     levels = ["--ring-%s-consistency=dc_primary" % side for side in ("read", "write")]
-    with local_ring.Ring(options=levels) as ring:
+    with local_ring.Ring(base=[], options=levels) as ring:
         run_all(result, "a ring at dc_primary", [each.port for each in ring.nodes])
     for level in "dc_primary", "dc_quorum":
         flags = ["--ring-%s-consistency=%s" % (side, level) for side in ("read", "write")]
-        with local_ring.Ring(nodes=2, options=flags + ["--ring-key-groups=bull:*:,rq:"]) as ring:
+        flags.append("--ring-key-groups=bull:*:,rq:")
+        with local_ring.Ring(nodes=2, base=[], options=flags) as ring:
             ports = [ring.nodes[index].port for index in (0, 3, 4)]
             run_all(result, "a sharded ring at " + level, ports)
     for name, program in {

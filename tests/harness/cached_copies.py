@@ -26,6 +26,13 @@ class Cache:
                 self.copies.pop(key, None)
         self.client.pushes.clear()
 
+    def catch_up(self):
+        self.client.must("PING")
+        self.hear()
+
+    def close(self):
+        self.client.close()
+
     def read(self, keys):
         """Reads those of the keys of which it has no copy, in one pipeline."""
         self.hear()
@@ -38,6 +45,34 @@ class Cache:
             # Messages before the reply concern older values.
             self.hear()
             self.copies[key] = value
+        return len(missing)
+
+
+class RedirectedCache(Cache):
+    """Hears by a second connection, in RESP2."""
+
+    def __init__(self, client, listener, *options):
+        self.listener = listener
+        self.target = listener.must("CLIENT", "ID")
+        listener.must("SUBSCRIBE", "__redis__:invalidate")
+        super().__init__(client, "REDIRECT", self.target, *options)
+
+    def hear(self):
+        self.listener.send("PING")
+        while (message := self.listener.read())[0] != b"pong":
+            self.client.pushes.append([b"invalidate", message[2]])
+        super().hear()
+
+    def close(self):
+        self.listener.close()
+        super().close()
+
+    def read(self, keys):
+        self.hear()
+        missing = [key.encode() for key in keys if key.encode() not in self.copies]
+        for key, value in zip(missing, self.client.pipeline([["GET", key] for key in missing])):
+            if not isinstance(value, Error):
+                self.copies[key] = value
         return len(missing)
 
 
@@ -97,7 +132,7 @@ def stay_current(reading, writing, judging, seconds=3):
     with judging() as client:
         await_current(reading, client)
     for cache in reading:
-        cache.client.close()
+        cache.close()
     return asked[0] / max(reads[0], 1)
 
 
@@ -107,8 +142,7 @@ def await_current(reading, client):
     def are_current():
         stale.clear()
         for cache in reading:
-            cache.client.must("PING")
-            cache.hear()
+            cache.catch_up()
             # Deadlines of the last writes pass meanwhile.
             values = {key: client.must("GET", key) for key in cache.copies}
             stale.extend((k, v, values[k]) for k, v in cache.copies.items() if v != values[k])

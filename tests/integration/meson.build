@@ -93,6 +93,7 @@ foreach name : [
   'ring_levels',
   'ring_locks',
   'ring_min_replicas',
+  'ring_one_server',
   'ring_order',
   'ring_primary',
   'ring_process',

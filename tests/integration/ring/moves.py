@@ -12,7 +12,7 @@ import steady_clients as steady
 from changing_ring import ChangingRing, address
 from cross_owner import SCANNED_SUM, Bank, transaction
 from redis_cluster import owners
-from resp_client import Closed, blocked_clients
+from resp_client import blocked_clients
 from ring_verify import ERRORS, await_commands, end_load, start_load, take_bench
 from tally import ALLOWANCE, heavy, until
 
@@ -287,9 +287,14 @@ class Clients(MoveTest):
                 broadcast.must("CLIENT", "TRACKING", "ON", "BCAST")
                 added = ring.join("rack0", "spares")
                 ring.await_changed()
-                with self.assertRaises(Closed):
-                    while True:
-                        broadcast.read()
+                (moved,) = ring.keys_of(added[0], 1)
+
+                def is_named():
+                    ring.call(added[0], "SET", moved, "v")
+                    broadcast.must("PING")
+                    return [b"invalidate", [moved.encode()]] in broadcast.pushes
+
+                until(is_named, "it hears of keys that have moved away")
             for node in added:
                 with ring.client(node) as client:
                     client.must("PSUBSCRIBE", "*")

@@ -2,11 +2,13 @@
 # SPDX-License-Identifier: Apache-2.0
 """CLIENT TRACKING on rings of real processes: clients hear of changes made at other nodes."""
 
+import select
 import time
 import unittest
 
 import local_ring
-from cached_copies import Cache, stay_current
+from cached_copies import KEYS, Cache, RedirectedCache, stay_current
+from held_link import HeldLink
 from local_ring import Ring
 
 
@@ -43,32 +45,81 @@ class TrackingTest(unittest.TestCase):
             for key in ("0", "a:1", "b:1", "c:1", "d"):
                 client.must("GET", key)
             client.must("PING")
-            self.assertEqual([push[1] for push in client.pushes], [[b"a:1"], [b"c:1"]])
+            # It is also told to drop everything, since other nodes lead now.
+            named = [push[1] for push in client.pushes if push[1] is not None]
+            self.assertEqual(named, [[b"a:1"], [b"c:1"]])
 
     def test_several_nodes_to_a_rack(self):
         with Ring(racks=2, nodes=2) as ring:
             with ring.client(ring.nodes[0], resp=3) as client:
-                reply = client.call("CLIENT", "TRACKING", "ON", "BCAST")
-                self.assertTrue(reply.startswith(b"ERR BCAST needs a node that has all keys"))
-                # The other node's keys are not worth a copy.
                 client.must("CLIENT", "TRACKING", "ON")
-                keys = ["key%d" % i for i in range(20)]
-                for key in keys:
-                    client.must("GET", key)
-                client.must("PING")
-                heard = {push[1][0].decode() for push in client.pushes}
-                owned = {key for key in keys if ring.nodes[0] in ring.holders(key)}
-                self.assertEqual(heard, set(keys) - owned)
-                self.assertNotEqual(owned, set())
-                client.must("MULTI")
-                other = next(iter(heard))
-                client.must("GET", other)
-                client.must("EXEC")
-                client.must("PING")
-                self.assertEqual(list(client.pushes[-1]), [b"invalidate", [other.encode()]])
+                (other,) = ring.keys_of(ring.nodes[1], 1)
                 client.pipeline([["MULTI"], ["EVAL_RO", "return 1", 1, other], ["EXEC"], ["PING"]])
                 self.assertEqual(list(client.pushes[-1]), [b"invalidate", None])
-            self.assert_stay_current(ring, options=((),))
+            self.assertLess(self.assert_stay_current(ring), 0.95)
+
+    def fill(self, ring, caches, value):
+        """Until the caches have all keys, and keep them."""
+
+        def are_full():
+            missing = 0
+            for cache in caches:
+                cache.read(KEYS)
+                cache.catch_up()
+                missing += cache.read(KEYS)
+            return missing == 0 and all(set(each.copies.values()) == {value} for each in caches)
+
+        ring.await_true("all keys of all owners are cached", are_full)
+
+    def test_all_modes_save_requests_and_hear_of_changes_at_the_default_level(self):
+        with Ring(nodes=2, base=[]) as ring, ring.client(ring.nodes[5]) as writer:
+            near = ring.nodes[2]
+            for node in ring.nodes[:2]:
+                ring.await_leader(node, ring.keys_of(node, 1)[0])
+            caches = [Cache(ring.client(near, resp=3), *mode) for mode in ((), ("BCAST",))]
+            caches += [
+                RedirectedCache(ring.client(near), ring.client(near), *mode)
+                for mode in ((), ("BCAST", "PREFIX", "key"), ("OPTOUT",))
+            ]
+            for value in (b"1", b"2"):
+                writer.pipeline([("SET", key, value) for key in KEYS])
+                self.fill(ring, caches, value)
+            reply = writer.call("CLIENT", "TRACKING", "ON", "REDIRECT", caches[-1].target)
+            self.assertIn(b"is of another node", reply)
+
+            # A client does not read its old copy of what it has just written.
+            for key in KEYS:
+                caches[0].client.must("SET", key, "2")
+                caches[0].catch_up()
+                self.assertNotIn(key.encode(), caches[0].copies)
+            self.fill(ring, caches, b"2")
+
+            # A leader takes with it what it has yet to tell.
+            ring.pause(ring.nodes[1])
+            for cache in caches:
+                ring.await_true("it drops all", lambda: cache.catch_up() or not cache.copies)
+            for key in KEYS:
+                ring.await_true("it is written", lambda: writer.call("SET", key, "3") == b"OK")
+            self.fill(ring, caches, b"3")
+            ring.resume(ring.nodes[1])
+            writing = [lambda node=node: ring.client(node) for node in ring.nodes[::2]]
+            stay_current(caches, writing, lambda: ring.client(near), seconds=2)
+
+    def test_a_redirected_message_does_not_overtake_the_reply(self):
+        def route(dialer, node):
+            return HeldLink(node.peer) if dialer.rack == "rack1" else None
+
+        with Ring(base=[], route=route) as ring:
+            first, near, _ = ring.nodes
+            ring.await_leader(first, "k")
+            cache = RedirectedCache(ring.client(near), ring.client(near))
+            for link in ring.links.values():
+                link.delay_seconds = 0.05
+            # Nobody here knows what the script reads, so the client is told at once.
+            cache.client.send("EVAL_RO", "return 1", 1, "k")
+            self.assertIsNone(cache.listener.read()[2])
+            self.assertTrue(select.select([cache.client.sock], [], [], 0)[0])
+            cache.close()
 
 
 if __name__ == "__main__":

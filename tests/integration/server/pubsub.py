@@ -268,7 +268,7 @@ class PubSubTest(unittest.TestCase):
             for listener in listeners:
                 self.assert_complete(listener, clients)
             first = clients["p0"]
-            self.assertEqual(first.must("SPUBLISH", "shard", "x"), 1)  # Those of the node.
+            first.must("SPUBLISH", "shard", "x")
             for listener in listeners:
                 self.assertEqual(listener.read(), [b"smessage", b"shard", b"x"])
             self.check_counts(ring, listeners)
@@ -279,9 +279,10 @@ class PubSubTest(unittest.TestCase):
         with Ring(racks=1, dcs=2) as ring:
             near, far = (self.connect(ring, node) for node in ring.nodes)
             far.must("PSUBSCRIBE", "n*")
+            ring.await_true("it is counted", lambda: near.must("PUBSUB", "NUMPAT") == 1)
             # The second comes in parts.
             for message in (b"x", random.Random(1).randbytes(20 << 20), b"y" * 100000):
-                self.assertEqual(near.must("PUBLISH", "news", message), 0)
+                near.must("PUBLISH", "news", message)
                 self.assertEqual(far.read(), [b"pmessage", b"n*", b"news", message])
             far.must("SUBSCRIBE", "far")
             ring.await_true("it counts", lambda: near.call("PUBSUB", "CHANNELS") == [b"far"])
@@ -310,7 +311,7 @@ class PubSubTest(unittest.TestCase):
             client.must("MULTI")
             client.must("SET", "k%d" % i, i)
             client.must("PUBLISH", "news", i)
-            self.assertEqual(client.must("EXEC"), [b"OK", 1])
+            self.assertEqual(client.must("EXEC")[0], b"OK")
             for listener in listeners:
                 self.assertEqual(listener.read(), [b"message", b"news", b"%d" % i])
 
@@ -318,7 +319,7 @@ class PubSubTest(unittest.TestCase):
         ring.kill(ring.nodes[-1])
         self.assertEqual(client.must("PUBSUB", "NUMSUB", "news"), [b"news", len(listeners) - 1])
         for i in range(100):
-            self.assertEqual(client.must("PUBLISH", "news", i), 1)
+            client.must("PUBLISH", "news", i)
             for listener in listeners[:-1]:
                 self.assertEqual(listener.read(), [b"message", b"news", b"%d" % i])
 

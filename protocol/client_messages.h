@@ -1,0 +1,53 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The bodies of the messages by which nodes serve each other's clients. They go by lane 0, with the
+// flag kSkip, to nodes with the feature kKeepsLogs. peer_message.h has their grammar.
+#pragma once
+
+#include <cstdint>
+#include <string_view>
+#include <vector>
+
+namespace dyno {
+
+// kListeners: how many clients of the sender listen to channels and patterns.
+struct ListenerNews {
+  struct Count {
+    uint8_t kind = 0;  // ChannelKind
+    std::string_view name;
+    uint32_t listeners = 0;
+    void visit(auto& codec) { codec(kind, name, listeners); }
+  };
+
+  uint32_t incarnation = 0;
+  uint64_t number = 0;    // Of the state after this message; a process begins at 0, with none.
+  bool is_whole = false;  // Otherwise it has the changes since the number before.
+  std::vector<Count> counts;
+  void visit(auto& codec) { codec(incarnation, number, is_whole, counts); }
+};
+
+// kListenersKnown: the answer to each of those.
+struct ListenersKnown {
+  uint32_t incarnation = 0;  // Of the node that has told them.
+  uint64_t number = 0;
+  void visit(auto& codec) { codec(incarnation, number); }
+};
+
+// kChangesWanted: clients of the sender keep copies of what they read at the receiver. Repeated
+// while they do.
+struct ChangesWanted {
+  uint64_t session = 0;
+  uint32_t epoch = 0;  // The sender's.
+  void visit(auto& codec) { codec(session, epoch); }
+};
+
+// kChanges: names of keys that have changed. One without any answers each kChangesWanted.
+struct KeyChanges {
+  uint64_t session = 0;
+  uint64_t number = 0;  // Counts the messages of the session, from 1.
+  bool is_all = false;  // Any key may have changed.
+  std::vector<std::string_view> keys;
+  void visit(auto& codec) { codec(session, number, is_all, keys); }
+};
+
+}  // namespace dyno
