@@ -1,4 +1,4 @@
-# A ring of three racks on one machine, for clients at 127.0.0.1:7000 to 7002:
+# A ring of three racks on one machine, for clients at 127.0.0.1:7379, and each node at 7000 to 7002:
 #   PASSWORD=secret docker compose -f packaging/container/compose.yaml up --build --wait
 name: dyno
 
@@ -50,6 +50,18 @@ services:
       DYNO_RING_RACK: rack3
     ports: ["127.0.0.1:7002:6379", "127.0.0.1:9002:9121"]
     volumes: ["node3:/var/lib/dyno", "secret:/run/ring:ro"]
+  balancer:
+    image: docker.io/library/haproxy:lts
+    restart: unless-stopped
+    read_only: true
+    cap_drop: [ALL]
+    security_opt: ["no-new-privileges:true"]
+    depends_on:
+      node1: {condition: service_healthy}
+      node2: {condition: service_healthy}
+      node3: {condition: service_healthy}
+    ports: ["127.0.0.1:7379:6379"]
+    volumes: ["./haproxy.cfg:/usr/local/etc/haproxy/haproxy.cfg:ro"]
 
 volumes:
   node1:

@@ -78,6 +78,7 @@ foreach name : [
   'replace',
   'ring_access',
   'ring_atomic',
+  'ring_balancer',
   'ring_cache',
   'ring_clock',
   'ring_counters',

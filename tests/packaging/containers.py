@@ -201,6 +201,8 @@ def the_compose_file_makes_a_ring(engine):
     words = ["docker-compose", "-f", f"{ROOT}/packaging/container/compose.yaml", "config"]
     require("expected the password" in run(*words).stderr, "a password is asked for")
     services = yaml.safe_load(output(*words, env={**os.environ, "PASSWORD": PASSWORD}))["services"]
+    # tests/integration/ring/ring_balancer.py runs its configuration.
+    same(sorted(services.pop("balancer")["depends_on"]), ["node1", "node2", "node3"])
     engine.start("secret", services.pop("secret")["entrypoint"], {}, engine.image.user)
     same(engine.processes.pop("secret").wait(PATIENCE), 0, engine.log("secret"))
     for name, service in services.items():

@@ -9,6 +9,10 @@ metadata:
   {{- end }}
 spec:
   type: {{ .Values.service.type }}
+  {{- if eq .Values.service.type "ClusterIP" }}
+  # CLIENT TRACKING with REDIRECT needs both connections of a client at one node.
+  sessionAffinity: ClientIP
+  {{- end }}
   selector: {{- include "dyno.selector" . | nindent 4 }}
   ports:
     - {name: client, port: 6379, targetPort: client}
