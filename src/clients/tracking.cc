@@ -239,7 +239,7 @@ void Tracking::note_read_elsewhere(Client& client, Args args, const ExecKeys& qu
 
 std::vector<std::string> Tracking::keys_to_write(const Client& client, Args args) const {
   std::vector<std::string> keys;
-  if (keys_.load(std::memory_order_relaxed) == 0) return keys;
+  if (keys_.load(std::memory_order_relaxed) == 0 && client.tracker == nullptr) return keys;
   const auto add = [&keys](const CommandSpec& spec, Args its_args) {
     if (!spec.has_arity(its_args) || !spec.writes(its_args)) return;
     for_each_named_key(spec, its_args, [&](std::string_view key) { keys.emplace_back(key); });
@@ -253,7 +253,13 @@ std::vector<std::string> Tracking::keys_to_write(const Client& client, Args args
 }
 
 void Tracking::note_write_elsewhere(const Client& client, std::span<const std::string> keys) {
-  for (const std::string& key : keys) tell_readers(key, client.id);
+  const std::shared_ptr<Tracker>& own = client.tracker;
+  const bool follows_prefixes =
+      own != nullptr && own->mode == Tracker::Mode::kBroadcast && !own->no_loop.load();
+  for (const std::string& key : keys) {
+    tell_readers(key, client.id);
+    if (follows_prefixes && own->has_prefix_of(key)) tell(own, {key});
+  }
 }
 
 void Tracking::remember(const std::shared_ptr<Tracker>& tracker, std::string_view key) {

@@ -5,9 +5,11 @@
 // ClusterWideCommands joins those of all nodes.
 //
 // Confirmations are not replies but messages to the subscriber: CLIENT REPLY does not silence them.
+#include <array>
 #include <optional>
 
 #include "engine/execution/subcommands.h"
+#include "protocol/contains.h"
 #include "protocol/glob.h"
 #include "src/clients/channels.h"
 #include "src/commands/all_commands.h"
@@ -78,6 +80,12 @@ void unsubscribe(Context& c) {
 
 template <ChannelKind Kind>
 void publish(Context& c) {
+  // Clients would take the message for this node's, and connect to the address in it.
+  constexpr std::array<std::string_view, 4> kOfSentinel = {"+switch-master", "+slave", "+sdown",
+                                                           "-sdown"};
+  if (Kind == ChannelKind::kChannel && contains(kOfSentinel, c.args[1])) {
+    return c.error("ERR only Sentinel publishes to this channel");
+  }
   Client& client = client_of(c);
   RingNode* ring = server_of(c).ring();
   // It must not overtake the message of a transaction that has been answered.

@@ -37,6 +37,10 @@ void ClientReplies::settle(uint64_t client, const ReplyPlace& place, std::string
     count_error(std::string_view(bytes).substr(1, bytes.find("\r\n") - 1));
     note_script_error(bytes);
   }
+  // WAIT cannot take such a write for committed.
+  if (bytes.starts_with('-') && bytes.find("-UNKNOWN") != bytes.npos) [[unlikely]] {
+    if (Client* found = find_client(client)) found->has_unlogged_writes = true;
+  }
   place->settle(std::move(bytes));
   if (answered_.empty() || answered_.back() != client) answered_.push_back(client);
 }

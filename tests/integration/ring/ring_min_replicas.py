@@ -29,6 +29,16 @@ class ReplicasTest(unittest.TestCase):
             client.must("CLIENT", "CONSISTENCY", "WRITE", "default")
             self.assertEqual(client.must("WAIT", 1, 50), 0)
 
+    def test_wait_does_not_vouch_for_a_write_whose_outcome_is_unknown(self):
+        with Ring(base=[]) as ring, ring.client(ring.nodes[0]) as client:
+            leader, *followers = ring.nodes
+            ring.await_leader(leader, "k")
+            ring.pause(*followers)
+            written, waited = client.pipeline([("SET", "k", 1), ("WAIT", 1, 50)])
+            if not written.startswith(b"UNKNOWN"):
+                self.skipTest("the leader had stepped down before the write")
+            self.assertEqual(waited, 0)
+
     def test_writes_need_so_many_replicas_of_their_keys(self):
         with Ring(nodes=2, base=[]) as ring, ring.client(ring.nodes[1]) as client:
             lost = ring.nodes[4]

@@ -158,6 +158,11 @@ class SentinelTest(unittest.TestCase):
                 text = "mymaster node0.example 2000 node1.example 2001"
                 read_until(client, b"+switch-master", text)
 
+    def test_no_client_publishes_its_events(self):
+        with ServerProcess(local_ring.SERVER[0]) as server, server.client() as client:
+            reply = client.call("PUBLISH", "+switch-master", "mymaster 127.0.0.1 1 127.0.0.1 2")
+            self.assertEqual(reply, b"ERR only Sentinel publishes to this channel")
+
     def test_the_own_port_gives_away_nothing_but_addresses(self):
         for require in ("yes", "no"):
             port = free_port()

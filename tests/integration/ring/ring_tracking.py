@@ -88,11 +88,12 @@ class TrackingTest(unittest.TestCase):
             self.assertIn(b"is of another node", reply)
 
             # A client does not read its old copy of what it has just written.
-            for key in KEYS:
-                caches[0].client.must("SET", key, "2")
-                caches[0].catch_up()
-                self.assertNotIn(key.encode(), caches[0].copies)
-            self.fill(ring, caches, b"2")
+            for cache in caches[:2]:
+                for key in KEYS:
+                    cache.client.must("SET", key, "2")
+                    cache.catch_up()
+                    self.assertNotIn(key.encode(), cache.copies)
+                self.fill(ring, caches, b"2")
 
             # A leader takes with it what it has yet to tell.
             ring.pause(ring.nodes[1])
