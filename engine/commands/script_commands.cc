@@ -369,7 +369,7 @@ const LuaInterpreter::Compiled* find_script(std::string_view text_or_name, bool 
 bool may_lock_more(const Context& c, const CommandSpec& spec, Args args) {
   // One that only reads can begin anew instead.
   const bool is_bound = spec.writes(args) || c.spec != &spec;
-  if (!is_bound || !script_library().all_keys_here() ||
+  if (!is_bound || !count_keys(args) || !script_library().all_keys_here() ||
       c.session.script_reach == ScriptReach::kNone) {
     return false;
   }

@@ -286,6 +286,8 @@ class LargeTest(unittest.TestCase):
         options = ["--ring-timeout=20s", "--ring-pending-limit=4mb", *more]
         with Ring(options=options, **layout) as ring:
             owner = ring.holders("value")[0]
+            if more == QUORUM:
+                ring.await_leader(owner, "value")
             with ring.client(ring.nodes[ring.nodes[0] is owner]) as client:
                 client.must("SETRANGE", "value", size - 1, "x")
                 client.send_raw(encode(("GET", "value")) * count)

@@ -462,11 +462,15 @@ class PageTest(unittest.TestCase):
                 return re.search(r" 50% [1-9]\d?% copied", " ".join(page.texts(".range.busy")))
 
             ring.await_true("the joiner has a bar", shows_progress)
-            bars = [bar.split()[0] for bar in page.texts(".range.busy")]
-            self.assertEqual(bars, [address(joiner)])
-            self.assertEqual(len(page.texts(".range.good")), 3)
-            tasks = [task.partition(":")[0] for task in page.texts(".task")]
-            self.assertEqual(tasks, ["Change of the ring", "Copy of 127.0.0.1"])
+
+            def shown():
+                bars = [bar.split()[0] for bar in page.texts(".range.busy")]
+                tasks = [task.partition(":")[0] for task in page.texts(".task")]
+                return bars, len(page.texts(".range.good")), tasks
+
+            # A round of repair shows as a task too, while it runs.
+            expected = [address(joiner)], 3, ["Change of the ring", "Copy of 127.0.0.1"]
+            ring.await_true("only the join is shown", lambda: shown() == expected)
             self.assertRegex(self.row_of(joiner), "Joining .*0% → 50%")
             self.check_looks("join", url_of(first.admin))
 
