@@ -29,7 +29,7 @@ class TrackingTest(unittest.TestCase):
     def test_a_client_hears_of_changes_while_it_waits_at_another_node(self):
         with Ring() as ring, ring.client(ring.nodes[0], resp=3) as client:
             client.must("CLIENT", "CONSISTENCY", "WRITE", "DC_QUORUM")
-            client.must("CLIENT", "TRACKING", "ON", "BCAST")
+            client.must("CLIENT", "TRACKING", "ON", "BCAST", "PREFIX", "key")
             client.send("BLPOP", "queue", 0)
             with ring.client(ring.nodes[0]) as other:
                 time.sleep(0.1)
