@@ -15,7 +15,7 @@ function ioredis() {
   const Redis = require('ioredis')
   const client = mode === 'cluster'
     ? new Redis.Cluster([nodes[0]], { redisOptions: { socketTimeout: timeout } })
-    : new Redis({ name: 'mymaster', sentinels: nodes, failoverDetector: true, sentinelCommandTimeout: timeout })
+    : new Redis({ name: 'mymaster', sentinels: nodes, socketTimeout: timeout, sentinelCommandTimeout: timeout })
   return client.on('error', note)
 }
 
