@@ -295,10 +295,10 @@ int Server::serve(ServerCompanion& companion) {
     if (ring_ != nullptr) wake_ring();
     if (shared_ != nullptr) await_catalog();
     // The data on disk may have turned out to be damaged; fail() has then set the exit code.
-    const bool is_sound = exit_code_.load() == 0;
-    if (is_sound) transfers_->start();
+    if (exit_code_.load() == 0) transfers_->start();
     companion.end_loading();
-    if (is_sound) {
+    // Another thread may have found the damage meanwhile.
+    if (exit_code_.load() == 0) {
       log_.write(LogLevel::kNotice, "ready to accept connections",
                  {{"listen", listener_.bound()},
                   {"threads", std::to_string(threads_.all().size())},
