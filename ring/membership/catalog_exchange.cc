@@ -56,6 +56,8 @@ bool CatalogExchange::received(Now now, NodeIndex from, std::string_view body) {
     if (!each.is_ahead() || each.process.digest != catalog_.digest()) continue;
     each.process.merged = each.process.edition;
     each.is_due = true;
+    // Its answer will bring nothing new, and so would not end the pull.
+    if (node == pulled_from_) next_pull_us_ = 0;
   }
   if (known.merged != before) {
     peer.is_due = true;

@@ -7,7 +7,9 @@
 
 #include <algorithm>
 #include <array>
+#include <deque>
 #include <functional>
+#include <map>
 #include <memory>
 #include <random>
 #include <string>
@@ -160,6 +162,43 @@ TEST_CASE_FIXTURE(World, "a new node pulls one copy, in pieces, before it is cur
   CHECK(nodes[3]->catalog.existing(kUser).size() == 40);
   CHECK(sent_bytes < 42 * value.size());
   CHECK(largest < 2 * CatalogExchange::kPieceBytes);
+}
+
+TEST_CASE(
+    "changes of several pieces wait for no pull to time out, in whatever order the links deliver") {
+  const std::string value(CatalogExchange::kPieceBytes, 'x');
+  for (unsigned seed = 0; seed < 20; ++seed) {
+    std::mt19937 random(seed);
+    World world;
+    std::map<std::pair<NodeIndex, NodeIndex>, std::deque<std::string>> links;
+    const auto send = [&](NodeIndex from) {
+      for (auto& [to, bytes] : world.nodes[from]->exchange.drain(world.now)) {
+        links[{from, to}].push_back(std::move(bytes));
+      }
+    };
+    for (int change = 0; change < 4; ++change) {
+      world.put(0, std::to_string(change), value);
+      world.put(0, "second piece", std::to_string(change));
+      send(0);
+      for (size_t step = 0, repeat = random() % 4; !links.empty(); ++step) {
+        if (step == repeat) {
+          world.now.mono_us += CatalogExchange::kRepeatUs;
+          for (NodeIndex node = 0; node < kNodes; ++node) {
+            world.nodes[node]->exchange.handle_timeout(world.now);
+            send(node);
+          }
+        }
+        const auto link = std::next(links.begin(), static_cast<int>(random() % links.size()));
+        const auto [from, to] = link->first;
+        const std::string body = link->second.front().substr(kMessageHeadBytes);
+        link->second.pop_front();
+        if (link->second.empty()) links.erase(link);
+        REQUIRE(world.nodes[to]->exchange.received(world.now, from, body));
+        send(to);
+      }
+      REQUIRE(world.lagging(0).empty());
+    }
+  }
 }
 
 TEST_CASE_FIXTURE(World, "a starting node waits longer for a peer that is up") {
