@@ -245,6 +245,18 @@ struct Config {
     std::atomic<bool> read_only{true};
   } import;
 
+  struct Backup {
+    ConfigText path;  // empty: none
+    std::atomic<int64_t> interval_s{0};
+    std::atomic<int64_t> keep_s{0};
+  } backup;
+
+  struct Followers {
+    enum class Modules : uint8_t { kRefuse, kSend, kOmit };
+    std::atomic<Modules> modules{Modules::kRefuse};
+    std::atomic<int64_t> buffer_bytes{0};
+  } followers;
+
   struct Server {
     std::atomic<int64_t> threads{0};  // 0: chosen from the cores
     std::atomic<int64_t> hz{0};
