@@ -30,14 +30,23 @@ planted_ring_dep = declare_dependency(
 )
 tested_deps = [config_dep, planted_ring_dep]
 
-ring_store_sources = files(
-  '../src/peers/feature_support.cc',
-  '../src/peers/foreign_keys.cc',
-  '../src/peers/key_indexes.cc',
-  '../src/peers/logged_flush.cc',
-  '../src/peers/ring_store.cc',
-  '../src/peers/ring_store_entries.cc',
-  '../src/peers/ring_store_repair.cc',
+# The ring's access to the data, in which the simulator spends much of its time.
+ring_store_parts = static_library(
+  'ring_store_parts',
+  files(
+    '../src/peers/feature_support.cc',
+    '../src/peers/foreign_keys.cc',
+    '../src/peers/key_indexes.cc',
+    '../src/peers/logged_flush.cc',
+    '../src/peers/ring_store.cc',
+    '../src/peers/ring_store_entries.cc',
+    '../src/peers/ring_store_repair.cc',
+  ),
+  cpp_pch: dev_pch,
+  implicit_include_directories: false,
+  dependencies: tested_deps,
+  build_by_default: false,
+  override_options: long_running,
 )
 
 # Only compiled, so that a build with -Dreplication=false stays possible.

@@ -4,52 +4,24 @@
 #include <algorithm>
 #include <utility>
 
-#include "protocol/number.h"
 #include "ring/transactions/transaction.h"
 #include "src/peers/request_text.h"
 #include "tests/simulator/world.h"
 
 namespace dyno::simulator {
-namespace {
-
-// So many transactions use the same lists.
-constexpr size_t kGeneration = 100;
-
-std::string counter_of(const std::string& list) {
-  return list + "n";
-}
-
-std::vector<size_t> numbers_in(std::string_view reply) {
-  std::vector<size_t> numbers;
-  const std::vector<std::string_view> elements = elements_of_reply(reply).value();
-  for (const std::string_view element : elements) {
-    numbers.push_back(parse_uint64(bulk_of_reply(element).value()).value());
-  }
-  return numbers;
-}
-
-}  // namespace
 
 // Runs one transaction, as src/routing/cross_owner.h would.
 class Appends::Client {
  public:
-  struct Access {
-    RequestKey key;
-    bool reads = false;
-    bool appends = false;
-  };
+  using Access = ListHistory::Access;
 
   Client(Appends& appends, NodeIndex node, uint16_t lane, Level level, std::vector<Access> accesses)
       : appends_(appends),
         host_(appends.hosts_, node, lane),
         level_(level),
-        number_(appends.history_.size()),
+        number_(appends.history_.begin(accesses)),
         accesses_(std::move(accesses)),
         writes_(std::ranges::any_of(accesses_, &Access::appends)) {
-    appends_.history_.push_back({.began_us = appends.world_.now_us_});
-    for (const Access& access : accesses_) {
-      if (access.appends) record().appends[access.key.name] = 0;
-    }
     host_.count_work(1);
   }
 
@@ -70,7 +42,7 @@ class Appends::Client {
   // By steps, it knows only of so many keys in advance.
   void run(bool is_by_steps, size_t declared) {
     transaction_ = std::make_shared<Transaction>(host_, level_, 0);
-    appends_.has_lacked_logs_ |= !transaction_->is_atomic();
+    if (!transaction_->is_atomic()) appends_.history_.note_lack_of_logs();
     is_by_steps_ = is_by_steps;
     declared_ = is_by_steps ? declared : accesses_.size();
     lock();
@@ -160,16 +132,9 @@ class Appends::Client {
   }
 
   void end(const std::string& error) {
-    using Outcome = ListTransaction::Outcome;
     if (transaction_ != nullptr) transaction_->release();
     host_.count_work(-1);
-    const bool is_unknown = error.starts_with("-UNKNOWN") || error.starts_with("-ERR Dynomite");
-    record().outcome = error.empty() ? Outcome::kDone
-                       : is_unknown  ? Outcome::kUnknown
-                                     : Outcome::kRefused;
-    record().ended_us = appends_.world_.now_us_;
-    appends_.world_.tally("atomic: " + (error.empty() ? "done" : error.substr(0, error.find(' '))));
-    appends_.world_.note("", "transaction " + std::to_string(number_) + " ends " + error);
+    appends_.history_.end(number_, error);
   }
 
   Appends& appends_;
@@ -187,7 +152,7 @@ Appends::Appends(World& world, LockHosts& hosts, uint64_t seed)
     : world_(world),
       hosts_(hosts),
       random_(seed ^ 0xa99e),
-      list_count_(random_.between(4, 24)),
+      history_(world, random_.between(4, 24), /*has_counters=*/true),
       every_us_(random_.between(15, 60) * kMs) {
   hosts_.has_run = [this](NodeIndex node, const LockOrder& order, const Outbox::Run& run) {
     if (order.verb != LockOrder::Verb::kRenew) {
@@ -201,42 +166,25 @@ Appends::Appends(World& world, LockHosts& hosts, uint64_t seed)
 
 Appends::~Appends() = default;
 
-RequestKey Appends::draw_list() {
-  const std::string name = "x{" + std::to_string(random_.below(list_count_)) + "}" +
-                           std::to_string(history_.size() / kGeneration);
-  const Token token = token_of(name, NodeEngine::kHashSeed);
-  world_.use_slot(slot_of(token));
-  lists_.try_emplace(name);
-  return {0, name, token};
-}
-
 void Appends::next() {
   hosts_.check_locks();
-  has_lacked_logs_ |= world_.topology_.dcs().front().racks.size() < 2;
+  if (world_.topology_.dcs().front().racks.size() < 2) history_.note_lack_of_logs();
   if (world_.calm_) return;
   world_.at(random_.between(1, 2 * every_us_), [this] { next(); });
   const auto node = static_cast<NodeIndex>(random_.below(std::ssize(world_.processes_)));
   const World::Process& process = world_.processes_[node];
-  if (has_lacked_logs_ || !process.up || process.paused ||
+  if (history_.has_lacked_logs() || !process.up || process.paused ||
       process.topology->serving_dc(node) != 0 ||
       process.steward->own_state() != NodeState::kNormal) {
     return;
   }
   const int64_t dice = random_.below(100);
-  std::vector<Client::Access> accesses;
   const bool only_reads = random_.percent(25);
-  for (int64_t left = dice < 25 ? 1 : random_.between(2, 4); left > 0; --left) {
-    const RequestKey key = draw_list();
-    if (std::ranges::count(accesses, key, &Client::Access::key) != 0) continue;
-    const bool appends = !only_reads && random_.percent(75);
-    accesses.push_back({key, !appends || random_.percent(30), appends});
-  }
+  const int64_t count = dice < 25 ? 1 : random_.between(2, 4);
+  const std::vector<Client::Access> accesses = history_.draw(random_, count, only_reads);
   const auto lane = static_cast<uint16_t>(random_.below(std::ssize(process.lanes)));
   const Level level = random_.percent(15) ? Level::kDcEachSafeQuorum : Level::kDcQuorum;
-  std::string text =
-      "node " + std::to_string(node) + " begins transaction " + std::to_string(history_.size());
-  for (const Client::Access& each : accesses) text += (each.appends ? " +" : " ?") + each.key.name;
-  world_.note("", text);
+  world_.note("", "node " + std::to_string(node) + " coordinates");
   Client& client =
       *clients_.emplace_back(std::make_unique<Client>(*this, node, lane, level, accesses));
   if (dice < 25) return client.run_unlocked();
@@ -281,43 +229,6 @@ void Appends::strike(NodeIndex node) {
   } else if (!world_.has_operators()) {
     world_.trouble_leader(node);
   }
-}
-
-// --- Checks -------------------------------------------------------------------------------------
-
-bool Appends::is_judged() const {
-  return !has_lacked_logs_ && world_.void_before_us_ < 0 && world_.late_from_ == 0;
-}
-
-std::string Appends::difference() {
-  for (const auto& [list, numbers] : lists_) {
-    for (const std::string& key : {list, counter_of(list)}) {
-      const auto version_in = [&](RackNumber rack) {
-        return world_.processes_[world_.owner(rack, key)].engine->version_of(key);
-      };
-      const Version first = version_in(world_.first_rack());
-      for (const Topology::Rack& rack : world_.topology_.racks()) {
-        if (version_in(rack.number) != first)
-          return key + " differs in rack " + std::to_string(rack.number);
-      }
-    }
-  }
-  return "";
-}
-
-void Appends::check_end() {
-  if (!is_judged()) return world_.probe<"transactions with too many faults">();
-  for (auto& [key, numbers] : lists_) {
-    NodeEngine& engine = *world_.processes_[world_.owner(world_.first_rack(), key)].engine;
-    numbers = numbers_in(engine.run(command_of({"LRANGE", key, "0", "-1"})).value());
-    const std::string count = engine.run(command_of({"GET", counter_of(key)})).value();
-    if (parse_uint64(bulk_of_reply(count).value_or("0")) != numbers.size()) {
-      return world_.fail("the counter of " + key + " is not its length", key);
-    }
-  }
-  world_.probe<"transaction judged for serializability">(history_.size());
-  const std::string wrong = judge_lists(history_, lists_);
-  if (!wrong.empty()) world_.fail("not strictly serializable: " + wrong);
 }
 
 }  // namespace dyno::simulator

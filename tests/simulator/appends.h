@@ -1,8 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Atomic transactions that read lists of several groups and append to them, beside commands on one
-// list, with a fault at any step of the protocol. serializability.h judges what their clients saw.
-// Each list has a counter, which must end as its length. The ledger lacks these keys.
+// list, with a fault at any step of the protocol. list_history.h has what their clients saw.
 #pragma once
 
 #include <cstdint>
@@ -11,9 +10,9 @@
 #include <string>
 #include <vector>
 
+#include "tests/simulator/list_history.h"
 #include "tests/simulator/lock_hosts.h"
 #include "tests/simulator/random.h"
-#include "tests/simulator/serializability.h"
 
 namespace dyno::simulator {
 
@@ -23,30 +22,23 @@ class Appends {
   ~Appends();
 
   void next();
-  // Empty once all racks have the same lists.
-  [[nodiscard]] std::string difference();
-  void check_end();
+  [[nodiscard]] ListHistory& history() { return history_; }
 
  private:
   class Client;
 
-  [[nodiscard]] RequestKey draw_list();
   void disturb(NodeIndex owner, const LockOrder& order);
   void strike(NodeIndex node);
-  [[nodiscard]] bool is_judged() const;
 
   World& world_;
   LockHosts& hosts_;
   Random random_;
-  const int64_t list_count_;
+  ListHistory history_;
   const int64_t every_us_;
   std::vector<std::unique_ptr<Client>> clients_;
-  std::vector<ListTransaction> history_;
-  Lists lists_;  // The keys so far; filled in the end.
   // The next fault follows such an order, from then on.
   LockOrder::Verb trigger_ = LockOrder::Verb::kPrepare;
   int64_t armed_us_ = 0;
-  bool has_lacked_logs_ = false;
 };
 
 }  // namespace dyno::simulator

@@ -59,6 +59,15 @@ std::string World::difference() const {
   return "";
 }
 
+std::string World::open_transactions(NodeIndex node, const LockTable& locks) const {
+  if (!is_member(node)) return "";
+  const Process& process = processes_[node];
+  const std::string who = "node " + std::to_string(node);
+  if (locks.is_active()) return who + " has locks";
+  if (!process.logs->drafts().empty()) return who + " has drafts";
+  return process.steward->view()->leaders->open_transactions != 0 ? who + " has transactions" : "";
+}
+
 bool World::is_settled(std::string* why) const {
   why->clear();
   if (has_operators() && !has_changed_members(why)) return false;
@@ -112,7 +121,8 @@ bool World::is_settled(std::string* why) const {
   }
   *why = has_rotten() ? "a damaged value has not been replaced" : difference();
   if (why->empty() && lock_hosts_) *why = lock_hosts_->unrest();
-  if (why->empty() && appends_) *why = appends_->difference();
+  if (why->empty() && appends_) *why = appends_->history().difference();
+  if (why->empty() && routed_) *why = routed_->unrest();
   return why->empty();
 }
 

@@ -331,6 +331,7 @@ constexpr SceneSetting kSettings[] = {
     {Scene::kLaggards, "laggards", set_laggards, 3, 0x1a66},
     {Scene::kLeaders, "leaders", set_leaders, 20, 0x1ead},
     {Scene::kAtomic, "atomic", set_atomic, 15, 0xa703},
+    {Scene::kRouted, "routed", set_atomic, 15, 0x4020},
 };
 
 }  // namespace

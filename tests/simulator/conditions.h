@@ -112,6 +112,7 @@ enum class Scene : uint8_t {
   kLaggards,
   kLeaders,
   kAtomic,
+  kRouted,
 };
 
 struct SceneSetting {

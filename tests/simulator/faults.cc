@@ -7,6 +7,7 @@
 #include <optional>
 #include <utility>
 
+#include "tests/simulator/routed_node.h"
 #include "tests/simulator/world.h"
 
 namespace dyno::simulator {
@@ -313,6 +314,7 @@ void World::end_drained(NodeIndex node) {
   Process& process = processes_[node];
   if (calm_ || process.steward->own_state() != NodeState::kLeaving || !blocked_.empty()) return;
   if (lock_hosts_ && lock_hosts_->is_busy(node)) return;
+  if (routed_ && routed_->at(node).is_busy()) return;
   if (process.steward->view()->leaders->has_heirs || !are_logs_sound()) return;
   for (NodeIndex peer : process.topology->node(node).sharers) {
     if (process.lanes.back()->topology().epoch() != topology_.epoch()) return;

@@ -225,12 +225,8 @@ void LockHosts::check_locks() {
 
 std::string LockHosts::unrest() const {
   for (const auto& [node, own] : nodes_) {
-    if (!world_.is_member(node)) continue;
-    const World::Process& process = world_.processes_[node];
-    const std::string who = "node " + std::to_string(node);
-    if (own->table.is_active()) return who + " has locks";
-    if (!process.logs->drafts().empty()) return who + " has drafts";
-    if (process.steward->view()->leaders->open_transactions != 0) return who + " has transactions";
+    std::string why = world_.open_transactions(node, own->table);
+    if (!why.empty()) return why;
   }
   return "";
 }

@@ -14,6 +14,7 @@ simulator_sources = files(
   'leaders.cc',
   'ledger.cc',
   'lies.cc',
+  'list_history.cc',
   'lock_hosts.cc',
   'main.cc',
   'network.cc',
@@ -24,25 +25,27 @@ simulator_sources = files(
   'partitions.cc',
   'processes.cc',
   'rot.cc',
+  'routed_clients.cc',
+  'routed_node.cc',
   'scenes.cc',
   'serializability.cc',
   'transfers.cc',
   'waits.cc',
   'workload.cc',
   'world.cc',
-  # From the server: the ring's access to the data, and requests as bytes.
-  '../../src/peers/request_text.cc',
-) + ring_store_sources
+)
 simulator = executable(
   'simulator',
   simulator_sources,
   cpp_pch: dev_pch,
   include_directories: root,
   implicit_include_directories: false,
-  dependencies: [engine_dep, planted_ring_dep, linearizability_dep] + allocator_deps,
+  link_with: [program_parts, ring_store_parts],
+  dependencies: tested_deps + [linearizability_dep] + allocator_deps,
   build_by_default: false,
   override_options: long_running,
-  link_args: without_lto,
+  # See routed_node.cc.
+  link_args: without_lto + ['-Wl,--wrap=clock_gettime'],
 )
 test('simulator', simulator, args: ['--seeds', '1..1000', '--seconds', '60'], suite: ['unit', 'ring'],
      priority: 6, timeout: hung_s)

@@ -134,6 +134,12 @@ std::optional<std::string> NodeEngine::run(std::string_view requests, Receipt* r
   return reply;
 }
 
+void NodeEngine::run(Session& session, Args args, Reply& reply, Receipt* receipt) {
+  entries_.use(receipt != nullptr && receipt->tenures() != nullptr ? receipt : nullptr);
+  executor().run(session, args, reply, node_.client.now_ms);
+  entries_.use(nullptr);
+}
+
 void NodeEngine::prepare_wait(bool takes_only_local, uint64_t ticket, std::function<void()> wake) {
   Session& session = node_.client.session();
   session.takes_only_local = takes_only_local;

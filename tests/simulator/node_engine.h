@@ -63,6 +63,10 @@ class NodeEngine final : private FrameSink {
   // values are on disk. They run in the tenures of the receipt, if it has some.
   [[nodiscard]] std::optional<std::string> run(std::string_view requests,
                                                Receipt* receipt = nullptr);
+  // Runs one command in a session of the caller's. `receipt` may be null.
+  void run(Session& session, Args args, Reply& reply, Receipt* receipt);
+  [[nodiscard]] Executor& executor() { return node_.client.executor(); }
+  [[nodiscard]] Replica& replica() { return node_.replica; }
   // For the next request, which may block. wake() is called when another one has served it.
   void prepare_wait(bool takes_only_local, uint64_t ticket, std::function<void()> wake);
   // Null unless the last request has blocked.

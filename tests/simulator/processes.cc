@@ -7,7 +7,9 @@
 #include <variant>
 
 #include "protocol/check.h"
+#include "protocol/number.h"
 #include "ring/core/planted_fault.h"
+#include "tests/simulator/routed_node.h"
 #include "tests/simulator/world.h"
 
 namespace dyno::simulator {
@@ -153,8 +155,8 @@ void World::make_machines(NodeIndex node) {
   options.coordinator.age = age;
   options.coordinator.may_leave_dc = conditions_.fails_over;
   options.coordinator.hash = NodeEngine::kHashSeed;
-  if (lock_hosts_) {
-    LockTable* locks = lock_hosts_->start(node);
+  if (lock_hosts_ || routed_) {
+    LockTable* locks = routed_ ? &routed_->start(node).table() : lock_hosts_->start(node);
     options.coordinator.locks = locks;
     process.logs->set_locks(locks);
   }
@@ -181,6 +183,7 @@ void World::make_machines(NodeIndex node) {
                                *process.stores[static_cast<size_t>(lane) + 1], *process.logs,
                                lane == 0 ? process.steward.get() : nullptr));
   }
+  if (routed_) routed_->at(node).open_gates();
   process.links.assign(static_cast<size_t>(conditions_.lanes), {});
   process.timer_us.assign(static_cast<size_t>(conditions_.lanes), -1);
 }
@@ -212,6 +215,7 @@ void World::crash(NodeIndex node) {
   process.lanes.clear();
   process.steward.reset();
   if (lock_hosts_) lock_hosts_->stop(node);
+  if (routed_) routed_->stop(node);
   process.stores.clear();
   graveyard_.push_back(std::move(process.engine));
   for (uint64_t id : cut) break_link(id);
@@ -306,6 +310,7 @@ void World::settle(NodeIndex node, uint16_t lane) {
     process.engine->set_time(now_of(node).unix_ms);
     if (process.last_served != 0) publish_pops(node, lane);
     if (process.lanes[lane]->coordinator().is_yielding()) move_waiters(node, lane);
+    if (routed_) routed_->at(node).begin_turn(lane);
     Outbox& drained = process.lanes[lane]->drain(now_of(node));
     look_at_commits(node);
     release_replies(node, lane);
@@ -333,9 +338,11 @@ void World::settle(NodeIndex node, uint16_t lane) {
       close_end(close.link, true);
     }
     for (const Note& note : box.notes) route(node, note);
-    for (const Outbox::Answer& answer : box.answers) {
+    for (Outbox::Answer& answer : box.answers) {
       if (lock_hosts_ && lock_hosts_->take_answer(answer)) continue;
-      answered(answer.request, answer.outcome, answer.bytes);
+      // The ids of a gate are larger than those of the workload.
+      routed_ && answer.request >= next_op_ ? routed_->at(node).answer(lane, std::move(answer))
+                                            : answered(answer.request, answer.outcome, answer.bytes);
     }
     for (uint64_t run : box.withdrawn) withdraw_run(node, lane, run);
     const uint32_t epoch = process.lanes[lane]->topology().epoch();
@@ -351,6 +358,7 @@ void World::settle(NodeIndex node, uint16_t lane) {
     }
   }
   if (process.life != life) return;
+  if (routed_) routed_->at(node).end_turn(lane);
   fetch(node);
   arm(node, lane);
 }
@@ -419,6 +427,7 @@ void World::run_command(NodeIndex node, uint16_t lane, const Outbox::Run& run, u
   Process& process = processes_[node];
   if (has_lies && is_made_up(run)) return process.lanes[lane]->ran(now_of(node), run.run, {});
   if (lock_hosts_ && lock_hosts_->take_run(node, lane, run)) return;
+  if (routed_ && !parse_uint64(run.context)) return routed_->at(node).run(lane, run);
   const uint64_t id = std::stoull(run.context);
   if (ledger_.ops.at(id).blocks()) prepare_wait(node, id, run.tenures != nullptr, run.ticket);
   Receipt receipt;

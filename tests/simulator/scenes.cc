@@ -15,7 +15,7 @@ void World::play_scene() {
   auto step = static_cast<NodeIndex>(1 + fault_random_.below(std::ssize(processes_) - 1));
   auto second = static_cast<NodeIndex>((first + step) % processes_.size());
   if (scene_ == Scene::kLostWithMemory) return lose_with_memory(first, second);
-  if (scene_ == Scene::kLeaders) return trouble_leader(first);
+  if (scene_ == Scene::kLeaders || scene_ == Scene::kRouted) return trouble_leader(first);
   if (scene_ == Scene::kRot) return play_rot(step);
   if (scene_ == Scene::kHoles) return play_holes(first);
   if (scene_ == Scene::kPartings) return play_parting(first);

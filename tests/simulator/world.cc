@@ -39,6 +39,9 @@ World::World(uint64_t seed, bool verbose, std::span<const Simplify> simplify)
     if (has_appends) appends_ = std::make_unique<Appends>(*this, *lock_hosts_, seed);
     if (!has_appends) transfers_ = std::make_unique<Transfers>(*this, *lock_hosts_, seed);
   }
+  if ((scene_ == Scene::kRouted || (has_operators() && seed % 6 == 2)) && !has_lies) {
+    routed_ = std::make_unique<RoutedClients>(*this, seed);
+  }
   for (const Simplify each : simplify) each(conditions_);
 }
 
@@ -48,6 +51,7 @@ World::~World() {
   for (Process& process : processes_) process.backlog.clear();
   transfers_.reset();
   appends_.reset();
+  routed_.reset();
   lock_hosts_.reset();
 }
 
@@ -183,6 +187,7 @@ void World::build_topology() {
       if (scene_ == Scene::kHandovers && seed_ % 2 == 0) nodes = random_.between(1, 2);
       if (Transfers::are_in(scene_)) nodes = seed_ % 5 == 0 ? random_.between(1, 2) : 2;
       if (scene_ == Scene::kAtomic) nodes = dc == 0 && rack == 0 ? 2 : random_.between(1, 2);
+      if (scene_ == Scene::kRouted && seed_ % 4 != 0) nodes = random_.between(1, 2);
       if (has_operators()) nodes = random_.percent(60) ? 1 : 2;
       if (may_be_uneven && dcs == 1) nodes = random_.between(1, 2);
       for (int64_t node = 0; node < nodes; ++node) {
@@ -335,6 +340,7 @@ bool World::run() {
   look();
   if (transfers_) transfers_->begin();
   if (appends_) appends_->next();
+  if (routed_) routed_->next();
   // Leaves time for all to start; bursts begin at whole multiples of their period.
   at(6 * kSecond, [this] { play_scene(); });
   for (int i = 0; i < 2 && has_operators(); ++i) {
@@ -366,7 +372,8 @@ bool World::run() {
   }
   if (failures_.empty()) check_end();
   if (failures_.empty() && transfers_) transfers_->check_end();
-  if (failures_.empty() && appends_) appends_->check_end();
+  if (failures_.empty() && appends_) appends_->history().check_end();
+  if (failures_.empty() && routed_) routed_->check_end();
   for (const Process& process : processes_) collect_probes(process);
   return failures_.empty();
 }

@@ -23,6 +23,7 @@
 //   orphans.cc   stale nodes that are left alone
 //   handovers.cc primaries that change in order
 //   appends.cc, transfers.cc    transactions over several owners, with checks of their own
+//   routed_clients.cc, routed_node.cc    connections that go through src/routing
 //   operators.cc nodes, racks and data centers that join and leave
 //   lies.cc      hostile messages
 //   checks.cc, checks_end.cc    what must hold, always and at the end
@@ -48,6 +49,7 @@
 #include "tests/simulator/node_engine.h"
 #include "tests/simulator/probes.h"
 #include "tests/simulator/random.h"
+#include "tests/simulator/routed_clients.h"
 #include "tests/simulator/transfers.h"
 #include "tests/support/model_hint_disk.h"
 
@@ -89,7 +91,10 @@ class World {
 
  private:
   friend class Appends;
+  friend class ListHistory;
   friend class LockHosts;
+  friend class RoutedClients;
+  friend class RoutedNode;
   friend class Transfers;
 
   struct Event {
@@ -481,6 +486,8 @@ class World {
   void check_timed(const std::string& key);
   void check_disk(NodeIndex node);
   [[nodiscard]] std::string difference() const;
+  // Empty if the node has none.
+  [[nodiscard]] std::string open_transactions(NodeIndex node, const LockTable& locks) const;
   [[nodiscard]] bool is_settled(std::string* why) const;
   [[nodiscard]] bool must_survive(const WrittenFrame& frame) const;
   [[nodiscard]] bool is_alive(const WrittenFrame& frame) const;
@@ -513,6 +520,7 @@ class World {
   std::unique_ptr<LockHosts> lock_hosts_;
   std::unique_ptr<Transfers> transfers_;
   std::unique_ptr<Appends> appends_;
+  std::unique_ptr<RoutedClients> routed_;  // Null if there are lock_hosts_, and in most scenes.
   Random operator_random_{seed_ ^ 0x09e4};
   Conditions conditions_;
   Scene scene_ = Scene::kNone;

@@ -254,6 +254,7 @@ program_parts = static_library(
     '../../src/os/spare_time.cc',
     '../../src/peers/cluster_map.cc',
     '../../src/peers/collector.cc',
+    '../../src/peers/held_watches.cc',
     '../../src/peers/link_proof.cc',
     '../../src/peers/node_locks.cc',
     '../../src/peers/request_text.cc',
@@ -273,7 +274,6 @@ program_parts = static_library(
     '../../src/transfer/plain_file.cc',
   ),
   dyno_routing_sources,
-  ring_store_sources,
   dyno_bench_tested_sources,
   cpp_pch: dev_pch,
   implicit_include_directories: false,
@@ -292,7 +292,7 @@ doctest_main = static_library(
 unit_program = {
   'cpp_args': '-DDOCTEST_CONFIG_SUPER_FAST_ASSERTS',
   'implicit_include_directories': false,
-  'link_with': [doctest_main, program_parts, toy_type],
+  'link_with': [doctest_main, program_parts, ring_store_parts, toy_type],
   # Not looked for until a test needs it: programs are built without.
   'dependencies': tested_deps + [libraries['doctest'], declare_dependency(link_args: '-lrapidcheck')],
   'link_args': without_lto,

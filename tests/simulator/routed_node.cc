@@ -1,0 +1,345 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "tests/simulator/routed_node.h"
+
+#include <algorithm>
+#include <ctime>
+#include <map>
+#include <utility>
+
+#include "protocol/check.h"
+#include "src/peers/request_text.h"
+#include "src/routing/ring_gate.h"
+#include "tests/simulator/world.h"
+
+namespace dyno::simulator {
+namespace {
+
+// Routing reads the machine's clocks. While this lasts, they are those of a simulated process.
+class ShownTime {
+ public:
+  explicit ShownTime(Now now) : outer_(std::exchange(shown, now)) {}
+  ~ShownTime() { shown = outer_; }
+  ShownTime(const ShownTime&) = delete;
+  ShownTime& operator=(const ShownTime&) = delete;
+
+  static inline std::optional<Now> shown;
+
+ private:
+  const std::optional<Now> outer_;
+};
+
+bool is_not_simulated() {
+  DYNO_CHECK(false);
+  return false;
+}
+
+}  // namespace
+
+// The linker's --wrap makes these names.
+// NOLINTBEGIN(bugprone-reserved-identifier,readability-identifier-naming)
+extern "C" int __real_clock_gettime(clockid_t id, timespec* time);
+extern "C" int __wrap_clock_gettime(clockid_t id, timespec* time);
+extern "C" int __wrap_clock_gettime(clockid_t id, timespec* time) {
+  const std::optional<Now>& now = ShownTime::shown;
+  if (!now) return __real_clock_gettime(id, time);
+  const int64_t us = id == CLOCK_REALTIME ? now->unix_ms * kMs : now->mono_us;
+  *time = {us / kSecond, us % kSecond * 1000};
+  return 0;
+}
+// NOLINTEND(bugprone-reserved-identifier,readability-identifier-naming)
+
+// --- Network threads ----------------------------------------------------------------------------
+
+class RoutedNode::Thread final : public LaneHost {
+ public:
+  Thread(RoutedNode& node, uint16_t lane)
+      : node_(node),
+        world_(node.world_),
+        engine_(*world_.processes_[node.node_].engine),
+        lane_(*world_.processes_[node.node_].lanes[lane]),
+        gate_(node, engine_.replica(), engine_.executor(), node.config_, lane_, *this,
+              &node.locks_) {}
+
+  [[nodiscard]] RingGate& gate() { return gate_; }
+  [[nodiscard]] bool owes_replies() const {
+    return std::ranges::any_of(connections_, [](const auto& each) {
+      return !each.second.client->pending.empty() || !each.second.client->in.empty();
+    });
+  }
+
+  uint64_t connect(Hear hear) {
+    const uint64_t id = connections_.size() + 1;
+    auto client = std::make_unique<Client>(*this, -1, "", "", false);
+    client->id = id;
+    client->authenticated = true;
+    connections_[id] = {std::move(client), std::move(hear)};
+    return id;
+  }
+
+  // Another turn follows soon, in which the clients go on.
+  void schedule() {
+    if (std::exchange(is_scheduled_, true)) return;
+    world_.on(node_.node_, world_.turn_random_.below(200), [this] {
+      is_scheduled_ = false;
+      for (auto& [id, connection] : connections_) serve(connection);
+      world_.settle(node_.node_, lane_.number());
+    });
+  }
+
+  void arm() {
+    const int64_t due_us = gate_.next_look_us();
+    if (due_us >= timer_us_) return;
+    timer_us_ = due_us;
+    const int64_t delay_us = std::max<int64_t>(due_us - world_.now_of(node_.node_).mono_us, 10);
+    world_.on(node_.node_, delay_us, [this, due_us] {
+      if (timer_us_ != due_us) return;
+      timer_us_ = kNever;
+      world_.settle(node_.node_, lane_.number());
+    });
+  }
+
+  Client* find_client(uint64_t id) override {
+    const auto found = connections_.find(id);
+    return found == connections_.end() ? nullptr : found->second.client.get();
+  }
+  void hand_over_pending(uint64_t id) override {
+    Connection& connection = connections_.at(id);
+    Client& client = *connection.client;
+    client.pending.hand_over(&client.out);
+    if (client.parked && client.pending.size() <= client.parked_until) {
+      client.parked = false;
+      schedule();
+    }
+    send(connection);
+  }
+  void disk_moved() override {
+    if (lane_.number() == 0) node_.retry_parked();
+    schedule();
+  }
+
+ private:
+  struct Connection {
+    std::unique_ptr<Client> client;
+    Hear hear;
+  };
+
+  void serve(Connection& connection) {
+    const Now now = world_.now_of(node_.node_);
+    const ShownTime shown(now);
+    engine_.set_time(now.unix_ms);
+    Client& client = *connection.client;
+    while (!client.parked && !client.in.empty() && run_next(client)) {
+      client.in.consume(client.parser.size());
+      client.parser.next();
+    }
+    client.parser = {};
+    client.pending.end_batch();
+    lane_.publish(engine_.take_written());
+    send(connection);
+  }
+
+  // False if the request has to come again.
+  bool run_next(Client& client) {
+    DYNO_CHECK(client.parser.parse(client.in.view(), {}) == RequestParser::Status::kRequest);
+    const Args args = client.parser.args();
+    const Take take =
+        gate_.take(client, args, client.in.view().substr(0, client.parser.size()), nullptr);
+    if (take != Take::kHere) return take == Take::kTaken;
+    client.reply_begun = client.out.size();
+    engine_.run(client, args, client.reply, client.led.receipt_if_on());
+    if (client.awaits_disk) {
+      world_.probe<"routed: a client waited for a lock">();
+      return false;
+    }
+    if (client.led.is_on) world_.probe<"routed: run inline">();
+    if ((client.led.is_on && gate_.hold_reply(client)) || client.pending.empty()) return true;
+    client.pending.add_ready(client.out.view().substr(client.reply_begun));
+    client.out.truncate(client.reply_begun);
+    return true;
+  }
+
+  static void send(const Connection& connection) {
+    ByteBuffer& out = connection.client->out;
+    while (const size_t size = reply_size(out.view())) {
+      connection.hear(out.view().substr(0, size));
+      out.consume(size);
+    }
+    DYNO_CHECK(out.empty());
+  }
+
+  void post(std::function<void()>) override { is_not_simulated(); }
+  void reach(uint64_t, Act) override { is_not_simulated(); }
+  bool try_reach(uint64_t, size_t, Act) override { return is_not_simulated(); }
+  void close_client(uint64_t, CloseReason) override { is_not_simulated(); }
+  void judge_listener(uint64_t) override { is_not_simulated(); }
+  void kill(const ClientFacts&) override { is_not_simulated(); }
+  bool unblock(const ClientFacts&, Unblocking) override { return is_not_simulated(); }
+  bool deliver(std::shared_ptr<const Publication>, std::vector<uint64_t>) override {
+    return is_not_simulated();
+  }
+  bool show(uint64_t, std::string) override { return is_not_simulated(); }
+  [[nodiscard]] bool is_late() const override { return is_not_simulated(); }
+  void broadcast(ChannelKind, std::string_view, std::string_view) override { is_not_simulated(); }
+  void send_message(Client&, std::string_view) override { is_not_simulated(); }
+  void begin_ring_pop(Client&) override { is_not_simulated(); }
+  void await_disk() override { is_not_simulated(); }
+  bool run_for_lane(Client&, Args, int64_t) override { return is_not_simulated(); }
+  void leave_loop(std::function<void()>) override { is_not_simulated(); }
+  [[nodiscard]] bool has_delivered() const override { return is_not_simulated(); }
+  void move_waiters() override { is_not_simulated(); }
+  [[nodiscard]] size_t threads_in_use() const override { return 1; }
+
+  RoutedNode& node_;
+  World& world_;
+  NodeEngine& engine_;
+  Lane& lane_;
+  std::map<uint64_t, Connection> connections_;
+  RingGate gate_;
+  bool is_scheduled_ = false;
+  int64_t timer_us_ = kNever;
+};
+
+RoutedNode::RoutedNode(World& world, NodeIndex node, const Config& config)
+    : world_(world),
+      node_(node),
+      config_(config),
+      log_(config.log),
+      locks_(*this, log_, uint64_t{world.processes_[node].incarnation} << 16 | node),
+      watches_(world.processes_[node].engine->executor(), locks_.next_id().process << 32) {
+  world.processes_[node].engine->executor().set_key_locks(&locks_);
+}
+
+RoutedNode::~RoutedNode() = default;
+
+void RoutedNode::open_gates() {
+  for (const auto& lane : world_.processes_[node_].lanes) {
+    locks_.add_thread(*threads_.emplace_back(std::make_unique<Thread>(*this, lane->number())));
+  }
+}
+
+bool RoutedNode::is_busy() const {
+  return locks_.has_any() || std::ranges::any_of(threads_, &Thread::owes_replies);
+}
+
+uint64_t RoutedNode::connect(uint16_t lane, Hear hear) {
+  return threads_[lane]->connect(std::move(hear));
+}
+
+void RoutedNode::receive(uint16_t lane, uint64_t connection, std::string_view requests) {
+  threads_[lane]->find_client(connection)->in.append(requests);
+  threads_[lane]->schedule();
+}
+
+void RoutedNode::begin_turn(uint16_t lane) {
+  const ShownTime shown(world_.now_of(node_));
+  threads_[lane]->gate().look_at_waits();
+  threads_[lane]->gate().begin_groups();
+}
+
+void RoutedNode::answer(uint16_t lane, Outbox::Answer answer) {
+  const Now now = world_.now_of(node_);
+  const ShownTime shown(now);
+  if (answer.returned != nullptr) world_.probe<"routed: keys have moved apart">();
+  threads_[lane]->gate().answer(answer, now.mono_us);
+}
+
+void RoutedNode::end_turn(uint16_t lane) {
+  const ShownTime shown(world_.now_of(node_));
+  threads_[lane]->gate().flush_answered();
+  threads_[lane]->arm();
+}
+
+SharedView RoutedNode::view() const {
+  return world_.processes_[node_].steward->view();
+}
+
+std::string RoutedNode::probe_of(NodeIndex /*node*/) const {
+  is_not_simulated();
+  return {};
+}
+
+RackSet RoutedNode::racks_with(Stamp /*stamp*/) const {
+  is_not_simulated();
+  return {};
+}
+
+// --- Runs at owners -----------------------------------------------------------------------------
+
+void RoutedNode::retry_parked() {
+  for (auto& again : std::exchange(parked_, {})) world_.on(node_, 0, std::move(again));
+}
+
+void RoutedNode::run(uint16_t lane, Outbox::Run wanted) {
+  std::optional<OrderRun> order;
+  if (has_lock_order(wanted.context)) order.emplace(take_lock_order(&wanted.context).value());
+  run(lane, std::move(wanted), std::move(order));
+}
+
+void RoutedNode::run(uint16_t lane, Outbox::Run wanted, std::optional<OrderRun> order) {
+  using Next = OrderRun::Next;
+  World::Process& process = world_.processes_[node_];
+  const Now now = world_.now_of(node_);
+  const uint32_t epoch = process.lanes[lane]->topology().epoch();
+  const OrderRun::Place place{table(), *process.logs, *process.stores[lane + 1],
+                              node_,   epoch,         now.mono_us};
+  const bool is_late = now.mono_us > wanted.begins_by_us;
+  std::vector<Token> tokens;
+  for (const RequestKey& key : wanted.keys) tokens.push_back(key.token);
+  const Next next = order                                    ? order->admit(place, is_late, &wanted)
+                    : is_late                                ? Next::kConclude
+                    : table().holds_up(tokens, wanted.write) ? Next::kWait
+                                                             : Next::kRun;
+  if (next == Next::kWait) {
+    return parked_.push_back([this, lane, wanted, order] {
+      run(lane, wanted, order);
+      world_.settle(node_, lane);
+    });
+  }
+  Coordinator::Ran ran;
+  ran.receipt.begin(wanted.tenures, wanted.ticket);
+  if (next == Next::kRun) {
+    SessionFacts facts = decode_session_facts(wanted.context).value();
+    if (order && order->order().runs_prepared()) facts.watched.clear();
+    if (order && order->order().prepares) wanted.command.clear();
+    if (order) order->begin(&ran.receipt);
+    process.engine->set_time(now.unix_ms);
+    ran.reply = replies_of(wanted, facts, &ran.receipt);
+    ran.frames = process.engine->take_written();
+  } else if (!order) {
+    const bool is_one = decode_session_facts(wanted.context).value().is_transaction;
+    for_each_request(wanted.command, [&](Args) {
+      if (!is_one || ran.reply.empty()) ran.reply += "-TRYAGAIN late\r\n";
+    });
+  }
+  if (order) ran.reply = order->conclude(place, wanted, ran.reply, &ran.receipt, &ran.frames);
+  process.lanes[lane]->ran(now, wanted.run, std::move(ran));
+}
+
+std::string RoutedNode::replies_of(const Outbox::Run& wanted, const SessionFacts& facts,
+                                   Receipt* receipt) {
+  const auto holds = [this](const WatchedVersion& each) {
+    return each.version == Version{} ||
+           watches_.holds(each.db, each.key, each.version, elections());
+  };
+  if (!std::ranges::all_of(facts.watched, holds)) return "*-1\r\n";
+  NodeEngine& engine = *world_.processes_[node_].engine;
+  Executor& executor = engine.executor();
+  Session session;
+  session.owns_locks = true;  // They have been asked already.
+  ByteBuffer out;
+  Reply reply(&out, facts.protocol);
+  size_t count = 0;
+  for_each_request(wanted.command, [&](Args args) {
+    if (facts.is_transaction) out.clear();
+    ++count;
+    if (args[0] != "RING") return engine.run(session, args, reply, receipt);
+    world_.probe<"routed: watched at another node">();
+    Context context{executor, executor.keyspace(), executor.limits(), session, reply};
+    const Version version = watches_.watch(context, args[2], elections());
+    reply.bulk(std::to_string(version.low) + " " + std::to_string(version.high));
+  });
+  if (count > 1 && !facts.is_transaction) world_.probe<"routed: run in a group">();
+  return std::string(out.view());
+}
+
+}  // namespace dyno::simulator
