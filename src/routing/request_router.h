@@ -5,7 +5,7 @@
 // or gathered (scatter_gather.h).
 //
 // A pipeline continues meanwhile, except where order could show. A request for a key of a pending
-// one waits, unless both go in one group, or only read in this data center. Blocking
+// one waits, unless both go in one group, or only read without leaders. Blocking
 // commands wait until nothing is pending. So do commands that may use keys which they do not name:
 // scripts, and SORT with patterns.
 #pragma once

@@ -60,10 +60,12 @@ class RoutePlanner {
   }
   [[nodiscard]] SharedLogs& logs() const { return lane_.logs(); }
   [[nodiscard]] const SharedTenures& tenures() const { return replicas_.tenures(); }
-  // Whether the request must not run beside another one of its client on the same key. Two reads
-  // that ask other data centers may end in any order.
+  // Whether the request must not run beside another one of its client on the same key. Reads may
+  // end in any order, which a level with leaders must not show.
   [[nodiscard]] bool is_exclusive(const Client& client, bool write) const {
-    return write || rule_of(client, false).awaits_other_dcs;
+    if (write) return true;
+    const LevelRule& read = rule_of(client, false);
+    return read.has_leader() || read.awaits_other_dcs;
   }
   // Whether the client's reads keep their level if they go where its writes run.
   [[nodiscard]] bool may_read_as_write(const Client& client) const;
