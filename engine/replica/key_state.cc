@@ -126,7 +126,8 @@ Stamp KeyState::floor() const {
 }
 
 Stamp KeyState::expiry_floor(int64_t now_ms) const {
-  bool is_past = record_->deadline_ms >= 0 && record_->deadline_ms <= now_ms;
+  // A log's entries are merged as of their own time, which may be before it has lapsed here.
+  bool is_past = record_->lapsed || (record_->deadline_ms >= 0 && record_->deadline_ms <= now_ms);
   return is_past ? first_stamp_of(record_->deadline_ms) : 0;
 }
 
