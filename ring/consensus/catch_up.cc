@@ -161,6 +161,7 @@ std::optional<KeyCatchUp::Sources> KeyCatchUp::choose(const Facts& facts) const 
 
 void KeyCatchUp::check() {
   for (const Source& source : sources_) {
+    if (repair_.is_in_doubt(source.node, source.ticket)) return;
     if (source.group == 0) continue;
     const LogStatus* status = status_of(source.node, source.group);
     if (status == nullptr) return;

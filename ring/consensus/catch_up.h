@@ -10,7 +10,8 @@
 //   all that are up     only as the leader, and if they are all members or a majority that has lost
 //                       nothing
 //
-// A source is asked for its status before and after, since it may lose keys meanwhile.
+// A source is asked for its status before and after, since it may lose keys meanwhile. Keys that it
+// cannot read are fetched from all replicas (ring/repair/restoration.h).
 #pragma once
 
 #include <cstdint>

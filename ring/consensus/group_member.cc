@@ -142,6 +142,7 @@ void GroupMember::drop(std::vector<SharedEntry> removed, uint64_t applied, bool 
   if (!salvages) return;
   for (const SharedTenure& tenure : tenures_) {
     tenure->lose_from(tenure->last() + 1, /*is_doubtful=*/true);
+    salvaged_term_ = std::max(salvaged_term_, tenure->term());
   }
 }
 
@@ -226,7 +227,11 @@ void GroupMember::write_empty(const Tenure::Written& written) {
 
 void GroupMember::collect(const SharedTenure& tenure) {
   if (tenure == tenure_) return append_own(tenure->take_entries());
-  for (SharedEntry& entry : tenure->take_entries()) applier_.reject(std::move(entry));
+  for (SharedEntry& entry : tenure->take_entries()) {
+    // To undo a late write would drop its key, of which this may be the last copy.
+    tenure->term() <= salvaged_term_ ? applier_.salvage(std::move(entry))
+                                     : applier_.reject(std::move(entry));
+  }
   if (!contains(tenures_, tenure)) tenures_.push_back(tenure);
 }
 

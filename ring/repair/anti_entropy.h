@@ -157,6 +157,12 @@ class AntiEntropy {
     const auto found = peers_.find(node);
     return found != peers_.end() && found->second.ended_ticket >= ticket;
   }
+  // That pull, or a later one, has met keys that the peer cannot read, and the other replicas have
+  // yet to be asked for them.
+  [[nodiscard]] bool is_in_doubt(NodeIndex node, uint64_t ticket) const {
+    return peers_.at(node).damaged_ticket >= ticket &&
+           (damage_.is_fetching_doubted || !damage_.doubted.empty());
+  }
   [[nodiscard]] bool shares_any(NodeIndex node, const SlotSet& slots) const {
     return !pieces_of(node, &slots).empty();
   }
@@ -166,6 +172,7 @@ class AntiEntropy {
     SlotSet omitted;  // See Damaged::has_omitted.
     SlotSet doubted;  // In a demanded pull that was more than a fetch.
     SlotSet undone;   // Not by peers: this node has forgotten some of their keys.
+    bool is_fetching_doubted = false;
   };
   [[nodiscard]] Damage& damage() { return damage_; }
   // The peer has a new incarnation: what was demanded of the old one can no longer be had from it.
@@ -310,6 +317,7 @@ class AntiEntropy {
     SlotSet wants_fetched;
     uint64_t last_ticket = 0;
     uint64_t ended_ticket = 0;
+    uint64_t damaged_ticket = 0;
     int64_t not_before_us = 0;
     // The slots that differed in the last background pull, if it was complete.
     std::vector<SlotIndex> busy;
@@ -348,7 +356,7 @@ class AntiEntropy {
   [[nodiscard]] Round* awaited(Now now, NodeIndex from, uint64_t id, Step step);
   void pulled(Now now, NodeIndex from, Round& round, const PullAnswer& answer);
   // Returns whether the extensions tell of any.
-  bool note_damage(const Round& round, SlotIndex slot, std::string_view extensions);
+  bool note_damage(NodeIndex from, const Round& round, SlotIndex slot, std::string_view extensions);
   // In bytes per second.
   [[nodiscard]] int64_t rate_from(NodeIndex node) const;
   // The node copies ranges that it gains, at a limited rate.

@@ -257,14 +257,17 @@ void AntiEntropy::handle_digests(Now now, NodeIndex from, uint64_t id,
   if (round->questions.empty()) ask_next(now, from, peers_[from]);
 }
 
-bool AntiEntropy::note_damage(const Round& round, SlotIndex slot, std::string_view extensions) {
+bool AntiEntropy::note_damage(NodeIndex from, const Round& round, SlotIndex slot, std::string_view extensions) {
   Damaged damaged;
   if (!read_extension(extensions, kDamagedTag, &damaged) || !damaged.is_damaged) return false;
   if (is_planted(PlantedFault::kTrustsDamaged)) return false;
   damage_.reported.insert(slot);
   if (damaged.has_omitted) damage_.omitted.insert(slot);
   // Nothing relies on a background pull, and a fetch goes to all replicas anyway.
-  if (!round.background && (round.full || !round.dirty.empty())) damage_.doubted.insert(slot);
+  const bool is_relied_on = round.full || !round.dirty.empty() || round.demanded.contains(slot);
+  if (round.background || !is_relied_on) return true;
+  damage_.doubted.insert(slot);
+  peers_.at(from).damaged_ticket = round.ticket;
   return true;
 }
 
@@ -273,7 +276,7 @@ void AntiEntropy::handle_list(Now now, NodeIndex from, uint64_t id, const ListAn
   if (round == nullptr) return;
   Place place = std::move(round->differ.front());
   round->differ.pop_front();
-  const bool is_sound = !note_damage(*round, place.slot, answer.extensions) &&
+  const bool is_sound = !note_damage(from, *round, place.slot, answer.extensions) &&
                         (peers_[from].features & kTellsDamage) != 0;
   NextPage next;
   const bool is_good = read_extension(answer.extensions, kNextPageTag, &next) &&
@@ -388,7 +391,7 @@ Handled AntiEntropy::handle_pull(Now now, NodeIndex from, uint64_t id, const Pul
 void AntiEntropy::pulled(Now now, NodeIndex from, Round& round, const PullAnswer& answer) {
   Place place = std::move(round.listed.front());
   round.listed.pop_front();
-  note_damage(round, place.slot, answer.extensions);
+  note_damage(from, round, place.slot, answer.extensions);
   StatePart part;
   const bool is_piece = place.piece.size != 0;
   const bool awaits_piece = is_piece && !place.has_all();

@@ -29,6 +29,7 @@ void Restoration::advance(Now now) {
   if (lost_ && pursue(now, *lost_)) end_losses(now);
   if (!doubted_) doubted_ = make_fetch(std::exchange(anti_entropy_.damage().doubted, {}));
   if (doubted_ && pursue(now, *doubted_)) doubted_.reset();
+  anti_entropy_.damage().is_fetching_doubted = doubted_.has_value();
   if (SlotSet& undone = anti_entropy_.damage().undone; !undone.empty()) {
     if (undone_) undone.merge(undone_->slots);
     undone_ = make_fetch(std::exchange(undone, {}), store_.clock());
