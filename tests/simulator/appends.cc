@@ -174,7 +174,7 @@ void Appends::next() {
   const auto node = static_cast<NodeIndex>(random_.below(std::ssize(world_.processes_)));
   const World::Process& process = world_.processes_[node];
   if (history_.has_lacked_logs() || !process.up || process.paused ||
-      process.topology->serving_dc(node) != 0 ||
+      !world_.stays_in_first_dc(node) ||
       process.steward->own_state() != NodeState::kNormal) {
     return;
   }
@@ -196,6 +196,7 @@ void Appends::next() {
 
 void Appends::disturb(NodeIndex owner, const LockOrder& order) {
   using Verb = LockOrder::Verb;
+  if (world_.scene_ == Scene::kCalmChanges) return;
   if (order.verb != trigger_ || world_.now_us_ < armed_us_ || !world_.may_lose(owner)) return;
   constexpr Verb kSteps[] = {Verb::kLock,   Verb::kStep,   Verb::kPrepare, Verb::kPrepare,
                              Verb::kDecide, Verb::kDecide, Verb::kFinish};

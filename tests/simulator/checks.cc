@@ -61,7 +61,7 @@ bool World::came_back_late(const std::string& key, const HeldKey& held, const Wr
   return std::all_of(held.cells.begin(), held.cells.end(), [&](const auto& entry) {
     const auto& [place, cell] = entry;
     const bool is_its = write.kind == FactKind::kClear || place == write.place;
-    return !cell.alive || !is_its || cell.rank >= write.rank || cell.born > late_from_;
+    return !cell.alive || !is_its || cell.rank >= write.rank || cell.stamp > late_from_;
   });
 }
 

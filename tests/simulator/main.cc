@@ -7,7 +7,7 @@
 // often each fault was made, how often each rare path was reached, and a hash by which two runs can
 // be compared; ends with a line "N passed, N failed". --seconds starts no further seeds after that
 // time. --scene has every seed play one of scenes.cc. --lies: see lies.cc. --brief: a
-// failure is not shrunk. --sparse: links are as in a large ring. If the program
+// failure is not shrunk. --key KEY: --verbose tells all about that key. --sparse: links are as in a large ring. If the program
 // crashes or is interrupted, its last line names the seed.
 //
 // --controls plants the mistakes of ring/core/planted_fault.h one at a time. Each passes when one
@@ -64,6 +64,8 @@ bool parse(int count, char** words, Arguments* arguments) {
       Scene scene = scene_of(name);
       if (scene == Scene::kNone) return false;
       World::stage(scene);
+    } else if (word == "--key" && i + 1 < count) {
+      World::follow(words[++i]);
     } else if (word == "--lies") {
       World::lie();
     } else if (word == "--brief") {
@@ -323,7 +325,7 @@ int main(int count, char** words) {
   if (!parse(count, words, &arguments)) {
     std::string usage =
         "usage: simulator [--controls|--control NAME|--scene NAME] [--lies] [--sparse] "
-        "[--seeds A..B] [--seconds S] [--verbose|--brief]\nscenes:";
+        "[--seeds A..B] [--seconds S] [--verbose [--key KEY]|--brief]\nscenes:";
     for (const auto& each : scene_settings()) usage += " " + std::string(each.name);
     std::fprintf(stderr, "%s\n", usage.c_str());
     return 2;

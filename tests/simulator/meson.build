@@ -81,6 +81,14 @@ foreach name, args : {
   'old_log': ['--seeds', '1254'],
   # A gateway's only neighbour was removed, and its own stream was sent neither way.
   'lone_gateway': ['--seeds', '1309'],
+  # A node pulled an expired key, merged its SET from the log later, and kept it without a deadline.
+  'expired_again': ['--seeds', '3748'],
+  # A member caught up from one that could not read a value, and counted as whole without it.
+  'damaged_source': ['--seeds', '7213'],
+  # A deposed leader salvaged its entries, and then dropped their keys for a late one.
+  'late_salvage': ['--seeds', '7266'],
+  # Of two pipelined reads of one key, the second showed the older value.
+  'reads_in_order': ['--scene', 'routed', '--seeds', '7'],
 }
   test('simulator_' + name, simulator, args: args, suite: ['unit', 'ring'], timeout: hung_s)
 endforeach

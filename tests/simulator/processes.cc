@@ -459,7 +459,8 @@ std::optional<std::string> World::run_op(NodeIndex node, uint64_t id, const std:
              : probe<"read run in another data center">();
   }
   op.had_replicas = process.topology->dcs()[op.dc].racks.size() > 1;
-  if (has_operators()) check_runner(node, op);
+  // A deposed leader may run a command, whose reply is never sent.
+  if (has_operators() && receipt->tenures() == nullptr) check_runner(node, op);
   if (!op.write || !op.must_see.empty()) op.unseen[node] = unseen(node, op);
   const HeldKey before = op.amount != 0 ? process.engine->held(op.keys.front()) : HeldKey();
   std::optional<std::string> reply = process.engine->run(command, receipt);

@@ -187,7 +187,7 @@ void RoutedClients::next() {
   if (!connection) {
     const auto node = static_cast<NodeIndex>(random_.below(std::ssize(world_.processes_)));
     const World::Process& process = world_.processes_[node];
-    if (!process.up || process.topology->serving_dc(node) != 0) return;
+    if (!process.up || !world_.stays_in_first_dc(node)) return;
     const auto lane = static_cast<uint16_t>(random_.below(std::ssize(process.lanes)));
     connection = std::make_unique<Connection>(*this, node, lane);
   }

@@ -36,7 +36,7 @@ bool is_not_simulated() {
 }  // namespace
 
 // The linker's --wrap makes these names.
-// NOLINTBEGIN(bugprone-reserved-identifier,readability-identifier-naming)
+// NOLINTBEGIN(readability-identifier-naming)
 extern "C" int __real_clock_gettime(clockid_t id, timespec* time);
 extern "C" int __wrap_clock_gettime(clockid_t id, timespec* time);
 extern "C" int __wrap_clock_gettime(clockid_t id, timespec* time) {
@@ -46,7 +46,7 @@ extern "C" int __wrap_clock_gettime(clockid_t id, timespec* time) {
   *time = {us / kSecond, us % kSecond * 1000};
   return 0;
 }
-// NOLINTEND(bugprone-reserved-identifier,readability-identifier-naming)
+// NOLINTEND(readability-identifier-naming)
 
 // --- Network threads ----------------------------------------------------------------------------
 

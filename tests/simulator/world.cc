@@ -315,14 +315,15 @@ void World::note_frame(NodeIndex node, const char* verb, std::string_view frames
 }
 
 std::string World::history() const {
-  constexpr size_t kLinesMax = 400;
+  const size_t lines_max = followed.empty() ? 400 : SIZE_MAX;
+  const std::string& shown = followed.empty() ? failed_key_ : followed;
   std::vector<const std::string*> lines;
   for (const auto& [key, what] : history_) {
     const bool repeats = !lines.empty() && *lines.back() == what;
-    if (!repeats && (key.empty() || key == failed_key_)) lines.push_back(&what);
+    if (!repeats && (key.empty() || key == shown)) lines.push_back(&what);
   }
   std::string text;
-  for (size_t i = lines.size() > kLinesMax ? lines.size() - kLinesMax : 0; i < lines.size(); ++i) {
+  for (size_t i = lines.size() - std::min(lines.size(), lines_max); i < lines.size(); ++i) {
     text += *lines[i] + "\n";
   }
   return text;

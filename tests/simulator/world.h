@@ -72,6 +72,8 @@ class World {
   static void lead(uint64_t percent) { led_percent = percent; }
   // In all further worlds nodes are lied to, and nothing is checked but that they survive it.
   static void lie() { has_lies = true; }
+  // In all further worlds, history() is that of this key, and is not cut short.
+  static void follow(std::string key) { followed = std::move(key); }
   // All further worlds have the sparse links of a large ring, and several lanes.
   static void thin_out() { mesh = {.full_nodes_max = 0, .idle_us = 300 * kMs}; }
 
@@ -449,6 +451,10 @@ class World {
   [[nodiscard]] bool is_member(NodeIndex node) const {
     return !processes_[node].has_ended && !topology_.is_gone(node);
   }
+  // Not a node of a data center that is being added, whose requests run there once it serves.
+  [[nodiscard]] bool stays_in_first_dc(NodeIndex node) const {
+    return topology_.node(node).dc_index == 0 && processes_[node].topology->serving_dc(node) == 0;
+  }
   // All requests are at DC_PRIMARY, and the ring must behave as one server.
   [[nodiscard]] bool is_orderly() const {
     return scene_ == Scene::kHandovers || (scene_ == Scene::kCalmChanges && seed_ % 2 == 0);
@@ -503,6 +509,7 @@ class World {
   static inline bool PlantedFaults::*engine_fault = nullptr;
   static inline Scene staged = Scene::kNone;
   static inline MeshOptions mesh;
+  static inline std::string followed;
   static inline bool has_lies = false;
   static inline uint64_t led_percent = kUsualLedPercent;
   const uint64_t seed_;
