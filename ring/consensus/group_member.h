@@ -168,7 +168,7 @@ class GroupMember {
   SharedTenure served_;
   uint32_t sealed_ = 0;  // In that tenure.
   bool has_inherited_ = false;
-  uint64_t salvaged_term_ = 0;  // Tenures up to this one have had their entries salvaged.
+  uint64_t salvaged_term_ = 0;   // Tenures up to this one have had their entries salvaged.
   uint64_t term_with_keys_ = 0;  // The last in which it, or one of its voters, has lost none.
   std::optional<Handover> handover_;
   int64_t stays_until_us_ = 0;     // After a handover has failed.

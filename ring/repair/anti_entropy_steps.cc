@@ -257,7 +257,8 @@ void AntiEntropy::handle_digests(Now now, NodeIndex from, uint64_t id,
   if (round->questions.empty()) ask_next(now, from, peers_[from]);
 }
 
-bool AntiEntropy::note_damage(NodeIndex from, const Round& round, SlotIndex slot, std::string_view extensions) {
+bool AntiEntropy::note_damage(NodeIndex from, const Round& round, SlotIndex slot,
+                              std::string_view extensions) {
   Damaged damaged;
   if (!read_extension(extensions, kDamagedTag, &damaged) || !damaged.is_damaged) return false;
   if (is_planted(PlantedFault::kTrustsDamaged)) return false;

@@ -174,8 +174,7 @@ void Appends::next() {
   const auto node = static_cast<NodeIndex>(random_.below(std::ssize(world_.processes_)));
   const World::Process& process = world_.processes_[node];
   if (history_.has_lacked_logs() || !process.up || process.paused ||
-      !world_.stays_in_first_dc(node) ||
-      process.steward->own_state() != NodeState::kNormal) {
+      !world_.stays_in_first_dc(node) || process.steward->own_state() != NodeState::kNormal) {
     return;
   }
   const int64_t dice = random_.below(100);

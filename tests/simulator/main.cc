@@ -7,8 +7,8 @@
 // often each fault was made, how often each rare path was reached, and a hash by which two runs can
 // be compared; ends with a line "N passed, N failed". --seconds starts no further seeds after that
 // time. --scene has every seed play one of scenes.cc. --lies: see lies.cc. --brief: a
-// failure is not shrunk. --key KEY: --verbose tells all about that key. --sparse: links are as in a large ring. If the program
-// crashes or is interrupted, its last line names the seed.
+// failure is not shrunk. --key KEY: --verbose tells all about that key. --sparse: links are as in a
+// large ring. If the program crashes or is interrupted, its last line names the seed.
 //
 // --controls plants the mistakes of ring/core/planted_fault.h one at a time. Each passes when one
 // of the seeds finds it within --seconds. When the ring has changed, the seed that is tried first

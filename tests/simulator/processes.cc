@@ -341,8 +341,8 @@ void World::settle(NodeIndex node, uint16_t lane) {
     for (Outbox::Answer& answer : box.answers) {
       if (lock_hosts_ && lock_hosts_->take_answer(answer)) continue;
       // The ids of a gate are larger than those of the workload.
-      routed_ && answer.request >= next_op_ ? routed_->at(node).answer(lane, std::move(answer))
-                                            : answered(answer.request, answer.outcome, answer.bytes);
+      routed_&& answer.request >= next_op_ ? routed_->at(node).answer(lane, std::move(answer))
+                                           : answered(answer.request, answer.outcome, answer.bytes);
     }
     for (uint64_t run : box.withdrawn) withdraw_run(node, lane, run);
     const uint32_t epoch = process.lanes[lane]->topology().epoch();

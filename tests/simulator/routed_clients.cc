@@ -83,9 +83,8 @@ class RoutedClients::Connection {
     const auto is_guarded = std::make_shared<bool>(true);
     if (watches) {
       const std::string list = accesses.front().key.name;
-      add({"WATCH", list}, [is_guarded](const std::string& reply) {
-        *is_guarded = !is_error_reply(reply);
-      });
+      add({"WATCH", list},
+          [is_guarded](const std::string& reply) { *is_guarded = !is_error_reply(reply); });
       add(read_of(list), [this, number, list](const std::string& reply) {
         if (!is_error_reply(reply)) note(number, list, reply);
       });
