@@ -280,6 +280,7 @@ std::string Acl::describe_for(const Session& session) {
   const auto& user = static_cast<const AclUser&>(*session.permissions);
   AclRules rules = *user.rules();
   rules.password_hashes.clear();
+  rules.limits = {};
   return user.name() + " " + rules.describe();
 }
 

@@ -14,6 +14,12 @@ namespace {
 
 constexpr size_t kHashDigits = 64;
 
+constexpr std::pair<std::string_view, int64_t UserLimits::*> kLimitRules[] = {
+    {"max-connections", &UserLimits::connections},
+    {"max-requests", &UserLimits::requests_per_s},
+    {"max-bytes", &UserLimits::bytes_per_s},
+};
+
 bool is_hash(std::string_view text) {
   return text.size() == kHashDigits &&
          text.find_first_not_of("0123456789abcdef") == std::string_view::npos;
@@ -69,6 +75,8 @@ std::string AclRules::apply(std::string_view rule) {
     *this = AclRules(*table, opens_channels);
   } else if (rule[0] == '>' || rule[0] == '<' || rule[0] == '#' || rule[0] == '!') {
     return apply_password(rule);
+  } else if (is_word(rule.substr(0, 4), "max-")) {
+    return apply_limit(rule);
   } else if (rule[0] == '(') {
     return add_selector(rule.substr(1, rule.size() - 2));
   } else {
@@ -96,6 +104,18 @@ std::string AclRules::apply_password(std::string_view rule) {
   }
   password_hashes.erase(known);
   return "";
+}
+
+std::string AclRules::apply_limit(std::string_view rule) {
+  const std::string_view name = rule.substr(0, rule.find('='));
+  const auto number = parse_int64(rule.substr(std::min(name.size() + 1, rule.size())));
+  for (const auto& [its_name, limit] : kLimitRules) {
+    if (!is_word(name, its_name) || !number || *number < 0) continue;
+    limits.*limit = *number;
+    return "";
+  }
+  return "expected max-connections=N, max-requests=N or max-bytes=N, where N is a whole number, "
+         "or 0 for no limit";
 }
 
 std::string AclRules::add_selector(std::string_view rule) {
@@ -157,8 +177,16 @@ std::string AclRules::describe() const {
   if (needs_no_password) text += " nopass";
   text.append(" ").append(payload_rule);
   for (const std::string& hash : password_hashes) text += " #" + hash;
-  text += " " + root.describe();
+  text += describe_limits() + " " + root.describe();
   for (const AclSelector& selector : others) text += " (" + selector.describe() + ")";
+  return text;
+}
+
+std::string AclRules::describe_limits() const {
+  std::string text;
+  for (const auto& [name, limit] : kLimitRules) {
+    if (limits.*limit != 0) text += " " + std::string(name) + "=" + std::to_string(limits.*limit);
+  }
   return text;
 }
 
@@ -184,6 +212,7 @@ void AclUser::set_rules(AclRules rules) {
   auto made = std::make_shared<const AclRules>(std::move(rules));
   const std::lock_guard lock(mutex_);
   is_unlimited_.store(made->allows_everything());
+  load_->set_limits(made->limits);
   rules_ = std::move(made);
 }
 

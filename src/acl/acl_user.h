@@ -2,7 +2,9 @@
 //
 // A user: how it proves who it is, and what it may do.
 //
-//   user := ("on" | "off") ["nopass"] ["#" hash]... rule... ["(" rule... ")"]...   acl_selector.h
+//   user := ("on" | "off") ["nopass"] ["#" hash]... limit... rule... ["(" rule... ")"]...
+//   limit := ("max-connections" | "max-requests" | "max-bytes") "=" number      user_load.h
+//   rule     acl_selector.h
 //
 // ACL SETUSER's further rules change it: >password, <password, !hash, resetpass, clearselectors,
 // reset. Passwords are kept as SHA-256 only.
@@ -17,6 +19,7 @@
 
 #include "engine/execution/permissions.h"
 #include "src/acl/acl_selector.h"
+#include "src/clients/user_load.h"
 
 namespace dyno {
 
@@ -38,6 +41,8 @@ struct AclRules {
   // Of a channel, or of a pattern of PSUBSCRIBE.
   [[nodiscard]] bool may_hear(std::string_view name, bool is_pattern) const;
   [[nodiscard]] std::string describe() const;
+  // Those that it has, as rules with a space before each.
+  [[nodiscard]] std::string describe_limits() const;
 
   const CommandTable* table;
   bool opens_channels;  // A selector begins with all channels: see client.acl_pubsub_default.
@@ -48,12 +53,14 @@ struct AclRules {
   static constexpr std::string_view kSkipsSanitizing = "skip-sanitize-payload";
   std::string_view payload_rule = kSanitizes;
   std::vector<std::string> password_hashes;  // In the order in which they came.
+  UserLimits limits;
   AclSelector root;
   std::vector<AclSelector> others;
 
  private:
   [[nodiscard]] std::string apply(std::string_view rule);
   [[nodiscard]] std::string apply_password(std::string_view rule);
+  [[nodiscard]] std::string apply_limit(std::string_view rule);
   [[nodiscard]] std::string add_selector(std::string_view rule);
 };
 
@@ -70,6 +77,7 @@ class AclUser final : public Permissions {
   [[nodiscard]] const std::string& name() const { return name_; }
   [[nodiscard]] std::shared_ptr<const AclRules> rules() const;
   void set_rules(AclRules rules);
+  [[nodiscard]] const std::shared_ptr<UserLoad>& load() const { return load_; }
 
   [[nodiscard]] bool allows(const CommandSpec& spec, Args args, int db) const override;
   [[nodiscard]] std::string refusal(const Session& session, const CommandSpec& spec, Args args,
@@ -79,10 +87,14 @@ class AclUser final : public Permissions {
  private:
   const std::string name_;
   AclLog* const log_;
+  const std::shared_ptr<UserLoad> load_ = std::make_shared<UserLoad>();
   bool is_for_scripts_ = false;
   mutable std::mutex mutex_;
   std::shared_ptr<const AclRules> rules_;  // Guarded by mutex_.
 };
+
+inline constexpr std::string_view kTooManyOfUser =
+    "ERR max number of clients reached for this user";
 
 // What a denial says; with `names`, which database, key or channel it is about.
 [[nodiscard]] std::string describe(const AclDenial& denial, std::string_view user,

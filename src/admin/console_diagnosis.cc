@@ -12,28 +12,13 @@
 #include "protocol/peer_message.h"
 #include "src/admin/console_data.h"
 #include "src/admin/json_writer.h"
+#include "src/admin/legible.h"
 #include "src/admin/slow_rows.h"
 
 namespace dyno {
 namespace {
 
 using Diagnoses = std::map<NodeIndex, Diagnosis>;
-
-// Bytes that are no text are written as redis-cli does, so that different names look different.
-// The page does the same for characters that do not show.
-std::string legible(std::string_view bytes) {
-  std::string text;
-  while (!bytes.empty()) {
-    const auto first = static_cast<unsigned char>(bytes.front());
-    const size_t length = first < ' ' || first == 0x7f ? 0 : utf8_length(bytes);
-    char code[8];
-    std::snprintf(code, sizeof(code), "\\x%02x", first);
-    if (first == '\\') text += '\\';
-    text += length == 0 ? code : bytes.substr(0, length);
-    bytes.remove_prefix(std::max<size_t>(length, 1));
-  }
-  return text;
-}
 
 template <class Row, class Weight>
 void keep_heaviest(std::vector<Row>* rows, Weight weight) {

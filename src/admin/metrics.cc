@@ -57,6 +57,26 @@ void add_commands(Server& server, std::string* page) {
     times.add(labels, buckets_of(sum), metric_value(sum.ns, 1e9));
 }
 
+void add_users(Server& server, std::string* page) {
+  using Counts = UserLoad::Counts;
+  std::vector<std::pair<std::string, Counts>> users;
+  for (const Acl::UserPtr& user : server.acl().users()) {
+    const Counts counts = user->load()->counts();
+    if (counts.connections == 0 && counts.requests == 0) continue;
+    users.emplace_back(metric_label("user", user->name()), counts);
+  }
+  const auto add = [&](std::string_view name, std::string_view help, int64_t Counts::*count) {
+    MetricFamily family(page, name, name.ends_with("_total") ? "counter" : "gauge", help);
+    for (const auto& [labels, counts] : users) family.add(labels, std::to_string(counts.*count));
+  };
+  add("user_connections", "Connections of the user to this node.", &Counts::connections);
+  add("user_connections_refused_total", "Those beyond its max-connections.", &Counts::refused);
+  add("user_requests_total", "Its requests.", &Counts::requests);
+  add("user_requests_delayed_total", "Those that max-requests or max-bytes has slowed.",
+      &Counts::delayed);
+  add("user_bytes_total", "Bytes of its requests and replies.", &Counts::bytes);
+}
+
 void add_errors(std::string* page) {
   MetricFamily errors(page, "errors_total", "counter", "Error replies, by their first word.");
   const auto seen = error_counts();
@@ -231,6 +251,7 @@ std::string metrics_text(Server& server, InfoNames names) {
   add_identity(server, &page);
   add_keys_and_limits(server, &page);
   add_commands(server, &page);
+  add_users(server, &page);
   add_errors(&page);
   if (const RingNode* ring = server.ring()) {
     const LaneFigures figures = ring->figures();

@@ -9,6 +9,7 @@
 #include "engine/keyspace/shown_keys.h"
 #include "protocol/number.h"
 #include "src/admin/history.h"
+#include "src/admin/legible.h"
 #include "src/commands/info.h"
 #include "src/commands/info_section.h"
 #include "src/config/setup_review.h"
@@ -115,6 +116,7 @@ NodeSampler::Reading NodeSampler::read() {
   add("threads", server_.threads().all().size());
   if (RingNode* ring = server_.ring()) add("held_writes", ring->figure_exchange().own_writes());
   add_findings(&reading.gauges);
+  add_users(&reading);
   reading.counts["cores"] = process_seconds();
   // between() adds the requests that have named a command.
   reading.counts["requests"] = reading.counts["errors"] =
@@ -138,6 +140,22 @@ void NodeSampler::add_findings(Figures* gauges) {
                          .backup_ms = backups.count == 0 ? snapshot_ms_ : backups.saved_ms};
   for (const SetupFinding& finding : all_setup_findings()) {
     if (finding.applies(server_.config(), facts)) (*gauges)[finding.name] = 1;
+  }
+}
+
+// As "user_requests:cache".
+void NodeSampler::add_users(Reading* reading) {
+  for (const Acl::UserPtr& user : server_.acl().users()) {
+    const UserLoad::Counts counts = user->load()->counts();
+    if (counts.connections == 0 && counts.requests == 0) continue;
+    const auto add = [&](Figures& figures, std::string_view prefix, int64_t count) {
+      const auto name = names_.insert(std::string(prefix) + legible(user->name())).first;
+      figures[*name] = static_cast<double>(count);
+    };
+    add(reading->gauges, "user_connections:", counts.connections);
+    add(reading->counts, "user_requests:", counts.requests);
+    add(reading->counts, "user_bytes:", counts.bytes);
+    add(reading->counts, "user_delayed:", counts.delayed);
   }
 }
 

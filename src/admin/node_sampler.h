@@ -50,6 +50,7 @@ class NodeSampler {
 
   [[nodiscard]] Reading read();
   void add_crossings(const CommandSpec& spec, Figures* counts);
+  void add_users(Reading* reading);
   void add_findings(Figures* gauges);
   [[nodiscard]] static Recent between(const Reading& from, const Reading& to, int64_t least_us = 1);
 
@@ -57,7 +58,7 @@ class NodeSampler {
   const int64_t snapshot_ms_;  // The last one before the start.
   const double cores_;
   const std::unique_ptr<DiskSpace> disk_;  // Null if the node uses none.
-  std::set<std::string> names_;            // Of the figures that are named after commands.
+  std::set<std::string> names_;            // Of the figures that are named after commands or users.
   Reading step_;                           // At the end of the last step.
   Reading former_step_;                    // And of the one before.
   Recent recent_;

@@ -30,6 +30,7 @@
 #include "src/clients/led_command.h"
 #include "src/clients/pending_replies.h"
 #include "src/clients/used_streams.h"
+#include "src/clients/user_load.h"
 #include "src/os/event_loop.h"
 #include "src/os/tls_stream.h"
 
@@ -163,6 +164,11 @@ class Client : public LoopMember, public Session {
   // Writes what the socket takes, up to `bytes_max`: a client that reads as fast as the loop writes
   // must not keep it from the others. False when the connection is over.
   [[nodiscard]] bool send(size_t bytes_max);
+  // The request at the front of `in` has been run, or passed on.
+  void consume_request(size_t size) {
+    in.consume(size);
+    share.note_request(size);
+  }
   // Copies what other threads may see into `facts`.
   void publish();
   // Copies the texts (name, library) into `facts`.
@@ -177,7 +183,7 @@ class Client : public LoopMember, public Session {
   // PAUSE holds back do not happen when their client leaves.
   [[nodiscard]] bool is_owed_replies() const {
     return (!waits_on_ring || pops_on_ring) && !postponed &&
-           (!pending.empty() || held || paused || awaits_nodes);
+           (!pending.empty() || held || paused || awaits_nodes || awaits_reader);
   }
   // The client sends no more, and has received all its replies.
   [[nodiscard]] bool is_done() const {
@@ -197,7 +203,9 @@ class Client : public LoopMember, public Session {
   ByteBuffer out;
   Reply reply;
   RequestParser parser;
+  UserShare share;
 
+  bool awaits_reader = false;     // Its requests wait until it has read more of its replies.
   bool is_backed_up = false;      // Has sent more than may run: further input stays in the socket.
   size_t parsed = 0;              // Bytes of `in` that are parsed but not yet executed.
   size_t reply_begun = 0;         // Where in `out` the reply of the running command begins.

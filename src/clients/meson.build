@@ -8,4 +8,5 @@ dyno_server_sources += files(
   'long_commands.cc',
   'monitors.cc',
   'tracking.cc',
+  'user_load.cc',
 )

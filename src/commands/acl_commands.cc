@@ -88,7 +88,8 @@ void get_user(Context& c) {
   const auto user = acl_of(c).find(c.args[2]);
   if (user == nullptr) return c.reply.null();
   const auto rules = user->rules();
-  c.reply.map(3 + field_count(rules->root));
+  const std::string limits = rules->describe_limits();
+  c.reply.map((limits.empty() ? 3 : 4) + field_count(rules->root));
   c.reply.bulk("flags");
   c.reply.set(rules->needs_no_password ? 3 : 2);
   c.reply.bulk(rules->is_on ? "on" : "off");
@@ -104,6 +105,9 @@ void get_user(Context& c) {
     c.reply.map(field_count(selector));
     reply_selector(c, selector);
   }
+  if (limits.empty()) return;
+  c.reply.bulk("limits");
+  c.reply.bulk(limits.substr(1));
 }
 
 void set_user(Context& c) {

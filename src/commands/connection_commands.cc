@@ -78,6 +78,10 @@ bool authenticate(Context& c, std::string_view user, std::string_view password) 
   }
   std::shared_ptr<const AclUser> known = server.acl().find(user);
   if (known != nullptr && known->rules()->accepts(password)) {
+    if (!client.share.join(known->load())) {
+      c.error(kTooManyOfUser);
+      return false;
+    }
     client.authenticated = true;
     log_in(client, std::move(known));
     return true;
@@ -202,6 +206,7 @@ void reset(Context& c) {
   client.read_level.reset();
   client.write_level.reset();
   client.authenticated = !server_of(c).acl().requires_password();
+  client.share.leave();
   log_in(client, server_of(c).acl().default_user());
   client.publish_texts();
   c.reply.set_version(2);

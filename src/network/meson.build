@@ -8,6 +8,7 @@ dyno_server_sources += files(
   'network_thread_batch.cc',
   'network_thread_clients.cc',
   'network_thread_disk.cc',
+  'network_thread_limits.cc',
   'network_thread_listeners.cc',
   'network_thread_takeover.cc',
   'network_thread_waiters.cc',

@@ -273,7 +273,7 @@ int NetworkThread::on_tick(int64_t now_ms) {
   bool busy = context_.executor.keyspace().reclaimer().keep_up(kReclaimBudgetUs, &reclaimed_);
   if (now_ms >= next_expiry_ms_) busy |= expire(now_ms);
   if (is_of_ring()) lane_->turn();
-  const int64_t deferred_ms = send_deferred();
+  const int64_t deferred_ms = std::min(send_deferred(), resume_throttled());
   if (context_.chores.evict_on() || !scheduled_.empty()) return 0;
   if (busy) return 1;
   int64_t sleep_ms = std::min({next_visit_ms_ - now_ms, deferred_ms, int64_t{10}});
@@ -296,7 +296,8 @@ bool NetworkThread::expire(int64_t now_ms) {
 }
 
 bool NetworkThread::may_run(const Client& client) const {
-  return client.waiter == nullptr && !client.paused && !client.parked && !client.close_after_reply;
+  return client.waiter == nullptr && !client.paused && !client.parked && !client.awaits_reader &&
+         !client.close_after_reply;
 }
 
 // Takes the request by value: if the loop is taken over meanwhile, the batch is gone.
@@ -307,11 +308,18 @@ void NetworkThread::run_request(Request request) {
     context_.client_log.log_http(client);
     return close(client, CloseReason::kProtocol);
   }
+  if (client.out.size() > kUnsentBytesMax && is_ahead_of_reader(client)) [[unlikely]] {
+    client.awaits_reader = true;
+    return;
+  }
   if (command_names.has_changes() && !args.empty() && !client.is_internal) [[unlikely]] {
     if (!take_true_name(request, args)) return;
   }
   if (client.is_at_sentinel_port && !args.empty()) [[unlikely]]
     return run_as_sentinel(request, args);
+  if (!client.share.is_free() && !args.empty()) [[unlikely]] {
+    if (user_limits_take(request, args)) return;
+  }
   if (context_.replica_mode.get() != ReplicaMode::State::kOff && !args.empty()) [[unlikely]] {
     if (replica_mode_takes(request, args)) return;
   }
@@ -467,7 +475,7 @@ bool NetworkThread::ring_takes(const Request& request, Args args) {
   if (!written.empty()) [[unlikely]]
     context_.tracking.note_write_elsewhere(client, written);
   forwarded_.note_taken(client, args, bytes, std::move(transaction));
-  client.in.consume(request.size);
+  client.consume_request(request.size);
   client.parsed -= request.size;
   if (client.awaited_thread != nullptr) [[unlikely]]
     await_delivery(client, *std::exchange(client.awaited_thread, nullptr));
@@ -691,7 +699,13 @@ void NetworkThread::flush(Client& client) {
   add_to(stats_.input_bytes, in_before);
   add_to(stats_.output_bytes, client.net_out - out_before);
   client.net_in = 0;
+  client.share.note_sent(client.net_out - out_before);
+  client.share.report();
   if (!open) return lose(client);
+  if (client.awaits_reader && !is_ahead_of_reader(client)) [[unlikely]] {
+    client.awaits_reader = false;
+    schedule(client);
+  }
   if (client.tracks_keys) [[unlikely]]
     context_.tracking.release(client);
   bool wants = client.wants_room();
@@ -738,6 +752,7 @@ void NetworkThread::lose(Client& client) {
   client.last_use_ms = now_ms_;
   client.out.clear();
   loop_.remove(client.facts.fd);
+  if (std::exchange(client.awaits_reader, false)) schedule(client);
 }
 
 void NetworkThread::watch_socket(Client& client) {

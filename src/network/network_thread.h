@@ -143,6 +143,9 @@ class NetworkThread final : public LaneHost {
   // Requests whose memory accesses overlap. More would gain nothing and delay the first reply.
   static constexpr size_t kBatchMax = 32;
 
+  // See is_ahead_of_reader().
+  static constexpr size_t kUnsentBytesMax = size_t{4} << 20;
+
   // One parsed request, waiting to run.
   struct Request {
     Client* client;
@@ -203,6 +206,12 @@ class NetworkThread final : public LaneHost {
   void prefetch_stamps();
   void run_request(Request request);
   void run_as_sentinel(const Request& request, Args args);
+  // The client is to read some of its replies first.
+  [[nodiscard]] bool is_ahead_of_reader(const Client& client) const;
+  // True when the request is refused, or has to wait, because of the limits of the client's user.
+  [[nodiscard]] bool user_limits_take(const Request& request, Args args);
+  // Returns the milliseconds until it has to be called again.
+  [[nodiscard]] int64_t resume_throttled();
   // True when the request is refused because of ring.min_replicas.
   [[nodiscard]] bool replica_minimum_takes(const Request& request, Args args);
   // True when the request is refused, or has to wait for wake().
@@ -334,6 +343,8 @@ class NetworkThread final : public LaneHost {
   std::vector<std::string_view> batch_args_;
   int64_t now_ms_ = 0;
   int64_t next_visit_ms_ = 0;
+  int64_t next_throttled_us_ = INT64_MAX;
+  int64_t throttled_looked_us_ = 0;
   Reclaimer::Turn reclaimed_;
   int64_t next_expiry_ms_ = 0;
   int64_t expiry_left_us_ = 0;  // When expire() left work undone; 0: it did not.

@@ -186,6 +186,7 @@ void NetworkThread::close(Client& client, CloseReason reason) {
   end_ring_pop(client);
   end_postponement(client);
   context_.executor.end_multi(client);
+  client.share.leave();
   context_.clients.remove(client.id);
   if (client.monitor) context_.monitors.remove(client.id);
   context_.channels.unsubscribe_all(client);

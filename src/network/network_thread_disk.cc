@@ -80,7 +80,7 @@ void NetworkThread::end_request(Client& client, size_t size) {
     if (!spill_->is_reading(client.awaited)) disk_moved();
     return;
   }
-  client.in.consume(size);
+  client.consume_request(size);
   after_command(client);
 }
 

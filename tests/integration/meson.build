@@ -38,6 +38,7 @@ foreach name : [
   'configuration_page',
   'config_as_typed',
   'console',
+  'heavy_clients',
   'console_visitors',
   'cross_owner',
   'cut_over',

@@ -249,6 +249,7 @@ program_parts = static_library(
     '../../src/clients/client_log.cc',
     '../../src/clients/client_pause.cc',
     '../../src/clients/monitors.cc',
+    '../../src/clients/user_load.cc',
     '../../src/os/control_group.cc',
     '../../src/os/side_thread.cc',
     '../../src/os/spare_time.cc',

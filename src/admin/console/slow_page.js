@@ -76,14 +76,29 @@ function busy_commands({ commands }) {
   ], commands, 'No commands.');
 }
 
-// The commands that make up a figure, the most frequent first.
-function commands_of(ring, figure) {
-  const kMost = 5;
+// The commands or users that make up a figure, the largest first.
+function parts_of(ring, figure) {
   const parts = new Set(ring.reporting.flatMap(node => Object.keys(node.figures)));
   return [...parts].filter(part => part.startsWith(`${figure}:`) && ring.total(part) > 0)
-    .sort((a, b) => ring.total(b) - ring.total(a)).slice(0, kMost)
-    .map(part => `${command_name(part.slice(figure.length + 1))} ${rate(ring.total(part))}/s`)
-    .join(', ');
+    .sort((a, b) => ring.total(b) - ring.total(a)).map(part => part.slice(figure.length + 1));
+}
+
+function commands_of(ring, figure) {
+  const kMost = 5;
+  return parts_of(ring, figure).slice(0, kMost)
+    .map(name => `${command_name(name)} ${rate(ring.total(`${figure}:${name}`))}/s`).join(', ');
+}
+
+function load_by_user(ring) {
+  const of = (figure, user) => ring.total(`user_${figure}:${user}`);
+  const users = new Set([...parts_of(ring, 'user_requests'), ...parts_of(ring, 'user_connections')]);
+  return ranking('Load by user', 'The last ten seconds', [
+    ['User', user => h('code', visible(user)), 'lead'],
+    ['Connections', user => whole(of('connections', user)), 'number'],
+    ['Requests/s', user => rate(of('requests', user)), 'number'],
+    ['Traffic', user => `${bytes(of('bytes', user))}/s`, 'number'],
+    ['Slowed/s', user => rate(of('delayed', user)), 'number'],
+  ], [...users], 'No client is connected.');
 }
 
 function detours(ring) {
@@ -122,5 +137,6 @@ function slow_page({ ring, diagnosis }) {
     h('div', sign_in(diagnosis)), slow_commands(ring, diagnosis),
     h('div.pair', hot_keys(ring, diagnosis), large_keys(ring, diagnosis)),
     ring.is_ring ? [h('div.pair', busy_commands(diagnosis), detours(ring)),
-      differing_settings(ring, diagnosis)] : busy_commands(diagnosis)];
+      h('div.pair', load_by_user(ring), differing_settings(ring, diagnosis))]
+      : h('div.pair', busy_commands(diagnosis), load_by_user(ring))];
 }

@@ -86,6 +86,19 @@ class FiguresTest(unittest.TestCase):
             ring.await_true("it is measured", lambda: figures().get("disk", 0) > 3 << 20)
             self.assertGreater(figures()["disk_free"], 0)
 
+    def test_the_load_of_each_user_is_shown(self):
+        with local_ring.Ring(racks=1) as ring, ring.client(ring.nodes[0]) as client:
+            name = EVIL.encode() + b"\xff"
+            client.must("ACL", "SETUSER", name, "on", "nopass", "+ping")
+            client.must("AUTH", name, "any")
+
+            def is_shown():
+                client.must("PING")
+                figures = data(ring.nodes[0].admin, "overview")["nodes"][0].get("figures", {})
+                return figures.get("user_requests:%s\\xff" % EVIL, 0) > 0
+
+            ring.await_true("it is shown", is_shown)
+
     def test_commands_that_cross_owners_are_named(self):
         with local_ring.Ring(racks=1, nodes=2) as ring, ring.client(ring.nodes[0]) as client:
             keys = [ring.keys_of(node, 1)[0] for node in ring.nodes]
