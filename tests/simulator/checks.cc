@@ -143,7 +143,7 @@ void World::check_shown(const Op& op, const std::string& reply) {
     if (op.blocks()) values.erase(values.begin());  // The key.
   }
   bool is_count = op.family == Family::kCounter || op.family == Family::kPair || op.verb == "MGET";
-  bool is_mixed = op.family == Family::kTimed || op.family == Family::kLong;
+  bool is_mixed = !is_judged(op.keys.front());
   if (is_count || is_mixed || op.family == Family::kSet || op.family == Family::kTwins) return;
   for (std::string_view value : values) {
     // A score is the number of the request; other values have a "v" before it.

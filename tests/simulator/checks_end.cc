@@ -139,6 +139,7 @@ void World::check_end() {
     if (is_judged(key)) check_key(key, history);
   }
   check_values();
+  check_modules();
   check_flushed();
   if (scene_ == Scene::kLeaders) check_linearizable();
   auto pulled = [this] {

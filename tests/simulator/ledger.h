@@ -83,22 +83,24 @@ struct KeyHistory {
 
 // The kind of commands that a key gets. The key's first letter names it.
 enum class Family : uint8_t {
-  kText,     // t  strings
-  kCounter,  // c  INCRBY of positive amounts only
-  kHash,     // h  fields, some of them counters
-  kSet,      // s
-  kZSet,     // z  members, some of them counters
-  kQueue,    // q  LPUSH, LINSERT, and RPOP or BRPOP
-  kPair,     // {  two counters that a transaction or a script increments together
-  kTwins,    // m  two sets, with commands that move, store, copy or rename from one to the other
-  kLock,     // l  SET NX, a new key every few requests
-  kTimed,    // x  strings with deadlines; replicas must be equal at the end
-  kLong,     // b  strings that are changed in part; replicas must be equal at the end
-  kStream,   // e  entries, and a group that reads them
+  kText,      // t  strings
+  kCounter,   // c  INCRBY of positive amounts only
+  kHash,      // h  fields, some of them counters
+  kSet,       // s
+  kZSet,      // z  members, some of them counters
+  kQueue,     // q  LPUSH, LINSERT, and RPOP or BRPOP
+  kPair,      // {  two counters that a transaction or a script increments together
+  kTwins,     // m  two sets, with commands that move, store, copy or rename from one to the other
+  kLock,      // l  SET NX, a new key every few requests
+  kTimed,     // x  strings with deadlines; replicas must be equal at the end
+  kLong,      // b  strings that are changed in part; replicas must be equal at the end
+  kStream,    // e  entries, and a group that reads them
+  kDocument,  // j  see modules.h, also for the next
+  kFilter,    // f
 };
 
 [[nodiscard]] inline bool is_judged(const std::string& key) {
-  return key.front() != 'x' && key.front() != 'b';
+  return key.front() != 'x' && key.front() != 'b' && key.front() != 'j' && key.front() != 'f';
 }
 
 // The oracle knows what commands must show of it.

@@ -25,6 +25,7 @@
 #include <utility>
 
 #include "ring/core/planted_fault.h"
+#include "tests/simulator/modules.h"
 #include "tests/simulator/world.h"
 
 namespace {
@@ -66,6 +67,8 @@ bool parse(int count, char** words, Arguments* arguments) {
       World::stage(scene);
     } else if (word == "--key" && i + 1 < count) {
       World::follow(words[++i]);
+    } else if (word == "--modules") {
+      dyno::simulator::has_modules = true;
     } else if (word == "--lies") {
       World::lie();
     } else if (word == "--brief") {
@@ -325,7 +328,7 @@ int main(int count, char** words) {
   if (!parse(count, words, &arguments)) {
     std::string usage =
         "usage: simulator [--controls|--control NAME|--scene NAME] [--lies] [--sparse] "
-        "[--seeds A..B] [--seconds S] [--verbose [--key KEY]|--brief]\nscenes:";
+        "[--modules] [--seeds A..B] [--seconds S] [--verbose [--key KEY]|--brief]\nscenes:";
     for (const auto& each : scene_settings()) usage += " " + std::string(each.name);
     std::fprintf(stderr, "%s\n", usage.c_str());
     return 2;

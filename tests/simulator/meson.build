@@ -17,6 +17,7 @@ simulator_sources = files(
   'list_history.cc',
   'lock_hosts.cc',
   'main.cc',
+  'modules.cc',
   'network.cc',
   'node_engine.cc',
   'operators.cc',
@@ -49,6 +50,8 @@ simulator = executable(
 )
 test('simulator', simulator, args: ['--seeds', '1..1000', '--seconds', '60'], suite: ['unit', 'ring'],
      priority: 6, timeout: hung_s)
+test('simulator_modules', simulator, args: ['--modules', '--seeds', '1..15'], suite: ['unit', 'ring'],
+     timeout: hung_s)
 test('simulator_lies', simulator, args: ['--lies', '--seeds', '1..15'], suite: ['unit', 'ring'],
      timeout: hung_s)
 test('simulator_sparse', simulator, args: ['--sparse', '--seeds', '1..60', '--seconds', '10'],

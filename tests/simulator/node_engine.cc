@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "engine/types/data_type.h"
 #include "protocol/check.h"
 #include "protocol/resp_request.h"
 #include "ring/core/planted_fault.h"
@@ -73,7 +74,14 @@ class ToldStore final : public RingStore {
 constexpr uint32_t kActors = 1000;
 
 std::shared_ptr<const CommandTable> commands() {
-  static const auto kTable = table_of(engine_families_and_scripts());
+  static const auto kTable = [] {
+    auto table = std::make_shared<CommandTable>();
+    for (const auto& family : engine_families_and_scripts()) table->add(family);
+    for (const DataType* type : all_types()) {
+      if (!type->module.name.empty()) type->add_commands(*table);
+    }
+    return table;
+  }();
   return kTable;
 }
 

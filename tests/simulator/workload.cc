@@ -10,6 +10,7 @@
 #include "engine/base/errors.h"
 #include "engine/replica/origin.h"
 #include "src/peers/request_text.h"
+#include "tests/simulator/modules.h"
 #include "tests/simulator/world.h"
 
 namespace dyno::simulator {
@@ -31,6 +32,9 @@ constexpr const char* kAckScript =
 // The command has found no key or no group to work on, or one that it was to create.
 bool is_natural_error(const Op& op, std::string_view reply) {
   if (op.verb == "RENAME") return reply.substr(1).starts_with(errors::kNoSuchKey);
+  if (op.family == Family::kDocument) {
+    return reply.starts_with("-ERR could not perform") || reply.starts_with("-ERR new objects");
+  }
   return op.family == Family::kStream &&
          (reply.starts_with("-NOGROUP") || reply.starts_with("-BUSYGROUP") ||
           reply.starts_with("-ERR The XGROUP subcommand requires the key"));
@@ -83,6 +87,9 @@ class Speaker {
         return long_text();
       case Family::kStream:
         return stream();
+      case Family::kDocument:
+      case Family::kFilter:
+        return module();
     }
   }
 
@@ -236,6 +243,12 @@ class Speaker {
     say(false, {"XRANGE", key_, "-", "+"});
   }
 
+  void module() {
+    const std::vector<std::string> words = draw_module_command(random_, &op_);
+    op_.verb = words.front();
+    op_.command = request(words);
+  }
+
   const Conditions& conditions_;
   Random& random_;
   Op& op_;
@@ -270,6 +283,10 @@ void World::draw_keys() {
     if (conditions_.runs_scripts && i % 4 == 0) keys_.back() = {Family::kPair, "{p" + number};
     if (conditions_.pops_wait && i % 2 == 0) keys_.back() = {Family::kQueue, "q" + number};
     if (conditions_.has_streams && i % 2 == 0) keys_.back() = {Family::kStream, "e" + number};
+    if (has_modules && i % 2 == 0 && scene_ != Scene::kLeaders) {
+      keys_.back() = i % 4 == 0 ? std::pair(Family::kDocument, "j" + number)
+                                : std::pair(Family::kFilter, "f" + number);
+    }
     if (scene_ == Scene::kContention) keys_.back() = {Family::kCounter, "c" + number};
   }
 }

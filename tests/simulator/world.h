@@ -489,6 +489,7 @@ class World {
   void check_end();
   void check_key(const std::string& key, const KeyHistory& history);
   void check_values();
+  void check_modules();
   void check_timed(const std::string& key);
   void check_disk(NodeIndex node);
   [[nodiscard]] std::string difference() const;
