@@ -39,7 +39,8 @@ uint64_t Layer::fingerprint() const {
 }
 
 bool Layer::has(ItemHash item) const {
-  return shape().for_each_bit(item, [&](uint64_t bit) { return words_[bit / 64] >> bit % 64 & 1; });
+  return shape().for_each_bit(item,
+                              [&](uint64_t bit) { return bits_.word(bit / 64) >> bit % 64 & 1; });
 }
 
 void Layer::set(ItemHash item) {
@@ -61,10 +62,10 @@ void Layer::join(uint64_t offset, std::string_view bits) {
 }
 
 void Layer::join_word(size_t index, uint64_t bits) {
-  uint64_t& word = words_[index];
+  const uint64_t word = bits_.word(index);
   if ((word & bits) == bits) return;
   words_hash_ += word_term(index, word | bits) - word_term(index, word);
-  word |= bits;
+  bits_.set_word(index, word | bits);
 }
 
 void Layer::set_items(Actor actor, uint64_t items) {

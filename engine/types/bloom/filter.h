@@ -15,6 +15,7 @@
 
 #include "engine/memory/containers.h"
 #include "engine/replica/delta/stamp.h"
+#include "engine/types/bloom/layer_bits.h"
 #include "engine/types/bloom/shape.h"
 
 namespace dyno::bloom {
@@ -40,13 +41,12 @@ class Layer {
   // Has the items that were added where no timestamps are kept, and those of a copied filter.
   static constexpr Actor kNobody = 0;
 
-  explicit Layer(const LayerName& name) : name_(name), words_((name.shape.bytes + 7) / 8) {}
+  explicit Layer(const LayerName& name) : name_(name), bits_(name.shape.bytes) {}
 
   [[nodiscard]] const LayerName& name() const { return name_; }
   [[nodiscard]] const Shape& shape() const { return name_.shape; }
-  [[nodiscard]] std::string_view bytes() const {
-    return {reinterpret_cast<const char*>(words_.data()), shape().bytes};
-  }
+  [[nodiscard]] const LayerBits& bits() const { return bits_; }
+  [[nodiscard]] std::string_view bytes() const { return bits_.bytes(); }
   [[nodiscard]] std::span<const Count> counts() const { return counts_; }
   [[nodiscard]] uint64_t items() const;
   [[nodiscard]] uint64_t items_of(Actor actor) const;
@@ -68,7 +68,7 @@ class Layer {
   void join_word(size_t index, uint64_t bits);
 
   LayerName name_;
-  memory::Vector<uint64_t> words_;
+  LayerBits bits_;
   memory::Vector<Count> counts_;
   uint64_t words_hash_ = 0;
   Stamp stamp_ = 0;

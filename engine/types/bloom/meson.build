@@ -3,6 +3,7 @@ engine_type_sources += files(
   'dump_forms.cc',
   'entry_form.cc',
   'filter.cc',
+  'layer_bits.cc',
   'layer_part.cc',
   'parts.cc',
   'shape.cc',

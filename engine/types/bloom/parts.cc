@@ -54,6 +54,12 @@ class LayerSender {
       if (block.find_first_not_of('\0') != block.npos) send(bits_value(offset + at, block));
     }
   }
+  // Those of the layer, in the block at that offset.
+  void send_block(uint64_t offset) {
+    layer_.bits().for_each_run(offset, kBlockBytes, [this](size_t at, std::string_view run) {
+      send(bits_value(at, run));
+    });
+  }
 
  private:
   const Layer& layer_;
@@ -73,7 +79,7 @@ void write_effect(PartWrite& write, const Effect& effect) {
     for (const Layer& layer : layers) {
       LayerSender sender(layer, emit);
       sender.send_counts();
-      sender.send_bits(0, layer.bytes());
+      for (uint64_t at = 0; at < layer.shape().bytes; at += kBlockBytes) sender.send_block(at);
     }
     return;
   }
@@ -124,7 +130,7 @@ bool tell_all(PartTeller& teller, PartCursor* cursor) {
   auto layer = std::ranges::find_if(layers, [&](const Layer& one) {
     return one.name().born == cursor->first && part_name(one.name()) == cursor->name;
   });
-  uint64_t offset = cursor->second;
+  uint64_t offset = cursor->second / kBlockBytes * kBlockBytes;
   if (layer == layers.end()) {
     layer = layers.begin();
     offset = 0;
@@ -140,7 +146,7 @@ bool tell_all(PartTeller& teller, PartCursor* cursor) {
         return false;
       }
       if (offset == 0) sender.send_counts();
-      sender.send_bits(offset, layer->bytes().substr(offset, kBlockBytes));
+      sender.send_block(offset);
     }
   }
   return true;

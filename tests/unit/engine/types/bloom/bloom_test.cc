@@ -101,4 +101,23 @@ TEST_CASE("an addition costs its item, and the disk keeps about the size of the 
   CHECK(a.check_repair(1000) > 4);
 }
 
+TEST_CASE("a large filter that holds little is renamed and copied in few bytes") {
+  ModuleReplica a(1);
+  ModuleReplica b(2);
+  a("BF.RESERVE other 0.01 5000000");
+  a("BF.MADD other one two three");
+  b.receive(a.take());
+  for (const char* line : {"RENAME other k", "COPY k other"}) {
+    a(line);
+    const std::vector<std::string> frames = a.take();
+    size_t bytes = 0;
+    for (const std::string& frame : frames) bytes += frame.size();
+    CHECK(bytes < 32'000);
+    b.receive(frames);
+  }
+  CHECK(b("BF.MEXISTS other one three four") == "*3\r\n:1\r\n:1\r\n:0\r\n");
+  a.check_equal(b);
+  a.check_restart();
+}
+
 }  // namespace dyno::bloom::bloom_test
