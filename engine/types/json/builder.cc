@@ -14,6 +14,8 @@ namespace {
 constexpr size_t kShortHeadBytes = 3;
 constexpr size_t kKeptBuilderBytes = 64 << 10;
 
+thread_local ByteBuffer spare_builder_bytes;
+
 struct Member {
   std::string_view name;
   std::string_view bytes;  // Of the name and the value.
@@ -52,6 +54,23 @@ bool repeats_name(const uint8_t* first, size_t count) {
 
 }  // namespace
 
+Builder::Builder() {
+  out_.swap(spare_builder_bytes);
+}
+
+Builder::~Builder() {
+  clear();
+  if (spare_builder_bytes.capacity() == 0) out_.swap(spare_builder_bytes);
+}
+
+std::string_view Builder::items(size_t opened) const {
+  return out_.view().substr(opened + kShortHeadBytes);
+}
+
+void Builder::drop_items(size_t opened) {
+  out_.truncate(opened + kShortHeadBytes);
+}
+
 size_t Builder::open(Kind kind) {
   *out_.reserve(kShortHeadBytes) =
       static_cast<char>(kind == Kind::kArray ? tag::kArray : tag::kObject);
@@ -59,11 +78,11 @@ size_t Builder::open(Kind kind) {
   return out_.size() - kShortHeadBytes;
 }
 
-void Builder::close(size_t opened, size_t count) {
+void Builder::close(size_t opened, size_t count, bool may_repeat) {
   const size_t first = opened + kShortHeadBytes;
   if (*at(opened) == tag::kArray) {
     if (count >= kIndexedCount) index_elements(first, count);
-  } else {
+  } else if (may_repeat || count >= kIndexedCount) {
     while (!index_members(first, count)) count = drop_repeated_members(first, count);
   }
   uint8_t head[20];

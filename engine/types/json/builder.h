@@ -5,6 +5,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <cstring>
 #include <string_view>
 
 #include "engine/types/json/packed_value.h"
@@ -14,8 +15,17 @@ namespace dyno::json {
 
 class Builder {
  public:
+  // The memory of one serves the thread's next.
+  Builder();
+  Builder(const Builder&) = delete;
+  Builder& operator=(const Builder&) = delete;
+  ~Builder();
+
   void add(Packed value) { out_.append(value.bytes()); }
-  void add(const Scalar& value) { add(value.packed()); }
+  void add(const Scalar& value) {
+    std::memcpy(out_.reserve(sizeof(value)), &value, sizeof(value));
+    out_.commit(value.packed().bytes().size());
+  }
   // The double nearest to digits / 10^scale. REQUIRES: |digits| < 2^53, scale < 16.
   void add_decimal(int64_t digits, size_t scale) {
     add_tagged(static_cast<uint8_t>(tag::kDecimal + scale), zigzag(digits));
@@ -37,7 +47,15 @@ class Builder {
 
   // Begins an array or an object. close() takes the result, and the number of items added since.
   [[nodiscard]] size_t open(Kind kind);
-  void close(size_t opened, size_t count);
+  // Without `may_repeat`, the names are known to differ.
+  void close(size_t opened, size_t count, bool may_repeat = true);
+  // The items that have been added to an open container, and their removal.
+  [[nodiscard]] std::string_view items(size_t opened) const;
+  void drop_items(size_t opened);
+
+  // For writing bytes in place.
+  [[nodiscard]] char* reserve(size_t size) { return out_.reserve(size); }
+  void commit(size_t size) { out_.commit(size); }
 
   // These are valid until the next change.
   [[nodiscard]] std::string_view bytes() const { return out_.view(); }

@@ -11,6 +11,7 @@ namespace {
 
 // Fewer replaced bytes are not worth a copy of the value around them.
 constexpr size_t kReplacedBytesMin = 256;
+constexpr uint8_t kEmptyObject[] = {tag::kObject, 1, 0};
 
 std::unique_ptr<uint8_t, ReleaseBytes> copy_of(Packed value) {
   const std::string_view bytes = value.bytes();
@@ -53,6 +54,7 @@ void drop_totals(Node& node, const Condition& condition) {
 
 void drop_facts_before(Node& node, Version version) {
   if (node.written < version) forget_write(node);
+  if (node.opened < version) node.opened = 0;
   drop_totals(node, [version](const Total& total) { return total.base < version; });
 }
 
@@ -62,13 +64,13 @@ void count_child(Edits& edits, const Edits::Children::value_type& child, bool is
   node.shown ? ++edits.size : --edits.size;
   if (!is_element) return;
   if (node.is_original) {
-    const auto place = std::lower_bound(edits.removed.begin(), edits.removed.end(), node.position);
+    const size_t place =
+        edits.removed.count_while([&](uint32_t gone, size_t) { return gone < node.position; });
     node.shown ? edits.removed.erase(place) : edits.removed.insert(place, node.position);
     return;
   }
-  const auto place = std::partition_point(edits.added.begin(), edits.added.end(), [&](auto* other) {
-    return memory::ByBytes()(other->first, child.first);
-  });
+  const size_t place = edits.added.count_while(
+      [&](auto* other, size_t) { return memory::ByBytes()(other->first, child.first); });
   node.shown ? edits.added.insert(place, &child) : edits.added.erase(place);
 }
 
@@ -105,6 +107,7 @@ bool visit_own_facts(const Node& node, std::string_view address, const Document:
     const auto form = node.bytes != nullptr ? Fact::Form::kWrite : Fact::Form::kRemoval;
     if (!visit({form, address, node.written, Packed(node.bytes.get()), node.place})) return false;
   }
+  if (node.opened != 0 && !visit({Fact::Form::kOpening, address, node.opened})) return false;
   if (node.counter == nullptr) return true;
   return std::ranges::all_of(node.counter->totals(), [&](const Total& total) {
     return visit({Fact::Form::kTotal, address, total.version, Packed(), 0, total});
@@ -191,6 +194,7 @@ Document::Child& Document::make_child(Node& parent, Step step) {
 
 bool Document::merge(const Fact& fact) {
   const bool is_total = fact.form == Fact::Form::kTotal;
+  const bool is_opening = fact.form == Fact::Form::kOpening;
   const Version cover = cover_of(fact.address).version;
   if (is_total ? fact.total.base < cover : fact.version <= cover) return false;
   Node* node = &root_;
@@ -199,7 +203,9 @@ bool Document::merge(const Fact& fact) {
     if (node->is_written()) owner = node;
     const Step step = take_step(&rest);
     Child& child = make_child(*node, step);
-    if (rest.empty() && !is_total) write(fact, *owner, *node, child, step.is_element);
+    if (rest.empty() && is_opening && !open(fact, *node, child, step.is_element)) return false;
+    if (rest.empty() && !is_opening && !is_total)
+      write(fact, *owner, *node, child, step.is_element);
     node = &child.second;
   }
   if (is_total) {
@@ -207,9 +213,23 @@ bool Document::merge(const Fact& fact) {
     if (!node->counter->merge(fact.total)) return false;
     settle(*node);
   }
-  if (!(is_total ? node->counter->counts(fact.total) : write_shows(*node))) ++unseen_count_;
+  const bool shows = is_total     ? node->counter->counts(fact.total)
+                     : is_opening ? node->is_open
+                                  : write_shows(*node);
+  if (!shows) ++unseen_count_;
   latest_ = std::max(latest_, fact.version);
   ++change_count_;
+  return true;
+}
+
+bool Document::open(const Fact& fact, Node& parent, Child& child, bool is_element) {
+  Node& node = child.second;
+  if (node.opened >= fact.version) return false;
+  const bool settles = !node.is_open;
+  const bool was_shown = static_cast<bool>(node.shown);
+  node.opened = fact.version;
+  settles ? settle(parent, child, is_element) : account(node);
+  if (was_shown != static_cast<bool>(node.shown)) count_child(*parent.edits, child, is_element);
   return true;
 }
 
@@ -248,6 +268,7 @@ void Document::collect(Version horizon) {
     if (node.written <= horizon && node.written != kRootVersion && !write_shows(node)) {
       forget_write(node);
     }
+    if (node.opened <= horizon && !node.is_open) node.opened = 0;
     drop_totals(node, [&](const Total& total) {
       return total.version <= horizon && !node.counter->counts(total);
     });
@@ -275,6 +296,8 @@ void Document::settle(const Node& parent, Child& child, bool is_element) {
                          : originals_before(parent.version, parent.shown.size(), step.key));
   }
   node.shown = node.is_written() && node.fits ? Packed(node.bytes.get()) : original;
+  node.is_open = node.opened != 0 && node.fits && !node.shown && !is_element;
+  if (node.is_open) node.shown = Packed(kEmptyObject);
   node.version = node.is_written() ? node.written : parent.version;
   settle(node);
 }
@@ -304,6 +327,7 @@ void Document::account(Node& node) {
     return XXH3_64bits(words, sizeof(words));
   };
   uint64_t fingerprint = write_shows(node) ? term(node.written) : 0;
+  if (node.is_open) fingerprint += term(node.opened);
   size_t bytes = node.edits != nullptr ? sizeof(Edits) : 0;
   if (node.bytes != nullptr) bytes += Packed(node.bytes.get()).bytes().size();
   if (node.counter != nullptr) {
@@ -350,7 +374,8 @@ void Document::drop_bare(Node& node, std::string_view address) {
 Edits::Children::iterator Document::drop_if_bare(Edits::Children& all,
                                                  Edits::Children::iterator child) {
   const Node& node = child->second;
-  if (node.is_written() || node.counter != nullptr || has_children(node)) return std::next(child);
+  if (node.is_written() || node.opened != 0 || node.counter != nullptr || has_children(node))
+    return std::next(child);
   fingerprint_ -= node.fingerprint;
   memory_bytes_ -= node.memory_bytes + kEditBytes + child->first.size();
   --node_count_;
@@ -360,7 +385,9 @@ Edits::Children::iterator Document::drop_if_bare(Edits::Children& all,
 // No merge can bring them back: whatever replaces the later write replaces them too.
 void Document::drop_replaced_bytes(Node& owner) {
   const size_t replaced = owner.edits->replaced_bytes;
-  if (!owner.shown || replaced < kReplacedBytesMin || replaced < owner.memory_bytes / 2) return;
+  if (!owner.shown || owner.is_open || replaced < kReplacedBytesMin ||
+      replaced < owner.memory_bytes / 2)
+    return;
   Builder kept;
   pack_unreplaced(owner, &kept);
   owner.bytes = copy_of(kept.packed());

@@ -10,6 +10,8 @@
 //   2. A fact shows if the container around it shows, and is of the right kind. An element that is
 //      older than its array does not.
 //   3. A fact that does not show is kept, since its container may be on its way.
+//   4. An *opening* shows an empty object where nothing else shows, and replaces nothing. So writers
+//      that create the same object keep each other's members.
 #pragma once
 
 #include <cstddef>
@@ -40,7 +42,7 @@ class Document : public memory::Counted {
 
   // Begins anew, without edits. `root` may be a view of this document.
   void reset(Packed root);
-  // False if the fact is not news. REQUIRES: it is no write or removal of the root.
+  // False if the fact is not news. REQUIRES: only a total is of the root.
   bool merge(const Fact& fact);
   // Merges a removal, but keeps it only if it hides a part of a packed value, and returns whether
   // it does. Otherwise the caller must keep older facts away. REQUIRES: it is not of the root.
@@ -70,6 +72,7 @@ class Document : public memory::Counted {
   };
   [[nodiscard]] Cover cover_of(std::string_view address) const;
   [[nodiscard]] Child& make_child(Node& parent, Step step);
+  [[nodiscard]] bool open(const Fact& fact, Node& parent, Child& child, bool is_element);
   void write(const Fact& fact, Node& owner, Node& parent, Child& child, bool is_element);
 
   // These bring up to date what follows from the facts: of a child, of a node whose `shown` is

@@ -62,6 +62,8 @@ void make_edit(Document& document, const Edit& edit, Version version, uint32_t a
     fact.address = out->address;
   } else if (edit.form == Edit::Form::kAdd && complete_total(document, edit, &fact.total)) {
     fact.form = Fact::Form::kTotal;
+  } else if (edit.form == Edit::Form::kOpen) {
+    fact.form = Fact::Form::kOpening;
   } else if (edit.address.empty()) {
     return document.reset(edit.value);
   } else {

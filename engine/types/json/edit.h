@@ -21,6 +21,8 @@ struct Edit {
     kRemove,  // Not for the root.
     kInsert,  // `value` comes before the element at `index` of the array. There is an ID for it.
     kAdd,     // `amount` is added to the number, which gives `value`.
+    kOpen,    // A missing member becomes an empty object.
+    kEmpty,   // The root has lost its last item, and the key is about to go.
   };
 
   Form form = Form::kRoot;
@@ -42,7 +44,7 @@ struct MadeEdit {
   bool is_kept = true;  // See Document::erase().
   std::string address;
 };
-// REQUIRES: the version is later than all of the document.
+// REQUIRES: the version is later than all of the document, and the edit is no kEmpty.
 void make_edit(Document& document, const Edit& edit, Version version, uint32_t actor,
                MadeEdit* out);
 

@@ -8,6 +8,8 @@ namespace {
 
 // Up to this size, copying a document costs less than a fact.
 constexpr size_t kSplicedBytesMax = 1024;
+// A larger object is created in one fact.
+constexpr size_t kOpenedMembersMax = 1024;
 
 // Adds a copy of the container, in which `value` is at the address. It may be a new member.
 void pack_with(Packed container, std::string_view address, Packed value, Builder* out) {
@@ -48,6 +50,31 @@ void Editor::set(std::string_view address, Packed value) {
   } else if (!splice(address, value)) {
     make({Edit::Form::kSet, address, value});
   }
+}
+
+void Editor::create(std::string* address, Packed value) {
+  const Document* document = is_shared_ ? document_in(key_.entry()) : nullptr;
+  const Node* node = document != nullptr ? document->find(*address) : nullptr;
+  // Facts that wait below the address must not begin to show.
+  if (!is_shared_ || value.kind() != Kind::kObject || value.size() > kOpenedMembersMax ||
+      (node != nullptr && node->edits != nullptr)) {
+    return set(*address, value);
+  }
+  make({Edit::Form::kOpen, *address});
+  const size_t size = address->size();
+  std::string_view name;
+  for (Packed::Items items(value); items.left() > 0; address->resize(size)) {
+    const Packed member = items.next(&name);
+    append_step(address, {false, name});
+    create(address, member);
+  }
+}
+
+void Editor::empty(std::span<const std::string> addresses) {
+  if (!is_shared_) return key_.erase();
+  for (const std::string& address : addresses) remove(address);
+  key_.record(effect_of({Edit::Form::kEmpty}));
+  key_.erase_empty();
 }
 
 void Editor::remove(std::string_view address) {

@@ -7,6 +7,8 @@
 #pragma once
 
 #include <cstddef>
+#include <span>
+#include <string>
 #include <string_view>
 
 #include "engine/execution/context.h"
@@ -29,6 +31,8 @@ class Editor {
 
   // Replaces a value, or adds a member to an object.
   void set(std::string_view address, Packed value);
+  // Adds a member, so that an object keeps the members that other racks give it at the same time.
+  void create(std::string* address, Packed value);
   // REQUIRES: a value other than the root is there.
   void remove(std::string_view address);
   // Before the element at `index` of the array, or at its end.
@@ -38,6 +42,9 @@ class Editor {
 
   // Ends the command's changes, and publishes the event if there were any.
   void finish(std::string_view event);
+  // In place of all else: removes these addresses, which are all items of the root, and the key. If
+  // another rack adds an item at the same time, the document returns with that.
+  void empty(std::span<const std::string> addresses);
 
  private:
   void make(const Edit& edit);

@@ -108,6 +108,7 @@ OwnedEntry load_exactly(ModuleReader& reader, std::string_view base) {
     const std::string value = reader.take_string();
     const KeyPart part{.name = name, .value = value, .stamp = stamp, .born = kRootVersion};
     if (stamp >= kStampTopBit || is_root(part) || !is_valid_part(part)) return nullptr;
+    if (fact_of(part).form == Fact::Form::kEmptying) return nullptr;
     if (document == nullptr) document = std::make_unique<Document>(Packed(base));
     document->merge(fact_of(part));
   }
@@ -153,6 +154,18 @@ Document& make_editable(Key& key) {
   entry->set_large(document);
   key.put(entry);
   return *document;
+}
+
+std::unique_ptr<Document> take_document(Key& key) {
+  std::unique_ptr<Document> document(&make_editable(key));
+  key.entry()->set_large(new Document(Scalar().packed()));
+  return document;
+}
+
+void put_document(Key& key, std::unique_ptr<Document> document) {
+  Entry* entry = Entry::make(kJson, Encoding::kLarge, key.db(), key.name(), false, sizeof(void*));
+  entry->set_large(document.release());
+  key.put(entry);
 }
 
 }  // namespace dyno::json

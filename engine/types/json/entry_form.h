@@ -5,6 +5,7 @@
 #pragma once
 
 #include <cstddef>
+#include <memory>
 
 #include "engine/execution/context.h"
 #include "engine/keyspace/value.h"
@@ -38,11 +39,15 @@ extern const RdbOps kRdbOps;
   return document != nullptr ? document->memory_bytes() : Packed(entry->value()).bytes().size();
 }
 
-// Neither of these records an effect.
+// None of these records an effect.
 
 // Creates the key, or replaces its document and keeps its deadline. `root` is no view of the key.
 void store_root(Key& key, Packed root);
 // Makes a Document of a packed value, which ends the views of it.
 Document& make_editable(Key& key);
+// Leaves the key with a null.
+[[nodiscard]] std::unique_ptr<Document> take_document(Key& key);
+// REQUIRES: the key is missing.
+void put_document(Key& key, std::unique_ptr<Document> document);
 
 }  // namespace dyno::json

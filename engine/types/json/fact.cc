@@ -11,6 +11,8 @@ namespace {
 
 constexpr uint8_t kWriteName = 0;
 constexpr uint8_t kTotalName = 1;
+constexpr uint8_t kOpeningName = 2;
+constexpr uint8_t kEmptyingName = 3;
 
 void append_sum(std::string* out, const Sum& sum) {
   append_varint(out, zigzag(static_cast<int64_t>(sum.whole)));
@@ -36,13 +38,18 @@ std::optional<std::string_view> read_fact(const KeyPart& part, Fact* fact) {
     fact->total.version = part.stamp;
     fact->total.own = take_sum(value);
     fact->total.seen = take_sum(value);
+  } else if (first == kOpeningName) {
+    fact->form = Fact::Form::kOpening;
+  } else if (first == kEmptyingName) {
+    fact->form = Fact::Form::kEmptying;
+    fact->empties = value.fixed<uint8_t>() != 0;
   } else if (part.value.empty()) {
     fact->form = Fact::Form::kRemoval;
   } else {
     fact->place = value.varint();
   }
   fact->address = name.rest();
-  if (first > kTotalName || name.failed() || value.failed()) return std::nullopt;
+  if (first > kEmptyingName || name.failed() || value.failed()) return std::nullopt;
   return value.rest();
 }
 
@@ -71,8 +78,13 @@ KeyPart PartBuffer::part_of(const Fact& fact, Stamp born) {
     append_varint(&value_, fact.place);
     value_.append(fact.value.bytes());
   }
-  return {
-      .name = name_of(fact.address, born), .value = value_, .stamp = fact.version, .born = born};
+  (void)name_of(fact.address, born);
+  if (fact.form == Fact::Form::kOpening) name_[0] = kOpeningName;
+  if (fact.form == Fact::Form::kEmptying) {
+    name_[0] = kEmptyingName;
+    value_.push_back(fact.empties ? 1 : 0);
+  }
+  return {.name = name_, .value = value_, .stamp = fact.version, .born = born};
 }
 
 bool is_valid_part(const KeyPart& part) {
@@ -86,6 +98,10 @@ bool is_valid_part(const KeyPart& part) {
   const Stamp born = root_of(part);
   if (born == 0 || born >= part.stamp || (!part.is_gone && part.born != born)) return false;
   if (fact.form == Fact::Form::kRemoval) return *depth > 0;
+  if (fact.form == Fact::Form::kOpening || fact.form == Fact::Form::kEmptying) {
+    return !part.is_gone && packed->empty() && *depth < kDepthMax &&
+           (*depth == 0) == (fact.form == Fact::Form::kEmptying);
+  }
   if (fact.form == Fact::Form::kWrite) {
     return *depth > 0 && is_packed_value(*packed, kDepthMax - *depth);
   }

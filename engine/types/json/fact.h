@@ -6,9 +6,13 @@
 //   write    name := 0:u8 born:u64 address                        value := place:varint packed
 //   removal  name as for a write                                  value := nothing, or a tombstone
 //   total    name := 1:u8 born:u64 base:u64 actor:u32 address     value := sum sum packed number
+//   opening  name := 2:u8 born:u64 address                        value := nothing
+//   emptying name := 3:u8 born:u64                                value := 0:u8 | 1:u8
 //   sum      := whole:varint part:f64                             the actor's own, then the seen
 //
 // `born` is the timestamp of the root that was edited. The edits of one root never touch another.
+// While the last emptying is 1, the key is missing if its root has no items. That is no fact of a
+// Document: see parts.cc.
 #pragma once
 
 #include <cstdint>
@@ -23,7 +27,7 @@
 namespace dyno::json {
 
 struct Fact {
-  enum class Form : uint8_t { kWrite, kRemoval, kTotal };
+  enum class Form : uint8_t { kWrite, kRemoval, kTotal, kOpening, kEmptying };
 
   Form form = Form::kWrite;
   std::string_view address;
@@ -33,6 +37,7 @@ struct Fact {
   Packed value = {};
   Version place = 0;
   Total total = {};
+  bool empties = false;
 };
 
 // Holds the bytes of one part at a time.

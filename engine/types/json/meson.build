@@ -9,6 +9,7 @@ engine_type_sources += files(
   'editor.cc',
   'entry_form.cc',
   'fact.cc',
+  'float_type.cc',
   'json_type.cc',
   'packed_value.cc',
   'parts.cc',

@@ -10,6 +10,7 @@
 #include "engine/memory/containers.h"
 #include "engine/types/json/address.h"
 #include "engine/types/json/counter.h"
+#include "engine/types/json/gap_vector.h"
 #include "engine/types/json/packed_value.h"
 
 namespace dyno::json {
@@ -25,6 +26,7 @@ struct Node {
 
   Version written = 0;                           // Of the last write or removal; 0: none.
   Version place = 0;                             // See Fact::place.
+  Version opened = 0;                            // Of the last opening, if that is later.
   std::unique_ptr<uint8_t, ReleaseBytes> bytes;  // What was written; null after a removal.
   std::unique_ptr<Counter> counter;
   std::unique_ptr<Edits> edits;
@@ -41,10 +43,14 @@ struct Node {
   uint32_t position = 0;
   bool fits = false;         // The parent is shown, and can have this child.
   bool is_original = false;  // The parent's packed value has this child.
+  bool is_open = false;      // It shows an empty object only because of its opening.
 
   [[nodiscard]] bool is_written() const { return written != 0; }
   // Orders the members that are not in their original place; 0 for those that are.
-  [[nodiscard]] Version later_place() const { return place != 0 || is_original ? place : written; }
+  [[nodiscard]] Version later_place() const {
+    if (is_open) return opened;
+    return place != 0 || is_original ? place : written;
+  }
 };
 
 struct Edits : memory::Counted {
@@ -55,8 +61,8 @@ struct Edits : memory::Counted {
 
   // If a container is shown: its items, and how an array's differ from the original ones.
   size_t size = 0;
-  memory::Vector<const Children::value_type*> added;  // By ID.
-  memory::Vector<uint32_t> removed;                   // Ascending indexes.
+  GapVector<const Children::value_type*> added;  // By ID.
+  GapVector<uint32_t> removed;                   // Ascending indexes.
 
   // Of the node's own packed value: the bytes that later writes have replaced.
   size_t replaced_bytes = 0;

@@ -2,6 +2,7 @@
 #include "engine/types/json/parts.h"
 
 #include <algorithm>
+#include <memory>
 #include <tuple>
 
 #include "engine/types/json/edit.h"
@@ -36,14 +37,41 @@ struct DocumentRecord final : PartRecord {
 
   Stamp born = 0;            // Of the key's root; 0 if it is missing.
   uint64_t fingerprint = 0;  // That of the key's one term.
-  WaitingParts waiting;      // Edits of later roots.
+  bool has_term = false;
+  Stamp emptying = 0;  // The root's last one (fact.h), and its value.
+  bool empties = false;
+  std::unique_ptr<Document> hidden;  // The document while the key is missing because of that.
+  WaitingParts waiting;              // Edits of later roots.
 };
 
 void set_term(PartState& state, DocumentRecord& record, Stamp born, uint64_t fingerprint) {
-  if (record.born != 0) state.drop_term({}, record.born, record.fingerprint);
+  if (record.has_term) state.drop_term({}, record.born, record.fingerprint);
   record.born = born;
   record.fingerprint = fingerprint;
-  if (born != 0) state.add_term({}, born, fingerprint);
+  record.has_term = born != 0 && record.hidden == nullptr;
+  if (record.has_term) state.add_term({}, born, fingerprint);
+}
+
+// 0: none.
+void set_root(PartState& state, DocumentRecord& record, Stamp born) {
+  record.hidden.reset();
+  record.emptying = 0;
+  record.empties = false;
+  set_term(state, record, born, 0);
+}
+
+Fact emptying_of(const DocumentRecord& record) {
+  return {.form = Fact::Form::kEmptying,
+          .address = {},
+          .version = record.emptying,
+          .empties = record.empties};
+}
+
+void write_emptying(PartWrite& write, DocumentRecord& record, Stamp after, bool empties) {
+  record.emptying = write.stamp_after(std::max(after, record.emptying));
+  record.empties = empties;
+  write.claim(record.born);
+  write.emit(PartBuffer().part_of(emptying_of(record), record.born));
 }
 
 void write_root(PartWrite& write) {
@@ -52,7 +80,7 @@ void write_root(PartWrite& write) {
   write.claim(stamp);
   auto& record = write.make<DocumentRecord>();
   record.waiting.clear();
-  set_term(write, record, stamp, 0);
+  set_root(write, record, stamp);
   write.emit({.name = {}, .value = base_in(write.key().entry()).bytes(), .stamp = stamp});
 }
 
@@ -63,8 +91,16 @@ void write_effect(PartWrite& write, const Effect& effect) {
   Document* document = document_in(write.key().entry());
   DYNO_CHECK(record != nullptr && record->born != 0 && document != nullptr);
   const Stamp born = record->born;
+  const Stamp latest = std::max(born, document->latest());
+  if (edit.form == Edit::Form::kEmpty) {
+    write_emptying(write, *record, latest, true);
+    record->hidden = take_document(write.key());
+    return set_term(write, *record, born, record->fingerprint);
+  }
+  // The document has returned, and only another JSON.DEL may take its key away.
+  if (record->empties) write_emptying(write, *record, latest, false);
   thread_local PartBuffer buffer;
-  const Stamp stamp = write.stamp_after(std::max(born, document->latest()));
+  const Stamp stamp = write.stamp_after(latest);
   write.claim(born);
   MadeEdit made;
   make_edit(*document, edit, stamp, write.actor(), &made);
@@ -82,10 +118,18 @@ void write_effect(PartWrite& write, const Effect& effect) {
 class EditMerge {
  public:
   EditMerge(PartMerge& merge, DocumentRecord& record)
-      : merge_(merge), record_(record), document_(make_editable(merge.key())) {}
+      : merge_(merge),
+        record_(record),
+        document_(record.hidden != nullptr ? *record.hidden : make_editable(merge.key())) {}
 
   void add(const KeyPart& part) {
     const Fact fact = fact_of(part);
+    if (fact.form == Fact::Form::kEmptying) {
+      if (fact.version <= record_.emptying) return merge_.lose(0);
+      record_.emptying = fact.version;
+      record_.empties = fact.empties;
+      return finish();
+    }
     const Stamp removed = latest_tombstone(fact.address);
     if (removed > (fact.form == Fact::Form::kTotal ? fact.total.base : fact.version)) {
       return merge_.lose(removed);
@@ -139,7 +183,15 @@ class EditMerge {
 
   void finish() {
     document_.collect(merge_.horizon());
-    if (document_.fingerprint() == record_.fingerprint) return;
+    const Value root = document_.root();
+    const bool hides = record_.empties && root.is_container() && root.size() == 0;
+    const bool was_hidden = record_.hidden != nullptr;
+    if (hides == was_hidden && document_.fingerprint() == record_.fingerprint) return;
+    if (hides && !was_hidden) {
+      record_.hidden = take_document(merge_.key());
+      merge_.key().drop();
+    }
+    if (was_hidden && !hides) put_document(merge_.key(), std::move(record_.hidden));
     set_term(merge_, record_, record_.born, document_.fingerprint());
     merge_.changed();
   }
@@ -152,7 +204,7 @@ class EditMerge {
 
 void merge_root(PartMerge& merge, DocumentRecord& record, const KeyPart& part) {
   store_root(merge.key(), Packed(part.value));
-  set_term(merge, record, part.stamp, 0);
+  set_root(merge, record, part.stamp);
   merge.changed();
   for (const auto& waiting : record.waiting) {
     if (waiting.second.born == part.stamp) EditMerge(merge, record).add(view_of(waiting));
@@ -182,7 +234,7 @@ void purge(PartMerge& merge, Stamp floor) {
   if (record == nullptr) return;
   record->drop_waiting_before(floor);
   if (record->born == 0 || record->born >= floor) return;
-  set_term(merge, *record, 0, 0);
+  set_root(merge, *record, 0);
   if (merge.key().exists()) merge.key().drop();
   merge.changed();
 }
@@ -209,14 +261,17 @@ bool tell_all(PartTeller& teller, PartCursor* cursor) {
   const auto* record = teller.find<DocumentRecord>();
   if (record == nullptr) return true;
   const Stamp born = record->born;
+  const Document* document = record->hidden.get();
+  if (born != 0 && document == nullptr) document = document_in(teller.key().entry());
   if (cursor->first != born || cursor->step == kTellRoot) {
     *cursor = {.step = kTellEdits, .first = born};
     if (born != 0 && teller.wants(born)) {
-      teller.tell({.name = {}, .value = base_in(teller.key().entry()).bytes(), .stamp = born});
+      const Packed base = document != nullptr ? document->base() : base_in(teller.key().entry());
+      teller.tell({.name = {}, .value = base.bytes(), .stamp = born});
     }
+    if (record->emptying != 0) teller.tell(PartBuffer().part_of(emptying_of(*record), born));
   }
   if (cursor->step == kTellEdits) {
-    const Document* document = born != 0 ? document_in(teller.key().entry()) : nullptr;
     if (document != nullptr && !tell_edits(teller, *document, born, cursor)) return false;
     *cursor = {.step = kTellWaiting, .first = born};
   }
@@ -232,7 +287,7 @@ bool tell_all(PartTeller& teller, PartCursor* cursor) {
 
 void for_each_term(PartState& state, const PartOps::VisitTerm& visit) {
   const auto* record = state.find<DocumentRecord>();
-  if (record == nullptr || record->born == 0) return;
+  if (record == nullptr || record->born == 0 || record->hidden != nullptr) return;
   const Document* document = document_in(state.key().entry());
   visit({}, record->born, document != nullptr ? document->fingerprint() : 0);
 }
@@ -257,6 +312,7 @@ void fold_edits(PartFold& fold, const KeyPart& root) {
   std::erase_if(fold.parts, [&](const KeyPart& part) {
     if (root_of(part) != root.stamp || is_root(part)) return is_root(part);
     const Fact fact = fact_of(part);
+    if (fact.form == Fact::Form::kEmptying) return false;
     part.is_gone ? document.erase(fact.address, part.stamp) : document.merge(fact);
     return !part.is_gone;
   });

@@ -106,7 +106,19 @@ bool get_one(Context& c, Key& key, const Path& path, const Layout& layout) {
   return true;
 }
 
+void get_whole(Context& c, bool is_legacy) {
+  Key key(c, c.args[1], Key::Use::kRead);
+  if (!key.exists()) return c.reply.null();
+  if (!allows_document(key)) return;
+  const Value root = value_in(key.entry());
+  TextReply text(c);
+  is_legacy ? text.writer().write(root) : text.write_all({&root, 1});
+  text.send();
+}
+
 void get(Context& c) {
+  const std::string_view first = path_argument(c, 2);
+  if (c.args.size() <= 3 && is_plain_root(first)) return get_whole(c, first == ".");
   GetOptions options;
   if (!read_get_options(c, &options)) return;
   Key key(c, c.args[1], Key::Use::kRead);

@@ -49,8 +49,8 @@ const Path* read_path(Context& context, std::string_view text) {
   return &*cached.path;
 }
 
-bool read_value(Context& context, std::string_view text, Builder* out) {
-  const std::string problem = read_text(text, out);
+bool read_value(Context& context, std::string_view text, Builder* out, const FloatType* floats) {
+  const std::string problem = read_text(text, out, floats);
   if (!problem.empty()) return context.error(problem), false;
   return out->bytes().size() <= kDocumentBytesMax || (context.error(kTooLarge), false);
 }

@@ -13,6 +13,7 @@
 
 #include "engine/execution/command.h"
 #include "engine/execution/context.h"
+#include "engine/types/json/float_type.h"
 #include "engine/types/json/path.h"
 #include "engine/types/json/text_writer.h"
 
@@ -29,11 +30,16 @@ inline constexpr std::string_view kNoSuchKey =
 
 // Valid until the thread's next call.
 [[nodiscard]] const Path* read_path(Context& context, std::string_view text);
+// The usual spellings of the root, which need not be parsed.
+[[nodiscard]] inline bool is_plain_root(std::string_view path) {
+  return path == "$" || path == ".";
+}
 // The argument at that place, or the legacy path of the root.
 [[nodiscard]] inline std::string_view path_argument(const Context& context, size_t at) {
   return at < context.args.size() ? context.args[at] : ".";
 }
-[[nodiscard]] bool read_value(Context& context, std::string_view text, Builder* out);
+[[nodiscard]] bool read_value(Context& context, std::string_view text, Builder* out,
+                              const FloatType* floats = nullptr);
 [[nodiscard]] bool read_index(Context& context, std::string_view text, int64_t* index);
 [[nodiscard]] bool has_arguments_up_to(Context& context, size_t count);
 void refuse_arity(Context& context);

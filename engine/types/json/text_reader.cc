@@ -2,10 +2,14 @@
 #include "engine/types/json/text_reader.h"
 
 #include <algorithm>
+#include <bitset>
 #include <charconv>
 #include <cmath>
 #include <cstdlib>
+#include <cstring>
 #include <optional>
+#include <utility>
+#include <vector>
 
 #include "engine/types/json/plain_run.h"
 #include "protocol/utf8.h"
@@ -37,13 +41,25 @@ void append_code_point(uint32_t point, std::string* out) {
   }
 }
 
+constexpr size_t kNameMarks = 512;
+
+// Equal for equal names, and seldom for others.
+size_t mark_of(std::string_view name) {
+  if (name.empty()) return 0;
+  const auto byte = [name](size_t at) { return size_t{static_cast<uint8_t>(name[at])}; };
+  return (name.size() * 59 + byte(0) * 23 + byte(name.size() / 2) * 7 + byte(name.size() - 1)) %
+         kNameMarks;
+}
+
 class TextReader {
  public:
-  TextReader(std::string_view text, Builder* out)
-      : begin_(text.data()), at_(begin_), end_(begin_ + text.size()), out_(*out) {}
+  TextReader(std::string_view text, Builder* out, const FloatType* floats)
+      : begin_(text.data()), at_(begin_), end_(begin_ + text.size()), out_(*out), floats_(floats) {}
 
   std::string read() {
-    if (value(0) && skip_blanks()) fail("trailing characters");
+    const char* behind = value(begin_, 0);
+    if (behind != nullptr && behind_blanks(behind) != end_)
+      fail_at(behind_blanks(behind), "trailing characters");
     if (problem_ == nullptr) return {};
     const std::string_view before(begin_, static_cast<size_t>(at_ - begin_));
     const size_t column = before.size() - (before.rfind('\n') + 1) + (at_ != end_ ? 1 : 0);
@@ -57,27 +73,113 @@ class TextReader {
     problem_ = problem;
     return false;
   }
-  // False at the end of the text.
-  bool skip_blanks() {
-    for (; at_ != end_; ++at_) {
-      if (*at_ > ' ' || (*at_ != ' ' && *at_ != '\n' && *at_ != '\t' && *at_ != '\r')) return true;
-    }
-    return false;
-  }
   bool take(char expected) { return at_ != end_ && *at_ == expected && (++at_, true); }
   [[nodiscard]] bool is_at_digit() const { return at_ != end_ && *at_ >= '0' && *at_ <= '9'; }
   [[nodiscard]] std::string_view rest() const { return {at_, static_cast<size_t>(end_ - at_)}; }
 
-  bool value(size_t depth) {
-    if (!skip_blanks()) return fail(kEndInValue);
+  // These take and return the position, or null after a failure. A member would have to be read
+  // again after each byte that is written.
+
+  const char* fail_at(const char* at, const char* problem) {
+    at_ = at;
+    problem_ = problem;
+    return nullptr;
+  }
+  [[nodiscard]] const char* behind_blanks(const char* at) const {
+    while (at != end_ && *at <= ' ' && (*at == ' ' || *at == '\n' || *at == '\t' || *at == '\r'))
+      ++at;
+    return at;
+  }
+
+  [[gnu::always_inline]] const char* value(const char* at, size_t depth) {
+    at = behind_blanks(at);
+    if (at == end_) return fail_at(at, kEndInValue);
+    if (*at == '{' || *at == '[') return container(at, depth + 1);
+    if (const char* behind = *at == '"' ? short_string(at, tag::kShortString) : nullptr)
+      return behind;
+    at_ = at;
+    return scalar() ? at_ : nullptr;
+  }
+
+  const char* container(const char* at, size_t depth) {
+    if (depth > kDepthMax) return fail_at(at, "recursion limit exceeded");
+    const bool is_object = *at++ == '{';
+    const char closer = is_object ? '}' : ']';
+    const char* unclosed = is_object ? "EOF while parsing an object" : "EOF while parsing a list";
+    const size_t opened = out_.open(is_object ? Kind::kObject : Kind::kArray);
+    std::bitset<kNameMarks> marks;
+    bool may_repeat = false;
+    size_t count = 0;
+    for (;; ++count) {
+      if (at = behind_blanks(at); at == end_) return fail_at(at, unclosed);
+      if (*at == closer) break;
+      if (count > 0) {
+        if (*at != ',')
+          return fail_at(at, is_object ? "expected `,` or `}`" : "expected `,` or `]`");
+        if (at = behind_blanks(at + 1); at == end_) return fail_at(at, kEndInValue);
+        if (*at == closer) return fail_at(at, "trailing comma");
+      }
+      if (is_object) {
+        std::string_view name;
+        if (at = member_name(at, &name); at == nullptr) return nullptr;
+        const size_t mark = mark_of(name);
+        may_repeat |= marks[mark];
+        marks[mark] = true;
+        if (at = behind_blanks(at); at == end_) return fail_at(at, unclosed);
+        if (*at != ':') return fail_at(at, "expected `:`");
+        ++at;
+      }
+      if (at = value(at, depth); at == nullptr) return nullptr;
+    }
+    if (floats_ != nullptr && !is_object && !round_numbers(opened, count)) {
+      return fail_at(at, floats_->too_large);
+    }
+    out_.close(opened, count, may_repeat);
+    return at + 1;
+  }
+
+  [[gnu::always_inline]] const char* member_name(const char* at, std::string_view* name) {
+    if (*at != '"') return fail_at(at, "key must be a string");
+    if (const char* behind = short_string(at, 0)) {
+      *name = {at + 1, static_cast<size_t>(behind - at - 2)};
+      return behind;
+    }
+    at_ = at;
+    std::string_view text;
+    if (!string(&text)) return nullptr;
+    out_.add_name(*name = text);
+    return at_;
+  }
+
+  // Most strings are short and plain, and are copied while they are scanned, behind one byte that
+  // is their size plus `first`. For any other, null is no failure.
+  [[gnu::always_inline]] const char* short_string(const char* quote, uint8_t first) {
+    constexpr size_t kBytesMax = 128;
+    const char* const from = quote + 1;
+    const size_t readable = std::min(static_cast<size_t>(end_ - from), kBytesMax);
+    char* const to = out_.reserve(1 + kBytesMax);
+    for (size_t size = 0; size + 8 <= readable; size += 8) {
+      uint64_t word;
+      std::memcpy(&word, from + size, 8);
+      std::memcpy(to + 1 + size, &word, 8);
+      const size_t plain = plain_bytes_of<true>(word);
+      if (plain == 8) continue;
+      size += plain;
+      if (from[size] != '"') return nullptr;
+      *to = static_cast<char>(first + size);
+      out_.commit(1 + size);
+      return from + size + 1;
+    }
+    return nullptr;
+  }
+
+  // The others read at `at_`.
+
+  bool scalar() {
     std::string_view text;
     switch (*at_) {
       case '"':
         return string(&text) && (out_.add_string(text), true);
-      case '{':
-        return container(Kind::kObject, depth + 1);
-      case '[':
-        return container(Kind::kArray, depth + 1);
       case 't':
         return word("true", Scalar(true));
       case 'f':
@@ -97,31 +199,18 @@ class TextReader {
     return true;
   }
 
-  bool container(Kind kind, size_t depth) {
-    if (depth > kDepthMax) return fail("recursion limit exceeded");
-    const bool is_object = kind == Kind::kObject;
-    const char closer = is_object ? '}' : ']';
-    const char* unclosed = is_object ? "EOF while parsing an object" : "EOF while parsing a list";
-    ++at_;
-    const size_t opened = out_.open(kind);
-    for (size_t count = 0;; ++count) {
-      if (!skip_blanks()) return fail(unclosed);
-      if (take(closer)) return out_.close(opened, count), true;
-      if (count > 0) {
-        if (!take(',')) return fail(is_object ? "expected `,` or `}`" : "expected `,` or `]`");
-        if (!skip_blanks()) return fail(kEndInValue);
-        if (*at_ == closer) return fail("trailing comma");
-      }
-      if (is_object) {
-        std::string_view name;
-        if (*at_ != '"') return fail("key must be a string");
-        if (!string(&name)) return false;
-        out_.add_name(name);
-        if (!skip_blanks()) return fail(unclosed);
-        if (!take(':')) return fail("expected `:`");
-      }
-      if (!value(depth)) return false;
+  // If the open array has only numbers.
+  bool round_numbers(size_t opened, size_t count) {
+    std::vector<double> numbers;
+    for (std::string_view items = out_.items(opened); numbers.size() < count;) {
+      const Packed item(items);
+      if (item.kind() != Kind::kNumber) return true;
+      numbers.push_back(item.number().as_double());
+      items.remove_prefix(item.bytes().size());
     }
+    out_.drop_items(opened);
+    const auto add = [this](double number) { return floats_->add_rounded(number, &out_); };
+    return std::ranges::all_of(numbers, add);
   }
 
   // `text` is valid until the next call.
@@ -156,7 +245,12 @@ class TextReader {
   // Adds at least one digit to `sum`, which may wrap around.
   bool digits(uint64_t* sum, size_t* count) {
     if (!is_at_digit()) return fail(at_ == end_ ? kEndInValue : "invalid number");
-    for (; is_at_digit(); ++at_, ++*count) *sum = *sum * 10 + static_cast<uint64_t>(*at_ - '0');
+    const char* at = at_;
+    uint64_t own = *sum;
+    for (; at != end_ && *at >= '0' && *at <= '9'; ++at)
+      own = own * 10 + static_cast<uint64_t>(*at - '0');
+    *sum = own;
+    *count += static_cast<size_t>(at - std::exchange(at_, at));
     return true;
   }
 
@@ -208,14 +302,15 @@ class TextReader {
   const char* at_;
   const char* end_;
   Builder& out_;
+  const FloatType* floats_;
   std::string unescaped_;
   const char* problem_ = nullptr;
 };
 
 }  // namespace
 
-std::string read_text(std::string_view text, Builder* out) {
-  return TextReader(text, out).read();
+std::string read_text(std::string_view text, Builder* out, const FloatType* floats) {
+  return TextReader(text, out, floats).read();
 }
 
 const char* take_escape(std::string_view* text, std::string* out) {

@@ -7,12 +7,14 @@
 #include <string_view>
 
 #include "engine/types/json/builder.h"
+#include "engine/types/json/float_type.h"
 
 namespace dyno::json {
 
 // Adds the one value of `text` to `out`. Otherwise returns the reason, in Redis' words and with the
 // line and column, and leaves `out` to be cleared.
-[[nodiscard]] std::string read_text(std::string_view text, Builder* out);
+[[nodiscard]] std::string read_text(std::string_view text, Builder* out,
+                                    const FloatType* floats = nullptr);
 
 // Takes what follows a backslash in a string from the front of `text`, and appends the character.
 // Returns the reason if that is no escape, else null.

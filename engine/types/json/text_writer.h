@@ -41,7 +41,6 @@ class TextWriter {
  private:
   void write(Packed value);
   void write_string(std::string_view text);
-  void write_number(const Number& number);
   void break_line();
 
   ByteBuffer& out_;

@@ -23,20 +23,18 @@ Value::Position Value::locate(size_t index) const {
   if (!is_edited()) return {nullptr, index};
   const auto& added = edits_->added;
   const auto& removed = edits_->removed;
-  const auto index_of = [&](const Child* const& element) {
-    const uint32_t before = element->second.position;
-    const auto gone = std::lower_bound(removed.begin(), removed.end(), before) - removed.begin();
-    return static_cast<size_t>(&element - added.data() + before - gone);
+  const auto index_of = [&](size_t number) {
+    const uint32_t before = added[number]->second.position;
+    return number + before -
+           removed.count_while([&](uint32_t gone, size_t) { return gone < before; });
   };
-  const auto next = std::partition_point(
-      added.begin(), added.end(), [&](const auto& element) { return index_of(element) < index; });
-  if (next != added.end() && index_of(*next) == index) return {*next, 0};
+  const size_t next =
+      added.count_while([&](const Child*, size_t at) { return index_of(at) < index; });
+  if (next != added.size() && index_of(next) == index) return {added[next], 0};
   // It is the original element with `kept` others before it that were not removed.
-  const size_t kept = index - static_cast<size_t>(next - added.begin());
-  const auto after = std::partition_point(removed.begin(), removed.end(), [&](const auto& gone) {
-    return gone - static_cast<size_t>(&gone - removed.data()) <= kept;
-  });
-  return {nullptr, kept + static_cast<size_t>(after - removed.begin())};
+  const size_t kept = index - next;
+  return {nullptr,
+          kept + removed.count_while([&](uint32_t gone, size_t at) { return gone - at <= kept; })};
 }
 
 Value Value::element(size_t index) const {

@@ -74,7 +74,8 @@ void set_all(Key& key, Addresses& places, Packed value, std::string_view event) 
   editor.finish(event);
 }
 
-bool read_set_options(Context& c, Condition* condition) {
+// The last two are null for a command without such options.
+bool read_set_options(Context& c, Condition* condition, const FloatType** floats) {
   for (size_t i = 4; i < c.args.size(); ++i) {
     const std::string_view word = c.args[i];
     const bool has_next = i + 1 < c.args.size();
@@ -85,9 +86,11 @@ bool read_set_options(Context& c, Condition* condition) {
       if (!is_word(c.args[++i], "JSON") && !is_word(c.args[i], "STRING")) {
         return c.error("ERR wrong format: expected JSON"), false;
       }
-    } else if (has_next && is_word(word, "FPHA")) {
-      if (!is_word(c.args[++i], "FP64")) {
-        return c.error("ERR FPHA supports only FP64: numbers are not rounded"), false;
+    } else if (floats != nullptr && is_word(word, "FPHA")) {
+      if (!has_next) return refuse_arity(c), false;
+      *floats = FloatType::named(c.args[++i]);
+      if (*floats == nullptr) {
+        return c.error("ERR invalid FPHA type: expected FP16, BF16, FP32 or FP64"), false;
       }
     } else {
       return c.error(errors::kSyntax), false;
@@ -98,14 +101,19 @@ bool read_set_options(Context& c, Condition* condition) {
 
 void set(Context& c) {
   Condition condition = Condition::kNone;
-  if (!read_set_options(c, &condition)) return;
+  const FloatType* floats = nullptr;
+  if (!read_set_options(c, &condition, &floats)) return;
   Key key(c, c.args[1], Key::Use::kWrite);
   Builder value;
   Addresses places;
-  if (!allows_document(key) || !read_value(c, c.args[3], &value) ||
-      !find_places(key, c.args[2], value.packed(), condition, &places)) {
-    return;
+  if (!allows_document(key) || !read_value(c, c.args[3], &value, floats)) return;
+  if (condition == Condition::kNone && key.exists() && is_plain_root(c.args[2])) {
+    Editor editor(key);
+    editor.set({}, value.packed());
+    editor.finish("json.set");
+    return c.reply.ok();
   }
+  if (!find_places(key, c.args[2], value.packed(), condition, &places)) return;
   if (places.empty()) return c.reply.null();
   set_all(key, places, value.packed(), "json.set");
   c.reply.ok();
@@ -163,7 +171,7 @@ void merge_patch(Editor& editor, std::string* address, Packed patch) {
   if (patch.kind() != Kind::kObject || !target || target.kind() != Kind::kObject) {
     Builder value;
     pack_without_nulls(patch, &value);
-    return editor.set(*address, value.packed());
+    return target ? editor.set(*address, value.packed()) : editor.create(address, value.packed());
   }
   const size_t size = address->size();
   std::string_view name;
@@ -179,7 +187,7 @@ void merge_patch(Editor& editor, std::string* address, Packed patch) {
 }
 
 void merge(Context& c) {
-  if (!read_set_options(c, nullptr)) return;
+  if (!read_set_options(c, nullptr, nullptr)) return;
   Key key(c, c.args[1], Key::Use::kWrite);
   Builder patch;
   Addresses places;
@@ -193,8 +201,12 @@ void merge(Context& c) {
   Editor editor(key);
   for (std::string& address : places) {
     // Redis keeps the nulls of a patch that it has nothing to merge into.
-    key.exists() && editor.find(address) ? merge_patch(editor, &address, patch.packed())
-                                         : editor.set(address, patch.packed());
+    if (!key.exists()) {
+      editor.set(address, patch.packed());
+    } else {
+      editor.find(address) ? merge_patch(editor, &address, patch.packed())
+                           : editor.create(&address, patch.packed());
+    }
   }
   editor.finish("json.merge");
   c.reply.ok();
@@ -216,12 +228,10 @@ void del(Context& c) {
   const auto is_item = [](const std::string& address) { return address_depth(address) == 1; };
   if (path->is_root() || static_cast<size_t>(std::ranges::count_if(addresses, is_item)) ==
                              value_in(key.entry()).size()) {
-    key.erase();
+    path->is_root() ? key.erase() : Editor(key).empty(addresses);
     return key.changed(KeyEvent{"json.del", kModuleEvent, KeyEvent::Gone::kSame});
   }
   Editor editor(key);
-  // From the end of an array, fewer elements move.
-  std::ranges::reverse(addresses);
   for (const std::string& address : addresses) editor.remove(address);
   editor.finish("json.del");
 }
@@ -402,7 +412,7 @@ constexpr std::string_view kPerByte = "O(N) for each match, with N the size of t
 const CommandSpec kRows[] = {
     {"JSON.SET", -4, kGrows, kKey, kGroup, kSince, kPerByte,
      "Sets the values at a path, adds a member, or creates a document.",
-     "key path value [NX | XX]", set},
+     "key path value [NX | XX] [FPHA (FP16 | BF16 | FP32 | FP64)]", set},
     {"JSON.MSET", -4, kGrows, {1, -1, 3}, kGroup, kSince, kPerByte,
      "Sets values in several documents at once.", "key path value [key path value ...]", mset},
     {"JSON.MERGE", -4, kGrows, kKey, kGroup, kSince, kPerByte,

@@ -60,8 +60,8 @@ function large_keys(ring, { large, searched_share }) {
   const progress = `${percent(searched_share)} of the keys searched`;
   return ranking('Largest keys', searched_share < 1 ? progress : 'By memory, on one replica', [
     ['Key', key => key_cell(ring, key), 'lead'],
-    ['Type', key => [key.kind, key.kind !== 'string' && h('small', counted(key.length, 'element'))],
-      'tight'],
+    ['Type', key => [key.kind, key.kind !== 'string' &&
+      h('small', counted(key.length, key.kind === 'MBbloom--' ? 'layer' : 'element'))], 'tight'],
     ['Size', key => with_meter(bytes(key.size), key.size / large[0].size), 'number'],
   ], large, searched_share < 1 ? 'Searching…' : 'There are no keys in memory.');
 }

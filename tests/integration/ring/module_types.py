@@ -10,6 +10,7 @@ import unittest
 import durable_node
 import local_ring
 import programs
+from changing_ring import ChangingRing
 from durable_node import Node
 from held_link import HeldLink
 from local_ring import DiskRing, Ring
@@ -172,6 +173,34 @@ class Faults(ModuleTest):
             expected = {"n": 21, "list": [7, 7], "side0": True, "side1": True}
             self.assertEqual(json.loads(clients[1].must("JSON.GET", "doc")), expected)
             self.assertEqual(clients[0].must("BF.MEXISTS", "filter", 0, 1), [1, 1])
+
+    @heavy
+    def test_they_move_with_their_ranges(self):
+        with ChangingRing(base=[]) as ring, ring.client(ring.nodes[0]) as client:
+            await_types(ring)
+            keys = range(200)
+            for key in keys:
+                client.must("JSON.SET", "doc%d" % key, "$", '{"n":0}')
+                client.must("BF.ADD", "filter%d" % key, "first")
+            rounds = 0
+
+            def write_and_check():
+                nonlocal rounds
+                rounds += 1
+                for key in keys:
+                    self.assertEqual(int(client.must("JSON.NUMINCRBY", "doc%d" % key, "n", 1)), rounds)
+                    client.must("BF.ADD", "filter%d" % key, rounds)
+                    found = client.must("BF.MEXISTS", "filter%d" % key, "first", *range(1, rounds))
+                    self.assertEqual(found, [1] * rounds)
+
+            added = ring.join("rack0", "rack1", "rack2")
+            write_and_check()
+            ring.await_changed()
+            self.assertGreater(min(map(ring.stored_keys, added)), 100)
+            write_and_check()
+            ring.leave(*added)
+            write_and_check()
+            ring.assert_equal(["doc0", "doc1", "filter0", "filter1"])
 
     def test_they_are_repaired_and_survive_restarts(self):
         with DiskRing(options=["--storage-mode=durable", "--storage-fsync=always"]) as ring:

@@ -518,6 +518,15 @@ class PageTest(unittest.TestCase):
             page.await_text(address(dead) + " has missed too many writes to keep", ".events")
             self.shoot("behind")
 
+    def test_documents_and_filters_are_among_the_largest_keys(self):
+        with local_ring.Ring(racks=1) as ring:
+            with ring.client(ring.nodes[0]) as client:
+                client.must("JSON.SET", "doc", "$", json.dumps(["x" * 1000] * 3))
+                client.must("BF.RESERVE", "seen", 0.01, 100000)
+            self.page.open(url_of(ring.nodes[0].admin, "#/slow"))
+            for text in ("ReJSON-RL", "3 elements", "MBbloom--", "1 layer"):
+                self.page.await_text(text, "main")
+
     def test_keys_that_look_alike(self):
         shown = {
             "ab": "ab",

@@ -196,6 +196,11 @@ void write_something(std::mt19937& random, ModuleReplica& replica) {
     REQUIRE(replica.node.run({"JSON.SET", "k", "$", draw_root(random).text()}) == "+OK\r\n");
     return;
   }
+  if (random() % 40 == 0 && !root->items.empty()) {
+    replica("JSON.DEL k $.*");
+    REQUIRE(replica("EXISTS k") == ":0\r\n");
+    return;
+  }
   const Command command = draw_edit(random, *root);
   REQUIRE(replica.node.run(command.words) == command.reply);
   REQUIRE(replica("JSON.GET k") == bulk_reply(root->text()));
@@ -351,6 +356,40 @@ TEST_CASE("a deleted document does not return as a fragment") {
   pair.b("JSON.SET k $.b 2");
   pair.a.swap_writes(pair.b);
   CHECK(pair.b("EXISTS k") == ":0\r\n");
+}
+
+TEST_CASE("the key goes with the root's last member, but a member from another rack stays") {
+  Pair pair(R"({"a":1})");
+  CHECK(pair.a("JSON.DEL k $.a") == ":1\r\n");
+  CHECK(pair.a("EXISTS k") == ":0\r\n");
+  pair.a.check_restart();
+  pair.a.check_repair(100);
+  SUBCASE("without one") {
+    pair.a.swap_writes(pair.b);
+    CHECK(pair.b("EXISTS k") == ":0\r\n");
+    pair.b.node.collect(pair.b.node.replica.clock().last());
+    CHECK(pair.b.log.bytes() == 0);
+    pair.b("JSON.SET k $ {}");
+    pair.check("{}");
+  }
+  SUBCASE("with one") {
+    pair.b("JSON.SET k $.b 2");
+    pair.check(R"({"b":2})");
+    pair.a(R"(JSON.MERGE k $ '{"b":null}')");
+    pair.check("{}");
+  }
+}
+
+TEST_CASE("merges that create the same object keep each other's members") {
+  Pair pair(R"({"old":1,"n":0})");
+  pair.a("JSON.DEL k $.old");
+  pair.check(R"({"n":0})");
+  pair.a(R"(JSON.MERGE k $ '{"o":{"x":1,"p":{"x":1}},"old":{"x":1}}')");
+  pair.wait();
+  pair.b(R"(JSON.MERGE k $.o '{"p":{"y":2},"y":2}')");
+  pair.b(R"(JSON.MERGE k $ '{"old":{"y":2}}')");
+  pair.check(R"({"n":0,"o":{"x":1,"p":{"x":1,"y":2},"y":2},"old":{"x":1,"y":2}})");
+  pair.a.check_repair(100);
 }
 
 TEST_CASE("insertions keep their order, however often they divide one gap") {
