@@ -74,6 +74,10 @@ void block(Context& context, const BlockRequest& request) {
     waiter->deadline_ms = context.executor.wall_ms(context) +
                           static_cast<int64_t>(std::ceil(request.timeout_s * 1000));
   }
+  if (request.retry_after_ms > 0) {
+    const int64_t retry_ms = context.executor.wall_ms(context) + request.retry_after_ms;
+    if (waiter->deadline_ms == 0 || retry_ms < waiter->deadline_ms) waiter->retry_ms = retry_ms;
+  }
   for (std::string_view key : request.keys) {
     Slot& slot = context.keyspace.slot(context.hash(key).slot());
     if (slot.side == nullptr) slot.side.reset(new SlotSide);

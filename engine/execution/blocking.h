@@ -31,7 +31,8 @@ struct BlockRequest {
   bool null_is_bulk = false;  // Inside EXEC: null, not a null array.
   decltype(Waiter::serve) serve;
   decltype(Waiter::is_ready) is_ready = nullptr;
-  Args args = {};  // If not empty, the waiter gets these in place of the command's.
+  Args args = {};              // If not empty, the waiter gets these in place of the command's.
+  int64_t retry_after_ms = 0;  // See Waiter::retry_ms.
 };
 void block(Context& context, const BlockRequest& request);
 

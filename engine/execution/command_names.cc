@@ -50,6 +50,13 @@ std::optional<std::string_view> CommandNames::true_name(std::string_view called)
   return found->second.empty() ? std::nullopt : std::optional<std::string_view>(found->second);
 }
 
+std::string CommandNames::called_name(std::string_view name) const {
+  for (const auto& [called, meant] : changes_) {
+    if (meant == name) return called;
+  }
+  return std::string(name);
+}
+
 bool CommandNames::is_listed(const CommandSpec& spec) const {
   const std::string_view name = spec.name.substr(0, spec.name.find('|'));
   return true_name(name) == name;

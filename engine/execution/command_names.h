@@ -23,6 +23,8 @@ class CommandNames {
   [[nodiscard]] bool has_changes() const { return !changes_.empty(); }
   // `called` itself if it has not changed; nothing if it is not a command's name any more.
   [[nodiscard]] std::optional<std::string_view> true_name(std::string_view called) const;
+  // The reverse; `name` itself if it has not changed, or is switched off.
+  [[nodiscard]] std::string called_name(std::string_view name) const;
   // Whether the command, or the container of the subcommand, still has its name.
   [[nodiscard]] bool is_listed(const CommandSpec& spec) const;
 

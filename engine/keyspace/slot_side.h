@@ -52,6 +52,8 @@ struct Waiter {
   int protocol = 2;
   std::shared_ptr<const Permissions> permissions;  // The session's, until it is claimed.
   int64_t deadline_ms = 0;                         // By Executor::wall_ms(); 0: none.
+  // If not 0, time alone may make a key ready then, and the command is to run again.
+  int64_t retry_ms = 0;
   // A second key whose slot must be locked too when the waiter is served (BLMOVE's destination).
   std::string destination;
   KeyHash destination_hash{};
@@ -79,6 +81,8 @@ struct Waiter {
   // If set, it is called with the reply before what the waiter has taken is committed.
   std::function<void(Token, std::string_view reply)> note_reply;
 
+  // When the wait is over at the latest; 0: never.
+  [[nodiscard]] int64_t end_ms() const { return retry_ms != 0 ? retry_ms : deadline_ms; }
   [[nodiscard]] bool claim(State as = kClaimed) {
     int expected = kWaiting;
     return state.compare_exchange_strong(expected, as);

@@ -594,7 +594,7 @@ void NetworkThread::after_command(Client& client) {
   if (client.waiter != nullptr) [[unlikely]] {
     client.facts.set_waiter(client.waiter);
     stats_.blocked_clients.fetch_add(1, std::memory_order_relaxed);
-    if (client.waiter->deadline_ms != 0) timeouts_.insert({client.waiter->deadline_ms, client.id});
+    if (client.waiter->end_ms() != 0) timeouts_.insert({client.waiter->end_ms(), client.id});
   }
   if (kHasReplication && has_disk_or_ring_) [[unlikely]] {
     if (is_durable()) note_written(client);

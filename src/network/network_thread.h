@@ -294,6 +294,8 @@ class NetworkThread final : public LaneHost {
   // If its command may no longer run on this node.
   void hand_waiter_to_ring(Client& client);
   void forget_waiter(Client& client);
+  // Puts its command back in front of its input. REQUIRES: the waiter is claimed.
+  void retry_waiter(Client& client);
   void time_out_waiters(int64_t now_ms);
   void visit_clients(int64_t now_ms);
 

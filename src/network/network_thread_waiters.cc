@@ -6,6 +6,7 @@
 
 #include "engine/base/error_counts.h"
 #include "engine/execution/blocking.h"
+#include "engine/execution/command_names.h"
 #include "src/clients/client.h"
 #include "src/peers/lane_driver.h"
 #include "src/peers/request_text.h"
@@ -132,10 +133,22 @@ void NetworkThread::finish_waiter(Client& client, const std::shared_ptr<Waiter>&
 }
 
 void NetworkThread::forget_waiter(Client& client) {
-  timeouts_.erase({client.waiter->deadline_ms, client.id});
+  timeouts_.erase({client.waiter->end_ms(), client.id});
   client.waiter.reset();
   client.facts.set_waiter(nullptr);
   stats_.blocked_clients.fetch_sub(1, std::memory_order_relaxed);
+}
+
+void NetworkThread::retry_waiter(Client& client) {
+  std::vector<std::string> words = BlockingPops::rest_of(*client.waiter);
+  words[0] = command_names.called_name(client.waiter->spec->name);
+  std::string request;
+  append_request(&request, {words.begin(), words.end()});
+  forget_waiter(client);
+  client.in.insert(0, request);
+  client.parser.next();
+  client.protocol_failed = false;
+  schedule(client);
 }
 
 void NetworkThread::time_out_waiters(int64_t now_ms) {
@@ -146,8 +159,12 @@ void NetworkThread::time_out_waiters(int64_t now_ms) {
     auto found = clients_.find(id);
     if (found == clients_.end() || found->second->detached) continue;
     std::shared_ptr<Waiter> waiter = found->second->waiter;
-    if (waiter == nullptr || waiter->deadline_ms != deadline_ms || !waiter->claim()) continue;
+    if (waiter == nullptr || waiter->end_ms() != deadline_ms || !waiter->claim()) continue;
     context_.executor.leave_queues(waiter);
+    if (waiter->retry_ms != 0) {
+      retry_waiter(*found->second);
+      continue;
+    }
     waiter->answer_late();
     finish_waiter(*found->second, waiter);
   }

@@ -15,7 +15,7 @@ namespace dyno {
 void RemoteRuns::begin_wait(const Job& job, std::unique_ptr<Client> session) {
   const uint64_t run = job.run.run;
   session->former_waiter = nullptr;
-  const int64_t deadline_ms = session->waiter->deadline_ms;
+  const int64_t deadline_ms = session->waiter->end_ms();
   if (deadline_ms != 0) deadlines_.insert({deadline_ms, run});
   blocked_[run] = {std::move(session), job.wait};
   lane_.blocked(ring_now(), run);
@@ -75,7 +75,7 @@ void RemoteRuns::end_wait(uint64_t run, bool may_keep_place) {
 
 void RemoteRuns::forget_blocked(uint64_t run) {
   const auto found = blocked_.find(run);
-  deadlines_.erase({found->second.session->waiter->deadline_ms, run});
+  deadlines_.erase({found->second.session->waiter->end_ms(), run});
   blocked_.erase(found);
 }
 

@@ -106,16 +106,16 @@ void CommandTranslator::drop_stream_options() {
     const std::string_view word = words_[i];
     if (is_word(word, "MAXLEN") || is_word(word, "MINID")) {
       i += words_[i + 1] == "=" || words_[i + 1] == "~" ? 3 : 2;
-    } else if (is_word(word, "LIMIT") || is_word(word, "IDMPAUTO")) {
-      has_producer = has_producer || is_word(word, "IDMPAUTO");
+    } else if (is_word(word, "LIMIT")) {
       drop(i, 2);
-    } else if (is_word(word, "IDMP")) {
+    } else if (is_word(word, "IDMP") || is_word(word, "IDMPAUTO")) {
       has_producer = true;
-      drop(i, 3);
+      i += is_word(word, "IDMP") ? 3 : 2;
     } else if (is_word(word, "NOMKSTREAM") || is_word(word, "KEEPREF") || is_word(word, "DELREF") ||
                is_word(word, "ACKED")) {
       ++i;
     } else {
+      if (has_producer) words_.insert(words_.begin() + static_cast<ptrdiff_t>(i), "REPLAYED");
       if (has_producer && word == "*") words_.clear();
       break;
     }

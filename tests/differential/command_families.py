@@ -400,3 +400,11 @@ XREAD STREAMS <k> +
 XSETID <k> <xid> [ENTRIESADDED <xlen>] [MAXDELETEDID <xid>]
 """
 )
+
+FAMILIES["stream_releases"] = (
+    FAMILIES["stream"]
+    + r"""
+6* XNACK <k> <group> (SILENT | FAIL | FATAL) IDS 2 <xid> <xid> [RETRYCOUNT <cnt>] [FORCE]
+3* XAUTOCLAIM <k> <group> <consumer> 99999999 - JUSTID
+"""
+)

@@ -3,7 +3,7 @@
 
 from resp_client import Map
 
-# Times, the layout in memory, and what Redis 8 keeps for commands that Dyno does not have.
+# Times, the layout in memory, and what Redis 8 shows even where it was never used.
 ALWAYS = {
     b"idle", b"inactive", b"seen-time", b"active-time", b"radix-tree-keys", b"radix-tree-nodes",
     b"idmp-duration", b"idmp-maxsize", b"pids-tracked", b"iids-tracked", b"iids-added",

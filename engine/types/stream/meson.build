@@ -16,6 +16,8 @@ engine_type_sources += files(
   'stream_pages.cc',
   'stream_part.cc',
   'stream_pending.cc',
+  'stream_producer_commands.cc',
+  'stream_producers.cc',
   'stream_reach.cc',
   'stream_read.cc',
   'stream_record.cc',

@@ -69,6 +69,10 @@ bool is_stream_part(std::string_view name, std::string_view value) {
       return read_consumer_times(value).has_value();
     case StreamPart::Kind::kPending:
       return read_pending_value(value).has_value();
+    case StreamPart::Kind::kProducers:
+      return read_producer_head(value).has_value();
+    case StreamPart::Kind::kMessage:
+      return read_message_id(value).has_value();
   }
   return false;
 }

@@ -14,9 +14,8 @@
 //   consumer := name:string seen:u64 [active:u64]21 length key*
 //   id       := length length
 //   key      := ms:u64 seq:u64                                 big-endian
-//
-// What Redis 8 keeps for idempotent producers is read and dropped. Entries that are pending for
-// nobody go to a consumer whose name is empty.
+//   producers := seconds:length messages:length length (name:string length (name:string id)*)*
+//               added:length duplicates:length
 #pragma once
 
 #include <cstdint>
@@ -35,6 +34,7 @@ inline constexpr uint8_t kRdbStreamProducers = 26;
 inline constexpr uint8_t kRdbStreamReleased = 27;
 // The first version of the format with kRdbStreamCounted.
 inline constexpr uint16_t kRdbVersionStream = 10;
+inline constexpr uint16_t kRdbVersionStreamReleased = 14;
 
 [[nodiscard]] inline bool is_rdb_stream(uint8_t type) {
   return type == kRdbStream || type == kRdbStreamCounted || type == kRdbStreamActive ||
@@ -46,8 +46,8 @@ inline constexpr uint16_t kRdbVersionStream = 10;
 [[nodiscard]] std::unique_ptr<StreamData> take_rdb_stream(uint8_t type, std::string_view* bytes,
                                                           uint64_t string_bytes_max);
 
-// Appends the type, which is at most kRdbStreamActive, and the body. REQUIRES: the
-// stream is not paged.
+// Appends the type and the body. REQUIRES: the stream is not paged, and has no later parts unless the
+// type is kRdbStreamReleased.
 void save_rdb_stream(const StreamData& data, uint8_t type, std::string* out);
 
 }  // namespace dyno

@@ -106,7 +106,7 @@ class StreamLoader {
     repeat([&] { node(&last); });
     head();
     repeat([&] { group(); });
-    if (type_ >= kRdbStreamProducers) skip_producers();
+    if (type_ >= kRdbStreamProducers) producers();
     return is_good_ ? std::move(data_) : nullptr;
   }
 
@@ -198,10 +198,7 @@ class StreamLoader {
     });
     repeat([&] { consumer(group, &unowned); });
     if (type_ >= kRdbStreamReleased) {
-      repeat([&] {
-        StreamConsumer* nobody = group.find_consumer({});
-        own(group, nobody != nullptr ? *nobody : group.add_consumer({}, 0), &unowned);
-      });
+      repeat([&] { own(group, group.nobody(), &unowned); });
     }
     require(unowned.empty());
   }
@@ -220,21 +217,24 @@ class StreamLoader {
     require(!found.empty());
     if (!is_good_) return;
     found.mapped().consumer = &owner;
+    if (owner.is_nobody) found.mapped() = group.next_release(found.mapped().deliveries);
     group.put_pending(found.key(), found.mapped());
   }
 
-  //   producers := duration:length size:length length (name:string length (name:string id)*)*
-  //                added:length duplicates:length
-  void skip_producers() {
-    (void)id();
+  void producers() {
+    ProducerHead head{length(), length()};
+    require(head.seconds >= 1 && head.seconds <= ProducerHead::kSecondsMax && head.messages >= 1 &&
+            head.messages <= ProducerHead::kMessagesMax);
     repeat([&] {
-      (void)string(string_bytes_max_);
+      const std::string producer = string(string_bytes_max_);
       repeat([&] {
-        (void)string(string_bytes_max_);
-        (void)id();
+        const std::string message = string(string_bytes_max_);
+        data_->make_producers().put({producer, message}, id());
       });
     });
-    (void)id();
+    head.added = std::min<uint64_t>(length(), INT64_MAX);
+    head.duplicates = std::min<uint64_t>(length(), INT64_MAX);
+    if (head != ProducerHead()) data_->make_producers().head = head;
   }
 
   const uint8_t type_;

@@ -119,7 +119,7 @@ void save_group(const StreamGroup& group, uint8_t type, std::string* out) {
   save_rdb_length(group.pending().size(), out);
   for (const auto& [id, entry] : group.pending()) {
     id.append_bytes(out);
-    save_time(entry.delivered_ms);
+    save_time(entry.is_released() ? 0 : entry.delivered_ms);
     save_rdb_length(entry.deliveries, out);
   }
   save_rdb_length(group.consumers().size(), out);
@@ -130,6 +130,25 @@ void save_group(const StreamGroup& group, uint8_t type, std::string* out) {
     save_rdb_length(consumer.pending.size(), out);
     for (const StreamId id : consumer.pending) id.append_bytes(out);
   }
+  if (type < kRdbStreamReleased) return;
+  save_rdb_length(group.released().size(), out);
+  for (const StreamId id : group.released_in_turn()) id.append_bytes(out);
+}
+
+void save_producers(const StreamProducers& producers, std::string* out) {
+  save_rdb_length(producers.head.seconds, out);
+  save_rdb_length(producers.head.messages, out);
+  save_rdb_length(producers.all().size(), out);
+  for (const auto& [name, producer] : producers.all()) {
+    save_rdb_string(name, out);
+    save_rdb_length(producer.by_age.size(), out);
+    for (const auto& [id, each] : producer.by_age) {
+      save_rdb_string(each.message, out);
+      save_id(id, out);
+    }
+  }
+  save_rdb_length(producers.head.added, out);
+  save_rdb_length(producers.head.duplicates, out);
 }
 
 }  // namespace
@@ -154,6 +173,9 @@ void save_rdb_stream(const StreamData& data, uint8_t type, std::string* out) {
   }
   save_rdb_length(data.groups().size(), out);
   for (const auto& [_, group] : data.groups()) save_group(group, type, out);
+  if (type < kRdbStreamProducers) return;
+  const StreamProducers none;
+  save_producers(data.producers() != nullptr ? *data.producers() : none, out);
 }
 
 }  // namespace dyno

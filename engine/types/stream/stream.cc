@@ -14,6 +14,7 @@
 #include "engine/base/stats.h"
 #include "engine/execution/blocking.h"
 #include "engine/keyspace/value.h"
+#include "engine/types/data_type.h"
 #include "engine/types/stream/stream_part.h"
 #include "protocol/check.h"
 
@@ -85,10 +86,18 @@ void for_each_effect(StreamData& data, const std::function<void(const Effect&)>&
     }
     for (const auto& [id, entry] : group.pending()) put({PartKind::kPending, name, {}, id}, entry);
   }
+  if (!data.has_producers()) return;
+  put({PartKind::kProducers}, data.producer_head());
+  for (const auto& [id, name] : data.producers()->by_age()) {
+    put({PartKind::kMessage, name.producer, name.message}, id);
+  }
 }
 
 void record_whole(Key& key) {
-  for_each_effect(stream_of(key.entry()), [&](const Effect& effect) { key.record(effect); });
+  StreamData& data = stream_of(key.entry());
+  if (data.has_later_parts() && !later_parts_refusal(key.context()).empty())
+    data.drop_later_parts();
+  for_each_effect(data, [&](const Effect& effect) { key.record(effect); });
   if (key.entry()->has_deadline()) {
     key.record(EffectKind::kDeadline, {}, {}, key.entry()->deadline());
   }
@@ -106,6 +115,17 @@ Entry* make_stream_entry(int db, std::string_view name, bool has_deadline, Strea
       Entry::make(Type::kStream, Encoding::kLarge, db, name, has_deadline, sizeof(StreamData*));
   entry->set_large(data);
   return entry;
+}
+
+// They came with the release that has the first added type.
+std::string later_parts_refusal(const Context& context) {
+  if (!context.records()) return {};
+  constexpr Type kOfSameRelease{kFirstAddedType};
+  std::string refusal = context.effects->type_refusal(kOfSameRelease);
+  const std::string_view title = data_type(kOfSameRelease).title;
+  const size_t at = refusal.find(title);
+  return at == refusal.npos ? refusal
+                            : refusal.replace(at, title.size(), "XNACK and idempotent producers");
 }
 
 template <class Value>
@@ -265,9 +285,53 @@ void Stream::put_pending(StreamGroup& group, StreamId id, const PendingEntry& en
 bool Stream::erase_pending(StreamGroup& group, StreamId id) {
   StreamConsumer* const former = group.erase_pending(id);
   if (former == nullptr) return false;
+  if (former->is_nobody && group.is_implied)
+    record_position(group, group.position, /*is_new=*/false);
   if (former->is_implied) record_consumer(group, *former);
   record_erase({PartKind::kPending, group.name, {}, id});
   return true;
+}
+
+// --- Idempotent producers -----------------------------------------------------------------------
+
+std::optional<StreamId> Stream::find_message(MessageName name) const {
+  const StreamProducers* producers = data().producers();
+  const std::optional<StreamId> id = producers == nullptr ? std::nullopt : producers->find(name);
+  return id && !producers->head.is_over(*id, key_.context().now_ms) ? id : std::nullopt;
+}
+
+void Stream::remember_message(MessageName name, StreamId id) {
+  constexpr int kForgottenAtOnce = 16;
+  StreamProducers& producers = data().make_producers();
+  for (int i = 0; i < kForgottenAtOnce && !producers.by_age().empty(); ++i) {
+    const auto [oldest, its_name] = *producers.by_age().begin();
+    if (!producers.head.is_over(oldest, key_.context().now_ms)) break;
+    forget_message(its_name);
+  }
+  producers.put(name, id);
+  record({PartKind::kMessage, name.producer, name.message}, id);
+  const StreamProducers::ByAge& own = producers.all().find(name.producer)->second.by_age;
+  while (own.size() > producers.head.messages) forget_message(own.begin()->second);
+  ProducerHead head = producers.head;
+  head.added = one_more(head.added);
+  set_producer_head(head);
+}
+
+void Stream::forget_message(MessageName name) {
+  // On a replica the message may be all that is left of the stream.
+  record({}, data().head);
+  record_erase({PartKind::kMessage, name.producer, name.message});
+  data().make_producers().erase(name);
+}
+
+void Stream::forget_messages() {
+  const StreamProducers::ByAge& all = data().make_producers().by_age();
+  while (!all.empty()) forget_message(all.begin()->second);
+}
+
+void Stream::set_producer_head(const ProducerHead& head) {
+  data().make_producers().head = head;
+  record({PartKind::kProducers}, head);
 }
 
 void Stream::changed_groups(bool wakes) {

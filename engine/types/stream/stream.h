@@ -15,6 +15,8 @@
 #pragma once
 
 #include <functional>
+#include <optional>
+#include <string>
 #include <string_view>
 
 #include "engine/execution/context.h"
@@ -34,6 +36,10 @@ extern const ValueOps kStreamOps;
 // An entry that owns the data.
 [[nodiscard]] Entry* make_stream_entry(int db, std::string_view name, bool has_deadline,
                                        StreamData* data);
+
+// The error for a command that would make parts for which StreamData::has_later_parts() holds, while
+// the ring may have a node that refuses them; else empty.
+[[nodiscard]] std::string later_parts_refusal(const Context& context);
 
 class Stream {
  public:
@@ -74,7 +80,16 @@ class Stream {
   // Returns whether the entry was pending.
   bool erase_pending(StreamGroup& group, StreamId id);
 
-  // In place of Key::changed() when only groups have changed: as in Redis, that does not concern
+  // --- Idempotent producers ---
+
+  // The entry that the message has become, if that is still remembered.
+  [[nodiscard]] std::optional<StreamId> find_message(MessageName name) const;
+  // Also forgets some messages that are too old, or too many.
+  void remember_message(MessageName name, StreamId id);
+  void forget_messages();
+  void set_producer_head(const ProducerHead& head);
+
+  // In place of Key::changed() when no entries have changed: as in Redis, that does not concern
   // clients that watch or track the key. With `wakes`, waiting clients are looked at.
   void changed_groups(bool wakes = false);
 
@@ -84,6 +99,7 @@ class Stream {
   uint64_t trim_unreferenced(const TrimRule& rule);
   // Of the entries up to `last`.
   void erase_references(StreamId last);
+  void forget_message(MessageName name);
   void record_erase(const StreamPart& part);
   void record_position(StreamGroup& group, const GroupPosition& position, bool is_new);
   void record_consumer(const StreamGroup& group, StreamConsumer& consumer);

@@ -95,6 +95,21 @@ class TrimOptions {
   bool has_references_ = false;
 };
 
+// As TrimOptions::take().
+bool take_producer(Args args, size_t* at, MessageName* name, std::string* error) {
+  const size_t values = is_word(args[*at], "IDMP") ? 2 : is_word(args[*at], "IDMPAUTO") ? 1 : 0;
+  if (values == 0 || *at + values >= args.size()) return false;
+  if (!name->producer.empty()) {
+    *error = "ERR syntax error, IDMP/IDMPAUTO specified multiple times";
+  } else if (args[*at + 1].empty() || args[*at + values].empty()) {
+    *error = "ERR syntax error, " + to_upper(args[*at]) + " requires a non-empty " +
+             (args[*at + 1].empty() ? "producer ID" : "idempotent ID");
+  }
+  *name = {args[*at + 1], values == 2 ? args[*at + 2] : std::string_view()};
+  *at += values;
+  return true;
+}
+
 bool parse_new_id(std::string_view text, AddArguments* add) {
   if (text == "*") return true;
   if (text.ends_with("-*")) {
@@ -131,9 +146,6 @@ std::string parse_streams(Args args, size_t at, bool needs_group, ReadArguments*
            "' must be specified.";
   }
   if (needs_group && !read->has_group) return "ERR Missing GROUP option for XREADGROUP";
-  if (read->claim_idle_ms && read->timeout_at != 0) {
-    return "ERR CLAIM cannot be used with BLOCK: read with each in turn";
-  }
   read->keys_at = at;
   read->keys = rest.first(rest.size() / 2);
   read->ids = rest.last(rest.size() / 2);
@@ -186,11 +198,16 @@ std::string parse_add(Args args, AddArguments* add) {
   for (; at < args.size(); ++at) {
     if (is_word(args[at], "NOMKSTREAM")) {
       add->creates = false;
-    } else if (!options.take(args, &at, &error)) {
+    } else if (is_word(args[at], "REPLAYED") && !add->name.producer.empty()) {
+      add->is_replayed = true;
+    } else if (!take_producer(args, &at, &add->name, &error) && !options.take(args, &at, &error)) {
       if (!parse_new_id(args[at], add)) return text_of(kInvalidStreamId);
       break;
     }
     if (!error.empty()) return error;
+  }
+  if (!add->name.producer.empty() && add->ms && !add->is_replayed) {
+    return "ERR syntax error, IDMP/IDMPAUTO can be used only with auto-generated IDs";
   }
   if (error = options.finish(/*needs_rule=*/false); !error.empty()) return error;
   add->fields = args.subspan(std::min(at + 1, args.size()));

@@ -39,6 +39,9 @@ struct AddArguments {
   std::optional<uint64_t> ms;  // Of the new ID; nothing for "*".
   std::optional<uint64_t> seq;
   Args fields;
+  MessageName name;  // Of IDMP. IDMPAUTO has only a producer.
+  // REPLAYED, which only imports use: the source has added this entry, with this ID.
+  bool is_replayed = false;
 };
 [[nodiscard]] std::string parse_add(Args args, AddArguments* add);
 [[nodiscard]] std::string parse_trim(Args args, TrimRule* trim);

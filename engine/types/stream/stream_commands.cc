@@ -3,6 +3,8 @@
 // Commands that add, remove and list the entries of streams, and the rows of all stream commands.
 #include "engine/types/stream/stream_commands.h"
 
+#include <xxhash.h>
+
 #include <algorithm>
 #include <optional>
 
@@ -40,12 +42,46 @@ std::optional<StreamId> new_id(const Context& c, const AddArguments& add, Stream
   return id > last ? std::optional(id) : std::nullopt;
 }
 
+// The message's name for IDMPAUTO. The order of the fields does not matter.
+std::string digest_of_fields(Args fields) {
+  uint64_t sum[2] = {};
+  for (size_t i = 0; i < fields.size(); i += 2) {
+    const XXH128_hash_t name = XXH3_128bits(fields[i].data(), fields[i].size());
+    const XXH128_hash_t both[] = {name, XXH3_128bits(fields[i + 1].data(), fields[i + 1].size())};
+    const XXH128_hash_t pair = XXH3_128bits(both, sizeof(both));
+    sum[0] += pair.low64;
+    sum[1] += pair.high64;
+  }
+  return {reinterpret_cast<const char*>(sum), sizeof(sum)};
+}
+
+// True if the message has been added before, and its ID has been answered.
+bool answers_duplicate(Context& c, Stream& stream, MessageName name) {
+  const std::optional<StreamId> id = stream.find_message(name);
+  if (!id) return false;
+  ProducerHead head = stream.data().producer_head();
+  head.duplicates = one_more(head.duplicates);
+  stream.set_producer_head(head);
+  stream.changed_groups();
+  reply_id(c.reply, *id);
+  return true;
+}
+
 void xadd(Context& c) {
   AddArguments add;
   if (refuses(c, parse_add(c.args, &add))) return;
   Key key(c, c.args[1], Key::Use::kWrite);
   if (!key.allows(Type::kStream)) return;
   Stream stream(key);
+  std::string digest;
+  bool has_producer = !add.name.producer.empty();
+  if (has_producer) {
+    const std::string refusal = later_parts_refusal(c);
+    if (!add.is_replayed && refuses(c, refusal)) return;
+    has_producer = refusal.empty();
+    if (add.name.message.empty()) add.name.message = digest = digest_of_fields(add.fields);
+    if (!add.is_replayed && key.exists() && answers_duplicate(c, stream, add.name)) return;
+  }
   if (!key.exists()) {
     if (!add.creates) return c.reply.null();
     if (!may_create(c, Type::kStream)) return;
@@ -61,6 +97,7 @@ void xadd(Context& c) {
         "ERR The ID specified in XADD is equal or smaller than the target stream top item");
   }
   stream.add(*id, add.fields);
+  if (has_producer) stream.remember_message(add.name, *id);
   const bool has_trimmed = add.trim.by != TrimRule::By::kNothing && stream.trim(add.trim) != 0;
   key.changed(kAdded);
   if (has_trimmed) key.tell(kTrimmed);
@@ -215,8 +252,8 @@ const CommandSpec kRows[] = {
     {"XADD", -5, kWrite | kDenyOom | kFast, kFirstKey, kGroup, "5.0.0",
      "O(1), and O(N) with N the entries that are trimmed",
      "Appends an entry to a stream, which is created if need be, and answers its ID.",
-     "key [NOMKSTREAM] [KEEPREF | DELREF | ACKED] [(MAXLEN | MINID) [= | ~] threshold "
-     "[LIMIT count]] id field value [field value ...]", xadd},
+     "key [NOMKSTREAM] [KEEPREF | DELREF | ACKED] [IDMPAUTO pid | IDMP pid iid] "
+     "[(MAXLEN | MINID) [= | ~] threshold [LIMIT count]] id field value [field value ...]", xadd},
     {"XTRIM", -4, kWrite, kFirstKey, kGroup, "5.0.0", "O(N) with N the entries that are removed",
      "Removes the oldest entries of a stream; with ~, only whole blocks of up to 100.",
      "key (MAXLEN | MINID) [= | ~] threshold [LIMIT count] [KEEPREF | DELREF | ACKED]", xtrim},
@@ -242,6 +279,13 @@ const CommandSpec kRows[] = {
     {"XSETID", -3, kWrite | kDenyOom | kFast, kFirstKey, kGroup, "5.0.0", "O(1)",
      "Sets the last ID of a stream, and what it remembers of entries that are gone.",
      "key last-id [ENTRIESADDED entries-added] [MAXDELETEDID max-deleted-id]", xsetid},
+    {"XCFGSET", -2, kWrite | kFast, kFirstKey, kGroup, "8.6.0",
+     "O(N) with N the messages that are forgotten",
+     "Sets how long a stream remembers the messages of idempotent producers, and how many.",
+     "key [IDMP-DURATION duration] [IDMP-MAXSIZE maxsize]", xcfgset},
+    {"XIDMPRECORD", 5, kWrite | kDenyOom | kFast, kFirstKey, kGroup, "8.6.2", "O(log(N))",
+     "Remembers an entry as the message of an idempotent producer.", "key pid iid stream-id",
+     xidmprecord},
 
     {"XREAD", -4, kReadonly | kBlocking | kMovableKeys, {}, kGroup, "5.0.0",
      "O(log(N) + M) for each stream, with M the entries returned",
@@ -257,6 +301,9 @@ const CommandSpec kRows[] = {
     {"XACK", -4, kWrite | kFast, kFirstKey, kGroup, "5.0.0", "O(log(N)) for each ID",
      "Acknowledges entries, so that they are no longer pending in a group.",
      "key group id [id ...]", xack},
+    {"XNACK", -7, kWrite | kFast, kFirstKey, kGroup, "8.8.0", "O(log(N)) for each ID",
+     "Releases pending entries, so that any consumer can claim them at once.",
+     "key group (SILENT | FAIL | FATAL) IDS numids id [id ...] [RETRYCOUNT count] [FORCE]", xnack},
     {"XPENDING", -3, kReadonly, kFirstKey, kGroup, "5.0.0",
      "O(N) with N the consumers, or the pending entries that are looked at",
      "Sums up or lists the entries that a group has delivered and that are not acknowledged.",

@@ -19,9 +19,14 @@ void xgroup_delconsumer(Context& c);
 
 // stream_pending.cc
 void xack(Context& c);
+void xnack(Context& c);
 void xpending(Context& c);
 void xclaim(Context& c);
 void xautoclaim(Context& c);
+
+// stream_producer_commands.cc
+void xcfgset(Context& c);
+void xidmprecord(Context& c);
 
 // stream_info.cc
 void xinfo_stream(Context& c);

@@ -24,6 +24,7 @@ StreamId id_from(const Boundary& boundary) {
 
 StreamData::StreamData(const StreamData& other) : head(other.head), entries_(other.entries_) {
   for (const auto& [name, group] : other.groups_) add_group(name).copy_from(group);
+  if (other.has_producers()) producers_ = std::make_unique<StreamProducers>(*other.producers_);
 }
 
 // --- Entries ------------------------------------------------------------------------------------
@@ -192,6 +193,33 @@ bool StreamData::is_plain() const {
   return std::ranges::all_of(groups_, [](const auto& each) { return each.second.is_plain(); });
 }
 
+StreamProducers& StreamData::make_producers() {
+  if (producers_ == nullptr) producers_ = std::make_unique<StreamProducers>();
+  return *producers_;
+}
+
+bool StreamData::has_producers() const {
+  return producers_ != nullptr &&
+         (producers_->head != ProducerHead() || !producers_->all().empty());
+}
+
+bool StreamData::has_later_parts() const {
+  return has_producers() || std::ranges::any_of(groups_, [](const auto& each) {
+           return !each.second.released().empty();
+         });
+}
+
+void StreamData::drop_later_parts() {
+  producers_.reset();
+  for (auto& [_, group] : groups_) {
+    for (const StreamId id : group.released_in_turn()) {
+      StreamConsumer* unnamed = group.find_consumer({});
+      if (unnamed == nullptr) unnamed = &group.add_consumer({}, 0);
+      group.put_pending(id, {unnamed, 0, group.find_pending(id)->deliveries});
+    }
+  }
+}
+
 // --- Pages --------------------------------------------------------------------------------------
 
 Boundary StreamData::boundary_at(StreamId id) {
@@ -224,6 +252,7 @@ IdRange StreamData::in_memory_from(StreamId first) const {
 
 size_t StreamData::memory_bytes() const {
   size_t bytes = sizeof(*this) + entries_.memory_bytes();
+  if (producers_ != nullptr) bytes += producers_->memory_bytes();
   for (const auto& each : groups_) {
     bytes += memory::kTreeNodeBytes + sizeof(each) + each.first.size() + each.second.memory_bytes();
   }

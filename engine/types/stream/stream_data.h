@@ -9,6 +9,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <memory>
 #include <optional>
 #include <string_view>
 
@@ -16,6 +17,7 @@
 #include "engine/types/shared/page_directory.h"
 #include "engine/types/stream/id_log.h"
 #include "engine/types/stream/stream_group.h"
+#include "engine/types/stream/stream_producers.h"
 
 namespace dyno {
 
@@ -114,6 +116,20 @@ class StreamData : public memory::Counted {
   // Whether Redis' format can say all of it: see StreamGroup::is_plain().
   [[nodiscard]] bool is_plain() const;
 
+  // --- What Redis has had since 8.6, and nodes of 65b616d2 do not know ---
+
+  // Null: as a new one.
+  [[nodiscard]] const StreamProducers* producers() const { return producers_.get(); }
+  [[nodiscard]] StreamProducers& make_producers();
+  [[nodiscard]] ProducerHead producer_head() const {
+    return producers_ == nullptr ? ProducerHead() : producers_->head;
+  }
+  [[nodiscard]] bool has_producers() const;
+  // Those, or released entries.
+  [[nodiscard]] bool has_later_parts() const;
+  // Forgets the producers, and gives the released entries to a consumer whose name is empty.
+  void drop_later_parts();
+
   // --- Pages. One begins at its first entry, and ends just behind its last. ---
 
   [[nodiscard]] static Boundary boundary_at(StreamId id);
@@ -143,6 +159,7 @@ class StreamData : public memory::Counted {
 
   IdLog entries_;
   Groups groups_;
+  std::unique_ptr<StreamProducers> producers_;
 };
 
 }  // namespace dyno

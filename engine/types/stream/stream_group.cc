@@ -19,6 +19,19 @@ void StreamGroup::copy_from(const StreamGroup& other) {
       put_pending(id, {&copy, entry.delivered_ms, entry.deliveries});
     }
   }
+  for (const StreamId id : other.released_in_turn()) {
+    put_pending(id, next_release(other.find_pending(id)->deliveries));
+  }
+}
+
+std::vector<StreamId> StreamGroup::released_in_turn() const {
+  std::vector<StreamId> ids(released().begin(), released().end());
+  std::ranges::stable_sort(ids, {}, [this](StreamId id) { return find_pending(id)->delivered_ms; });
+  return ids;
+}
+
+PendingEntry StreamGroup::next_release(uint64_t deliveries) {
+  return {&nobody_, last_release_ + 1, deliveries};
 }
 
 StreamConsumer* StreamGroup::find_consumer(std::string_view consumer) {
@@ -45,6 +58,7 @@ const PendingEntry* StreamGroup::find_pending(StreamId id) const {
 }
 
 StreamConsumer* StreamGroup::put_pending(StreamId id, const PendingEntry& entry) {
+  if (entry.is_released()) last_release_ = std::max(last_release_, entry.delivered_ms);
   PendingEntry& kept = pending_.try_emplace(pending_.end(), id)->second;
   StreamConsumer* const former = std::exchange(kept, entry).consumer;
   if (former == entry.consumer) return former;
@@ -67,7 +81,7 @@ GroupPosition StreamGroup::position_before_late() const {
 }
 
 bool StreamGroup::is_plain() const {
-  return late.empty() && !is_implied &&
+  return late.empty() && !is_implied && released().empty() &&
          std::ranges::none_of(consumers_, [](const auto& each) { return each.second.is_implied; });
 }
 

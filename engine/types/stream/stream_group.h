@@ -3,12 +3,14 @@
 // A consumer group of a stream: how far it has read, its consumers, and the entries that were
 // delivered to them and are not acknowledged yet.
 //
-// Always true: each pending entry is in the list of exactly one consumer.
+// Always true: each pending entry is in the list of exactly one consumer. One that XNACK has
+// *released* belongs to nobody(), which is not among consumers().
 #pragma once
 
 #include <cstddef>
 #include <cstdint>
 #include <string_view>
+#include <vector>
 
 #include "engine/memory/containers.h"
 #include "engine/types/stream/stream_id.h"
@@ -21,13 +23,16 @@ struct StreamConsumer {
   int64_t active_ms = -1;  // When it last got some; -1: never.
   // A replica knows of the consumer only through its pending entries, and it goes with the last.
   bool is_implied = false;
+  bool is_nobody = false;
   memory::Set<StreamId> pending;  // Changed only by its group.
 };
 
 struct PendingEntry {
   StreamConsumer* consumer = nullptr;
-  int64_t delivered_ms = 0;
+  int64_t delivered_ms = 0;  // Of a released entry: a number that orders the releases.
   uint64_t deliveries = 0;
+
+  [[nodiscard]] bool is_released() const { return consumer->is_nobody; }
 };
 
 // For counts that clients may set to any number.
@@ -48,7 +53,7 @@ class StreamGroup {
   using Consumers = memory::NameMap<StreamConsumer>;
   using Pending = memory::Map<StreamId, PendingEntry>;
 
-  StreamGroup() = default;
+  StreamGroup() { nobody_.is_nobody = true; }
   StreamGroup(const StreamGroup&) = delete;
   StreamGroup& operator=(const StreamGroup&) = delete;
 
@@ -62,6 +67,13 @@ class StreamGroup {
   // REQUIRES: it has no pending entries.
   void erase_consumer(const StreamConsumer& consumer);
 
+  [[nodiscard]] StreamConsumer& nobody() { return nobody_; }
+  [[nodiscard]] const memory::Set<StreamId>& released() const { return nobody_.pending; }
+  // In the order of their release.
+  [[nodiscard]] std::vector<StreamId> released_in_turn() const;
+  // The entry for one that is released now.
+  [[nodiscard]] PendingEntry next_release(uint64_t deliveries);
+
   [[nodiscard]] const Pending& pending() const { return pending_; }
   [[nodiscard]] const PendingEntry* find_pending(StreamId id) const;
   // These return the consumer that had the entry, or null.
@@ -70,7 +82,7 @@ class StreamGroup {
 
   // The position of a copy that cannot have late entries: it repeats some rather than skip any.
   [[nodiscard]] GroupPosition position_before_late() const;
-  // Whether it has no state that only replicas have: late entries, or anything implied.
+  // Whether it has no state that only replicas have: late entries, the turns of releases, or anything implied.
   [[nodiscard]] bool is_plain() const;
 
   [[nodiscard]] size_t memory_bytes() const;
@@ -82,12 +94,14 @@ class StreamGroup {
   // Entries that came from another replica when the group had passed their IDs. They are delivered
   // first.
   memory::Set<StreamId> late;
-  // A replica knows of the group only through its consumers, and it goes with the last.
+  // A replica knows of the group only through its consumers and pending entries, and it goes with the last.
   bool is_implied = false;
 
  private:
   Consumers consumers_;
   Pending pending_;
+  StreamConsumer nobody_;
+  int64_t last_release_ = 0;
 };
 
 }  // namespace dyno

@@ -51,11 +51,31 @@ void describe_head(Reply& reply, const StreamData& data) {
   reply_id(named(reply, "recorded-first-entry-id"), data.first_entry_id());
 }
 
-// The pairs "pel-count" and "pending", with the first `count` of these. write(element) writes one.
+// Six pairs. Like "nacked-count", they are shown only where they say something, since clients from
+// before Redis 8.6 may refuse them.
+void describe_producers(Reply& reply, const StreamProducers& producers, int64_t now_ms) {
+  const ProducerHead& head = producers.head;
+  uint64_t producer_count = 0;
+  for (const auto& [_, producer] : producers.all()) {
+    if (!head.is_over(producer.by_age.rbegin()->first, now_ms)) ++producer_count;
+  }
+  uint64_t message_count = producers.by_age().size();
+  for (const auto& [id, _] : producers.by_age()) {
+    if (!head.is_over(id, now_ms)) break;
+    --message_count;
+  }
+  reply_count(named(reply, "idmp-duration"), head.seconds);
+  reply_count(named(reply, "idmp-maxsize"), head.messages);
+  reply_count(named(reply, "pids-tracked"), producer_count);
+  reply_count(named(reply, "iids-tracked"), message_count);
+  reply_count(named(reply, "iids-added"), head.added);
+  reply_count(named(reply, "iids-duplicates"), head.duplicates);
+}
+
+// The pair "pending", with the first `count` of these. write(element) writes one.
 template <class Pending, class Write>
 void describe_pending(Reply& reply, const Pending& all, uint64_t count, const Write& write) {
   count = std::min<uint64_t>(count, all.size());
-  reply_count(named(reply, "pel-count"), all.size());
   named(reply, "pending").array(count);
   std::for_each_n(all.begin(), count, write);
 }
@@ -63,12 +83,14 @@ void describe_pending(Reply& reply, const Pending& all, uint64_t count, const Wr
 void describe_fully(Reply& reply, const StreamData& data, const StreamGroup& group,
                     uint64_t count) {
   const auto write_delivery = [&](const PendingEntry& entry) {
-    reply.integer(entry.delivered_ms);
+    reply.integer(entry.is_released() ? 0 : entry.delivered_ms);
     reply_count(reply, entry.deliveries);
   };
-  reply.map(7);
+  reply.map(group.released().empty() ? 7 : 8);
   named(reply, "name").bulk(group.name);
   describe_position(reply, data, group);
+  reply_count(named(reply, "pel-count"), group.pending().size());
+  if (!group.released().empty()) reply_count(named(reply, "nacked-count"), group.released().size());
   describe_pending(reply, group.pending(), count, [&](const auto& each) {
     reply.array(4);
     reply_id(reply, each.first);
@@ -81,6 +103,7 @@ void describe_fully(Reply& reply, const StreamData& data, const StreamGroup& gro
     named(reply, "name").bulk(name);
     named(reply, "seen-time").integer(consumer.seen_ms);
     named(reply, "active-time").integer(consumer.active_ms);
+    reply_count(named(reply, "pel-count"), consumer.pending.size());
     describe_pending(reply, consumer.pending, count, [&](StreamId id) {
       reply.array(3);
       reply_id(reply, id);
@@ -97,8 +120,9 @@ void xinfo_stream(Context& c) {
   std::optional<uint64_t> full_count;
   if (data == nullptr || refuses(c, parse_stream_info(c.args, &full_count))) return;
   Reply& reply = c.reply;
-  reply.map(full_count ? 9 : 10);
+  reply.map((full_count ? 9U : 10U) + (data->has_producers() ? 6U : 0U));
   describe_head(reply, *data);
+  if (data->has_producers()) describe_producers(reply, *data->producers(), c.now_ms);
   if (full_count) {
     reply_entries(named(reply, "entries"), data->entries(), {}, *full_count);
     named(reply, "groups").array(data->groups().size());

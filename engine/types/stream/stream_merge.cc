@@ -77,6 +77,13 @@ void StreamMerge::put(const StreamPart& part, std::string_view name, std::string
     head.entries_added = std::max(head.entries_added, data().length());
     return note_lateness(record(), data(), part.id, stamp);
   }
+  if (part.kind == StreamPart::Kind::kProducers) {
+    data().make_producers().head = *read_producer_head(value);
+    return;
+  }
+  if (part.kind == StreamPart::Kind::kMessage) {
+    return data().make_producers().put({part.group, part.consumer}, *read_message_id(value));
+  }
   StreamGroup& group = group_of(part);
   if (part.kind == StreamPart::Kind::kConsumer) {
     const ConsumerTimes times = *read_consumer_times(value);
@@ -87,7 +94,8 @@ void StreamMerge::put(const StreamPart& part, std::string_view name, std::string
     return;
   }
   const PendingValue pending = *read_pending_value(value);
-  StreamConsumer& consumer = consumer_of(group, pending.consumer);
+  StreamConsumer& consumer =
+      pending.is_released ? group.nobody() : consumer_of(group, pending.consumer);
   consumer.seen_ms = std::max(consumer.seen_ms, pending.delivered_ms);
   consumer.active_ms = std::max(consumer.active_ms, pending.delivered_ms);
   tidy(group, group.put_pending(part.id, {&consumer, pending.delivered_ms, pending.deliveries}));
@@ -99,6 +107,13 @@ void StreamMerge::erase(const StreamPart& part, std::string_view name, Stamp old
   if (part.kind == StreamPart::Kind::kEntry) data().erase(part.id);
   if (part.kind == StreamPart::Kind::kEntry || part.kind == StreamPart::Kind::kHead) {
     return follow_head();
+  }
+  if (part.kind == StreamPart::Kind::kProducers) {
+    data().make_producers().head = {};
+    return;
+  }
+  if (part.kind == StreamPart::Kind::kMessage) {
+    return data().make_producers().erase({part.group, part.consumer});
   }
   StreamGroup& group = *data().find_group(part.group);
   if (part.kind == StreamPart::Kind::kPending) return tidy(group, group.erase_pending(part.id));
@@ -116,7 +131,8 @@ void StreamMerge::tidy(StreamGroup& group, StreamConsumer* consumer) {
   if (consumer != nullptr && consumer->is_implied && consumer->pending.empty()) {
     group.erase_consumer(*consumer);
   }
-  if (group.is_implied && group.consumers().empty()) data().erase_group(group);
+  if (group.is_implied && group.consumers().empty() && group.pending().empty())
+    data().erase_group(group);
 }
 
 // --- Positions ----------------------------------------------------------------------------------

@@ -5,8 +5,8 @@
 //
 //   stream     It exists as long as any part does.
 //   last ID    The head's, or that of the last entry if that is higher.
-//   group      It exists as long as it has a position or a consumer. group_record.h says how
-//              far it has read, and which entries are late.
+//   group      It exists as long as it has a position, a consumer or a pending entry.
+//              group_record.h says how far it has read, and which entries are late.
 //   consumer   It exists as long as it has a part or a pending entry.
 //
 // So what is written while another rack removes its group or its stream stays, as a field of a hash

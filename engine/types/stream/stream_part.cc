@@ -7,6 +7,7 @@ namespace dyno {
 namespace {
 
 constexpr size_t kGroupSizeBytes = sizeof(uint32_t);
+constexpr int64_t kFirstRelease = -2;
 
 template <class Value>
 std::optional<Value> if_done(const PartParser& parser, const Value& value) {
@@ -19,7 +20,7 @@ std::optional<StreamPart> StreamPart::read(std::string_view name) {
   if (name.empty()) return std::nullopt;
   StreamPart part{static_cast<Kind>(name.front())};
   name.remove_prefix(1);
-  if (part.kind != Kind::kHead && part.kind != Kind::kEntry) {
+  if (part.kind != Kind::kHead && part.kind != Kind::kEntry && part.kind != Kind::kProducers) {
     uint32_t size = 0;
     if (name.copy(reinterpret_cast<char*>(&size), sizeof(size)) < sizeof(size)) return std::nullopt;
     size = __builtin_bswap32(size);
@@ -29,6 +30,7 @@ std::optional<StreamPart> StreamPart::read(std::string_view name) {
   }
   switch (part.kind) {
     case Kind::kHead:
+    case Kind::kProducers:
       return name.empty() ? std::optional(part) : std::nullopt;
     case Kind::kEntry:
     case Kind::kPending:
@@ -41,6 +43,7 @@ std::optional<StreamPart> StreamPart::read(std::string_view name) {
       part.rack = static_cast<uint8_t>(name.front());
       return part;
     case Kind::kConsumer:
+    case Kind::kMessage:
       part.consumer = name;
       return part;
   }
@@ -49,7 +52,7 @@ std::optional<StreamPart> StreamPart::read(std::string_view name) {
 
 std::string StreamPart::name() const {
   std::string bytes(1, static_cast<char>(kind));
-  if (kind == Kind::kHead) return bytes;
+  if (kind == Kind::kHead || kind == Kind::kProducers) return bytes;
   bytes.reserve(1 + kGroupSizeBytes + group.size() + consumer.size() + StreamId::kBytes);
   if (kind != Kind::kEntry) {
     const uint32_t size = __builtin_bswap32(static_cast<uint32_t>(group.size()));
@@ -57,7 +60,7 @@ std::string StreamPart::name() const {
   }
   if (kind == Kind::kEntry || kind == Kind::kPending) id.append_bytes(&bytes);
   if (kind == Kind::kPosition) bytes.push_back(static_cast<char>(rack));
-  if (kind == Kind::kConsumer) bytes.append(consumer);
+  if (kind == Kind::kConsumer || kind == Kind::kMessage) bytes.append(consumer);
   return bytes;
 }
 
@@ -128,8 +131,21 @@ std::string part_value(const StreamConsumer& consumer) {
 
 std::string part_value(const PendingEntry& entry) {
   PartBytes out;
-  out.signed_number(entry.delivered_ms).number(entry.deliveries).rest(entry.consumer->name);
-  return out.take();
+  out.signed_number(entry.is_released() ? kFirstRelease - entry.delivered_ms : entry.delivered_ms);
+  return out.number(entry.deliveries).rest(entry.consumer->name).take();
+}
+
+std::string part_value(const ProducerHead& head) {
+  PartBytes out;
+  return out.number(head.seconds)
+      .number(head.messages)
+      .number(head.added)
+      .number(head.duplicates)
+      .take();
+}
+
+std::string part_value(StreamId of_message) {
+  return PartBytes().id(of_message).take();
 }
 
 std::optional<StreamHead> read_stream_head(std::string_view value) {
@@ -162,8 +178,27 @@ std::optional<ConsumerTimes> read_consumer_times(std::string_view value) {
 
 std::optional<PendingValue> read_pending_value(std::string_view value) {
   PartParser in(value);
-  const PendingValue pending{in.optional_number(), in.number(INT64_MAX), in.rest()};
+  PendingValue pending{unzigzag(in.number()), in.number(INT64_MAX), in.rest()};
+  pending.is_released = pending.delivered_ms <= kFirstRelease;
+  if (pending.is_released) pending.delivered_ms = kFirstRelease - pending.delivered_ms;
+  if (pending.is_released && (!pending.consumer.empty() || pending.delivered_ms > INT64_MAX / 2))
+    in.fail();
   return if_done(in, pending);
+}
+
+std::optional<ProducerHead> read_producer_head(std::string_view value) {
+  PartParser in(value);
+  const ProducerHead head{in.number(ProducerHead::kSecondsMax),
+                          in.number(ProducerHead::kMessagesMax), in.number(INT64_MAX),
+                          in.number(INT64_MAX)};
+  if (head.seconds == 0 || head.messages == 0) in.fail();
+  return if_done(in, head);
+}
+
+std::optional<StreamId> read_message_id(std::string_view value) {
+  PartParser in(value);
+  const StreamId id = in.id();
+  return if_done(in, id);
 }
 
 }  // namespace dyno

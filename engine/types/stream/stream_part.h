@@ -9,6 +9,9 @@
 //   position  'g' group rack:u8        see types/stream/rack_position.h
 //   consumer  'c' group consumer       seen_ms:svarint active_ms:svarint
 //   pending   'p' group key            delivered_ms:svarint deliveries:varint consumer
+//             if it is released        (-2 - turn):svarint deliveries:varint
+//   producers 's'                      seconds messages added duplicates, as varints
+//   message   'm' producer message     id; the producer is written as a group is
 //
 //   key   := ms:u64 seq:u64            big-endian, so that names sort as IDs do; no entry has 0-0
 //   group := size:u32 byte[size]       big-endian
@@ -37,6 +40,8 @@ struct StreamPart {
     kPosition = 'g',
     kConsumer = 'c',
     kPending = 'p',
+    kProducers = 's',
+    kMessage = 'm',
   };
 
   // Nothing if it is malformed. Views point into the name.
@@ -44,8 +49,8 @@ struct StreamPart {
   [[nodiscard]] std::string name() const;
 
   Kind kind = Kind::kHead;
-  std::string_view group = {};
-  std::string_view consumer = {};
+  std::string_view group = {};     // Or the producer.
+  std::string_view consumer = {};  // Or the message.
   StreamId id = {};
   uint8_t rack = 0;
 };
@@ -98,6 +103,7 @@ struct PendingValue {
   int64_t delivered_ms = 0;
   uint64_t deliveries = 0;
   std::string_view consumer;
+  bool is_released = false;
 };
 
 [[nodiscard]] std::string part_value(const StreamHead& head);
@@ -105,6 +111,8 @@ struct PendingValue {
 [[nodiscard]] std::string part_value(const GroupPosition& position);
 [[nodiscard]] std::string part_value(const StreamConsumer& consumer);
 [[nodiscard]] std::string part_value(const PendingEntry& entry);
+[[nodiscard]] std::string part_value(const ProducerHead& head);
+[[nodiscard]] std::string part_value(StreamId of_message);
 
 // These return nothing, or false, for a malformed value. `fields` may be null.
 [[nodiscard]] std::optional<StreamHead> read_stream_head(std::string_view value);
@@ -112,5 +120,7 @@ struct PendingValue {
 [[nodiscard]] std::optional<GroupPosition> read_group_position(std::string_view value);
 [[nodiscard]] std::optional<ConsumerTimes> read_consumer_times(std::string_view value);
 [[nodiscard]] std::optional<PendingValue> read_pending_value(std::string_view value);
+[[nodiscard]] std::optional<ProducerHead> read_producer_head(std::string_view value);
+[[nodiscard]] std::optional<StreamId> read_message_id(std::string_view value);
 
 }  // namespace dyno

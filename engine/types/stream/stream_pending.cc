@@ -77,11 +77,11 @@ void reply_listed(Context& c, StreamGroup& group, const PendingQuery& query) {
   // Returns whether more are wanted.
   const auto list = [&](StreamId id, const PendingEntry& entry) {
     if (id > query.ids.last || count >= query.count) return false;
-    if (idle_ms(c, entry) < query.min_idle_ms) return true;
+    if (!is_idle_for(c, entry, query.min_idle_ms)) return true;
     c.reply.array(4);
     reply_id(c.reply, id);
     c.reply.bulk(entry.consumer->name);
-    c.reply.integer(idle_ms(c, entry));
+    c.reply.integer(entry.is_released() ? -1 : idle_ms(c, entry));
     reply_count(c.reply, entry.deliveries);
     ++count;
     return true;
@@ -152,7 +152,7 @@ class Claiming {
     const std::optional<IdLog::Item> entry = stream_.data().find(id);
     if (!entry) return stream_.erase_pending(group_, id) ? Outcome::kDeleted : Outcome::kPassedOver;
     const PendingEntry* pending = group_.find_pending(id);
-    if (pending == nullptr ? !options_.forces : idle_ms(c_, *pending) < options_.min_idle_ms) {
+    if (pending == nullptr ? !options_.forces : !is_idle_for(c_, *pending, options_.min_idle_ms)) {
       return Outcome::kPassedOver;
     }
     uint64_t deliveries = pending == nullptr ? 1 : pending->deliveries;
@@ -181,7 +181,71 @@ class Claiming {
   size_t count_ = 0;
 };
 
+// --- XNACK --------------------------------------------------------------------------------------
+
+struct ReleaseOptions {
+  bool is_silent = false;  // The delivery does not count.
+  std::optional<uint64_t> deliveries;
+  bool forces = false;  // Entries that are not pending are released, too.
+  Args ids;
+};
+
+std::string parse_release(Args options, ReleaseOptions* release) {
+  release->is_silent = is_word(options[0], "SILENT");
+  if (is_word(options[0], "FATAL")) {
+    release->deliveries = INT64_MAX;
+  } else if (!release->is_silent && !is_word(options[0], "FAIL")) {
+    return "ERR mode must be SILENT, FAIL, or FATAL";
+  }
+  for (size_t at = 1; at < options.size(); ++at) {
+    const bool has_value = at + 1 < options.size();
+    if (is_word(options[at], "IDS") && has_value) {
+      const int64_t count = parse_int64(options[++at]).value_or(0);
+      if (count < 1) return "ERR numids must be a positive integer";
+      if (static_cast<size_t>(count) >= options.size() - at) {
+        return "ERR number of IDs doesn't match numids";
+      }
+      release->ids = options.subspan(at + 1, static_cast<size_t>(count));
+      at += release->ids.size();
+    } else if (is_word(options[at], "RETRYCOUNT") && has_value) {
+      const std::optional<int64_t> count = parse_int64(options[++at]);
+      if (!count) return std::string(errors::kNotInteger);
+      if (*count < 0) return "ERR Invalid RETRYCOUNT value, must be >= 0";
+      release->deliveries = *count;
+    } else if (is_word(options[at], "FORCE")) {
+      release->forces = true;
+    } else {
+      return "ERR Unrecognized XNACK option " + quoted_word(options[at]);
+    }
+  }
+  if (release->ids.empty()) return "ERR syntax error, expected IDS keyword";
+  return std::string(are_stream_ids(release->ids) ? "" : kInvalidStreamId);
+}
+
 }  // namespace
+
+void xnack(Context& c) {
+  Key key(c, c.args[1], Key::Use::kRead);
+  StreamGroup* group = named_group(c, key);
+  ReleaseOptions options;
+  if (group == nullptr || refuses(c, parse_release(c.args.subspan(3), &options)) ||
+      refuses(c, later_parts_refusal(c))) {
+    return;
+  }
+  Stream stream(key);
+  int64_t count = 0;
+  for (const std::string_view text : options.ids) {
+    const StreamId id = *parse_stream_id(text);
+    const PendingEntry* pending = group->find_pending(id);
+    if (pending == nullptr && !(options.forces && stream.data().find(id))) continue;
+    uint64_t deliveries = pending == nullptr ? 0 : pending->deliveries;
+    if (options.is_silent && deliveries > 0) --deliveries;
+    stream.put_pending(*group, id, group->next_release(options.deliveries.value_or(deliveries)));
+    ++count;
+  }
+  if (count != 0) stream.changed_groups(/*wakes=*/true);
+  c.reply.integer(count);
+}
 
 void xack(Context& c) {
   Key key(c, c.args[1], Key::Use::kRead);

@@ -124,7 +124,8 @@ void add_stream_command(const CommandKey& key, Reach* reach) {
   } else if (name == "XREAD" || name == "XREADGROUP") {
     ReadArguments read;
     if (parse_read(key.args, &read).empty()) pages.read(read, read.ids[key.index - read.keys_at]);
-  } else if (name == "XDEL" || name == "XDELEX" || name == "XACKDEL" || name == "XCLAIM") {
+  } else if (name == "XDEL" || name == "XDELEX" || name == "XACKDEL" || name == "XCLAIM" ||
+             name == "XNACK" || name == "XIDMPRECORD") {
     pages.named(key.args.subspan(2));
   } else if (name == "XAUTOCLAIM") {
     AutoClaimArguments claim;

@@ -4,6 +4,7 @@
 // It is answered from the one stream that has become ready (blocking.h).
 #include <algorithm>
 #include <string>
+#include <tuple>
 #include <vector>
 
 #include "engine/execution/blocking.h"
@@ -112,34 +113,35 @@ class Reading {
     stream.changed_groups();
   }
 
-  // The pending entries that CLAIM takes, the longest idle first.
+  // The pending entries that CLAIM takes: the released ones, then the longest idle first.
   [[nodiscard]] std::vector<StreamId> idle_ids(Stream& stream, const StreamGroup& group) const {
     if (!read_.claim_idle_ms) return {};
-    std::vector<std::pair<int64_t, StreamId>> idle;
+    std::vector<std::tuple<bool, int64_t, StreamId>> idle;
     for (const auto& [id, pending] : group.pending()) {
-      if (idle_ms(c_, pending) >= *read_.claim_idle_ms && stream.data().find(id)) {
-        idle.emplace_back(pending.delivered_ms, id);
+      if (is_idle_for(c_, pending, *read_.claim_idle_ms) && stream.data().find(id)) {
+        idle.emplace_back(!pending.is_released(), pending.delivered_ms, id);
       }
     }
     std::ranges::sort(idle);
     std::vector<StreamId> ids;
-    for (size_t i = 0; i < idle.size() && i < read_.count; ++i) ids.push_back(idle[i].second);
+    for (size_t i = 0; i < idle.size() && i < read_.count; ++i)
+      ids.push_back(std::get<StreamId>(idle[i]));
     return ids;
   }
 
   // With CLAIM, each entry has its idle time and its deliveries so far.
-  void reply_given(const IdLog::Item& entry, const PendingEntry& before) {
+  void reply_given(const IdLog::Item& entry, int64_t idle_for_ms, uint64_t deliveries) {
     reply_entry(c_.reply, entry, read_.claim_idle_ms ? 2 : 0);
     if (!read_.claim_idle_ms) return;
-    c_.reply.integer(idle_ms(c_, before));
-    reply_count(c_.reply, before.deliveries);
+    c_.reply.integer(idle_for_ms);
+    reply_count(c_.reply, deliveries);
   }
 
   uint64_t claim(Stream& stream, StreamGroup& group, StreamConsumer& consumer,
                  std::span<const StreamId> ids) {
     for (const StreamId id : ids) {
       const PendingEntry before = *group.find_pending(id);
-      reply_given(*stream.data().find(id), before);
+      reply_given(*stream.data().find(id), idle_ms(c_, before), before.deliveries);
       stream.put_pending(group, id, {&consumer, c_.now_ms, one_more(before.deliveries)});
     }
     if (!ids.empty()) stream.note_active(group, consumer);
@@ -171,7 +173,7 @@ class Reading {
     StreamId through;
     uint64_t count = 0;
     const auto give = [&](const IdLog::Item& entry) {
-      reply_given(entry, {.delivered_ms = c_.now_ms});
+      reply_given(entry, 0, 0);
       if (read_.acknowledges) stream.put_pending(group, entry.id, {&consumer, c_.now_ms, 1});
       through = entry.id;
       return ++count < most;
@@ -216,7 +218,11 @@ bool is_ready(const Waiter& waiter, std::string_view name, const Entry* entry) {
   StreamData& data = stream_of(entry);
   if (read.has_group) {
     const StreamGroup* group = data.find_group(read.group);
-    return group == nullptr || data.has_undelivered(*group);
+    if (group == nullptr || data.has_undelivered(*group)) return true;
+    // One that is on disk is found when the command runs again.
+    return read.claim_idle_ms && std::ranges::any_of(group->released(), [&](StreamId id) {
+             return !data.in_memory_from(id).empty() && data.find(id);
+           });
   }
   for (size_t i = 0; i < read.keys.size(); ++i) {
     if (read.keys[i] == name && data.last_entry_id() > start_of(read.ids[i], &data)) return true;
@@ -239,6 +245,21 @@ void serve(Context& c, Args names) {
   DYNO_CHECK(reading.finish());
 }
 
+// When an entry may next have been idle long enough for CLAIM, also one that is yet to be delivered.
+int64_t next_claim_ms(Context& c, const ReadArguments& read) {
+  constexpr int64_t kLeastMs = 100;
+  constexpr int64_t kMostMs = 60'000;
+  int64_t next_ms = std::clamp(*read.claim_idle_ms, kLeastMs, kMostMs);
+  for (const std::string_view name : read.keys) {
+    Key key(c, name, Key::Use::kPeek);
+    for (const auto& [_, pending] : Stream(key).data().find_group(read.group)->pending()) {
+      const int64_t left_ms = *read.claim_idle_ms - idle_ms(c, pending);
+      if (left_ms > 0) next_ms = std::min(next_ms, left_ms);
+    }
+  }
+  return next_ms;
+}
+
 void wait(Context& c, const ReadArguments& read) {
   std::vector<std::string> starts(read.has_group ? 0 : read.keys.size());
   std::vector<std::string_view> args(c.args.begin(), c.args.end());
@@ -254,7 +275,8 @@ void wait(Context& c, const ReadArguments& read) {
             .timeout_s = timeout_s,
             .serve = serve,
             .is_ready = is_ready,
-            .args = args});
+            .args = args,
+            .retry_after_ms = read.claim_idle_ms ? next_claim_ms(c, read) : 0});
 }
 
 }  // namespace

@@ -34,7 +34,11 @@ namespace dyno {
 }
 
 [[nodiscard]] inline int64_t idle_ms(const Context& c, const PendingEntry& entry) {
-  return std::max<int64_t>(c.now_ms - entry.delivered_ms, 0);
+  return entry.is_released() ? c.now_ms : std::max<int64_t>(c.now_ms - entry.delivered_ms, 0);
+}
+
+[[nodiscard]] inline bool is_idle_for(const Context& c, const PendingEntry& entry, int64_t ms) {
+  return entry.is_released() || idle_ms(c, entry) >= ms;
 }
 
 inline void reply_id(Reply& reply, StreamId id) {

@@ -15,14 +15,16 @@ namespace dyno {
 
 namespace {
 
-// Redis 7.0 reads no later form. This one lacks only when consumers were last active.
+// Redis 7.0 reads no later form than kRdbStreamCounted, which lacks when consumers were last active.
 uint16_t save(const Entry* entry, std::string* out) {
-  save_rdb_stream(stream_of(entry), kRdbStreamCounted, out);
-  return kRdbVersionStream;
+  const bool is_later = stream_of(entry).has_later_parts();
+  save_rdb_stream(stream_of(entry), is_later ? kRdbStreamReleased : kRdbStreamCounted, out);
+  return is_later ? kRdbVersionStreamReleased : kRdbVersionStream;
 }
 
 void save_exactly(const Entry* entry, std::string* out) {
-  save_rdb_stream(stream_of(entry), kRdbStreamActive, out);
+  const bool is_later = stream_of(entry).has_later_parts();
+  save_rdb_stream(stream_of(entry), is_later ? kRdbStreamReleased : kRdbStreamActive, out);
 }
 
 OwnedEntry load(std::string_view* bytes, uint64_t string_bytes_max) {

@@ -61,6 +61,19 @@ class OneStream:
             words = [("XADD", key, "*", "n", 1), ("EXPIRE", key, 100), ("TYPE", key), ("DEL", key)]
             self.assertEqual(client.pipeline([*words, ("XLEN", key)])[1:], [1, b"stream", 1, 0])
 
+    def test_a_message_is_added_once_and_claimed_through_any_node(self):
+        self.create_groups()
+        add = "XADD", "s0", "IDMP", "p", "m", "*", "n", 1
+        ring, first, last = self.ring, self.client, self.clients[-1]
+        ring.await_true("all nodes were met", lambda: not isinstance(first.call(*add), Error))
+        (added,) = {client.must(*add) for client in self.clients}
+        self.assertEqual(first.must("XNACK", "s0", "g", "FAIL", "IDS", 1, added, "FORCE"), 1)
+        ring.assert_equal(["s0"])
+        self.assertEqual(numbers_of(read_group(last, "a", ["s0"])), [1])
+        for client, keys in (first, ["s0"]), (last, ["s0"]), (last, STREAMS):
+            [[_, [entry]]] = read_group(client, "b", keys, "BLOCK", 0, "CLAIM", 50)
+            self.assertEqual(entry[0], added)
+
     def work(self, number, keys):
         numbers = []
         with self.ring.client(self.ring.nodes[number]) as client:

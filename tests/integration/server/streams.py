@@ -84,7 +84,38 @@ def a_payload_of_redis_8_is_read(options):
         client = server.client()
         client.must("RESTORE", "s", 0, OF_REDIS_8)
         same(client.must("XLEN", "s"), 2)
+        same(client.must("XPENDING", "s", "g", "-", "+", 9), [[b"1-1", b"", -1, 1]])
+        same(client.must("DUMP", "s"), OF_REDIS_8)
         same(client.must("XAUTOCLAIM", "s", "g", "ann", 0, "-", "JUSTID"), [b"0-0", [b"1-1"], []])
+
+
+def a_waiting_consumer_claims_what_becomes_idle(options):
+    with ServerProcess(options.server) as server:
+        client, waiting = server.client(), server.client()
+        client.must("XADD", "s", 1, "f", "v")
+        client.must("XGROUP", "CREATE", "s", "g", 0)
+        client.must(*"XREADGROUP GROUP g ann STREAMS s >".split())
+        same(client.must(*"XREADGROUP GROUP g bob BLOCK 1 CLAIM 999999 STREAMS s >".split()), None)
+        read = "XREADGROUP GROUP g bob BLOCK 0 CLAIM 200 STREAMS s >".split()
+        first, second, last = waiting.pipeline([read, read, ["PING"]])
+        for deliveries, [[_, [entry]]] in enumerate((first, second), 1):
+            same((entry[0], entry[2] >= 200, entry[3]), (b"1-0", True, deliveries))
+        same(last, b"PONG")
+
+
+def producers_and_releases_survive_a_crash(options):
+    with Node() as node:
+        with node.client() as client:
+            client.must("XGROUP", "CREATE", "s", "g", 0, "MKSTREAM")
+            client.must("XCFGSET", "s", "IDMP-DURATION", 86400)
+            added = client.must("XADD", "s", "IDMP", "p", "m", "*", "f", "v")
+            client.must("XNACK", "s", "g", "FAIL", "IDS", 1, added, "FORCE")
+            before = client.must("XINFO", "STREAM", "s", "FULL")
+        node.kill()
+        node.start()
+        with node.client() as client:
+            same(client.must("XINFO", "STREAM", "s", "FULL"), before)
+            same(client.must("XADD", "s", "IDMP", "p", "m", "*", "f", "v"), added)
 
 
 def damaged_payloads_change_nothing(options):
@@ -176,6 +207,8 @@ def main():
     for case in (
         payloads_go_both_ways,
         a_payload_of_redis_8_is_read,
+        a_waiting_consumer_claims_what_becomes_idle,
+        producers_and_releases_survive_a_crash,
         damaged_payloads_change_nothing,
         users_need_the_category_and_all_keys,
         streams_expire_and_are_evicted,

@@ -156,12 +156,20 @@ class StartTest(FileTest):
 class AppendedTest(FileTest):
     def test_a_duplicate_of_an_idempotent_producer_adds_no_entry(self):
         # As Redis 8.8 writes them.
-        lines = ["XADD s IDMP p i 1-1 f v", "XADD s IDMP p i * f v", "XADD s IDMPAUTO p * f v"]
+        lines = ["XADD s IDMP p i 99999999999999-1 f v", "XADD s IDMP p i * f v"]
+        lines += ["XADD s IDMPAUTO p * f v", "XIDMPRECORD s q i 99999999999999-1"]
         path = self.write(b"".join(encode(line.split()) for line in lines), "commands.aof")
         with Dyno() as node:
             done = import_file(node, path)
             self.assertEqual(done.returncode, 0, done.stderr)
+            for producer in "pq":
+                node.must("XADD", "s", "IDMP", producer, "i", "*", "f", "v")
             self.assertEqual(node.must("XLEN", "s"), 1)
+            saved = node.path("export.rdb")
+            self.assertEqual(download(node, saved).returncode, 0)
+            with Dyno() as other:
+                self.assertEqual(import_file(other, saved).returncode, 0)
+                self.assertEqual(other.must("XLEN", "s"), 1)
 
 
 class SaveTest(FileTest):
