@@ -37,8 +37,9 @@ struct ListenersKnown {
 // while they do.
 struct ChangesWanted {
   uint64_t session = 0;
-  uint32_t epoch = 0;  // The sender's.
-  void visit(auto& codec) { codec(session, epoch); }
+  uint32_t epoch = 0;     // The sender's.
+  bool with_own = false;  // Also the changes that the sender is going to merge.
+  void visit(auto& codec) { codec(session, epoch, with_own); }
 };
 
 // kChanges: names of keys that have changed. One without any answers each kChangesWanted.
@@ -47,7 +48,34 @@ struct KeyChanges {
   uint64_t number = 0;  // Counts the messages of the session, from 1.
   bool is_all = false;  // Any key may have changed.
   std::vector<std::string_view> keys;
-  void visit(auto& codec) { codec(session, number, is_all, keys); }
+  // Of the first keys: the receiver's client that has changed each, or 0.
+  std::vector<uint64_t> writers = {};
+  void visit(auto& codec) { codec(session, number, is_all, keys, writers); }
+};
+
+// kInvalidations: for clients of the receiver, to which clients of the sender redirect theirs.
+struct Invalidations {
+  struct Item {
+    uint64_t client = 0;
+    std::vector<std::string_view> keys;  // None: all.
+    void visit(auto& codec) { codec(client, keys); }
+  };
+
+  uint64_t session = 0;
+  uint64_t number = 0;       // Counts the messages of the session, from 1.
+  uint32_t incarnation = 0;  // The receiver's, once it has answered; else 0.
+  std::vector<Item> items = {};
+  bool is_roll_call = false;  // Then `listeners` has all such clients. None: the session is over.
+  std::vector<uint64_t> listeners = {};  // Otherwise new ones.
+  void visit(auto& codec) { codec(session, number, incarnation, items, is_roll_call, listeners); }
+};
+
+// kInvalidationsTaken: the answer to a roll call.
+struct InvalidationsTaken {
+  uint64_t session = 0;
+  uint32_t incarnation = 0;
+  std::vector<uint64_t> gone = {};
+  void visit(auto& codec) { codec(session, incarnation, gone); }
 };
 
 }  // namespace dyno

@@ -82,7 +82,8 @@ std::string_view kind_name(MessageKind kind) {
   if (kind == MessageKind::kChallenge) return "challenge";
   if (kind == MessageKind::kProof) return "proof";
   if (kind >= MessageKind::kBacklog && kind <= MessageKind::kDiagnosis) return "figures";
-  if (kind >= MessageKind::kListeners && kind <= MessageKind::kChanges) return "news of clients";
+  if (kind >= MessageKind::kListeners && kind <= MessageKind::kInvalidationsTaken)
+    return "news of clients";
   auto index = static_cast<size_t>(kind);
   if (kind >= MessageKind::kEpoch && kind <= MessageKind::kJoinAnswer) {
     static constexpr std::string_view kOfChanges[] = {

@@ -114,6 +114,8 @@ enum class MessageKind : uint8_t {
   kListenersKnown = 121,
   kChangesWanted = 122,
   kChanges = 123,
+  kInvalidations = 124,
+  kInvalidationsTaken = 125,
 };
 [[nodiscard]] std::string_view kind_name(MessageKind kind);
 

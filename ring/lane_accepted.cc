@@ -218,6 +218,8 @@ std::string Lane::handle_accepted(Now now, LinkId id, AcceptedLink& link,
     case MessageKind::kListenersKnown:
     case MessageKind::kChangesWanted:
     case MessageKind::kChanges:
+    case MessageKind::kInvalidations:
+    case MessageKind::kInvalidationsTaken:
       outbox_.client_news.push_back({link.node, message.kind, std::string(message.body)});
       return "";
     case MessageKind::kPublished: {

@@ -72,6 +72,8 @@ class HeldMessages {
       case MessageKind::kListenersKnown:
       case MessageKind::kChangesWanted:
       case MessageKind::kChanges:
+      case MessageKind::kInvalidations:
+      case MessageKind::kInvalidationsTaken:
         return true;
       default:
         return false;

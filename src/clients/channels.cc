@@ -67,6 +67,9 @@ void Channels::add_elsewhere(ChannelKind kind, std::string_view name, int64_t co
 }
 
 void Channels::subscribe(Client& client, ChannelKind kind, std::string_view name) {
+  if (client.is_at_sentinel_port && of_sentinel_port_ != nullptr) {
+    return of_sentinel_port_->subscribe(client, kind, name);
+  }
   const auto index = index_of(kind);
   if (!client.subscriptions[index].emplace(name).second) return;
   client.subscription_bytes += kSubscriptionBytes + 2 * name.size();
@@ -81,6 +84,9 @@ void Channels::subscribe(Client& client, ChannelKind kind, std::string_view name
 }
 
 void Channels::unsubscribe(Client& client, ChannelKind kind, std::string_view name) {
+  if (client.is_at_sentinel_port && of_sentinel_port_ != nullptr) {
+    return of_sentinel_port_->unsubscribe(client, kind, name);
+  }
   const auto index = index_of(kind);
   auto own = client.subscriptions[index].find(name);
   if (own == client.subscriptions[index].end()) return;
@@ -108,6 +114,9 @@ void Channels::unsubscribe_all(Client& client) {
 
 Channels::Audience Channels::publish(ChannelKind kind, std::string_view channel,
                                      std::string_view message, Speaker speaker) {
+  if (speaker != Speaker::kClient && of_sentinel_port_ != nullptr) {
+    of_sentinel_port_->publish(kind, channel, message, speaker);
+  }
   Audience audience;
   if (subscriptions_.load() == 0) return audience;
   std::vector<Hearing> hearings;

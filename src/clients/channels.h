@@ -13,6 +13,7 @@
 #include <atomic>
 #include <cstdint>
 #include <functional>
+#include <memory>
 #include <shared_mutex>
 #include <string>
 #include <string_view>
@@ -46,6 +47,8 @@ struct Publication {
 
 class Channels {
  public:
+  Channels() : of_sentinel_port_(new Channels(nullptr)) {}
+
   class Observer {
    public:
     // Another number of this node's clients listens to it. Any thread; no lock is held.
@@ -92,10 +95,14 @@ class Channels {
   };
   using Names = std::unordered_map<std::string, Listeners, NameHash, std::equal_to<>>;
 
+  explicit Channels(std::nullptr_t) {}
+
   [[nodiscard]] const Names& names(ChannelKind kind) const { return names_[index_of(kind)]; }
 
   void note_change(Client& client, ChannelKind kind, std::string_view name);
 
+  // The clients of sentinel.listen hear only a Sentinel, and are in no count. Null in that object.
+  const std::unique_ptr<Channels> of_sentinel_port_;
   std::atomic<Observer*> observer_{nullptr};
   mutable std::shared_mutex mutex_;
   std::array<Names, kChannelKinds> names_;  // Guarded by mutex_, as is the next.

@@ -12,6 +12,9 @@
 
 namespace dyno {
 
+// Of a client's channels and patterns together.
+inline constexpr int64_t kSentinelSubscriptionsMax = 64;
+
 [[nodiscard]] inline bool is_for_sentinel_port(const CommandSpec& spec) {
   static constexpr std::string_view kNames[] = {
       "AUTH",  "CLIENT|GETNAME", "CLIENT|ID", "CLIENT|SETINFO", "CLIENT|SETNAME",
@@ -23,7 +26,7 @@ namespace dyno {
 // At a client port, a pattern that begins with * is an application's, which expects no events of a
 // Sentinel among its messages.
 [[nodiscard]] inline bool is_meant_for(const Client& client, const Publication& publication) {
-  if (publication.speaker == Speaker::kClient) return !client.is_at_sentinel_port;
+  if (publication.speaker == Speaker::kClient) return true;
   if ((publication.speaker == Speaker::kTlsSentinel) != (client.tls != nullptr)) return false;
   return client.is_at_sentinel_port || !publication.name.starts_with('*');
 }

@@ -88,6 +88,7 @@ std::string Tracking::start(Client& client, const Options& options) {
   }
   tracker->mode = options.mode;
   tracker->no_loop.store(options.no_loop);
+  if (options.no_loop) has_no_loop_.store(true);
   tracker->redirect.store(options.redirect);
   tracker->is_redirect_gone.store(false);
   if (options.mode == Tracker::Mode::kBroadcast) {
@@ -100,6 +101,10 @@ std::string Tracking::start(Client& client, const Options& options) {
   client.tracker = std::move(tracker);
   client.tracks_keys = true;
   client.has_news |= is_of_ring_.load();
+  Redirects* redirects = options.redirect != 0 ? redirects_.load() : nullptr;
+  if (redirects != nullptr && redirects->is_elsewhere(options.redirect)) {
+    redirects->introduce(options.redirect);
+  }
   return {};
 }
 
@@ -134,6 +139,7 @@ void Tracking::stop(Client& client) {
   remove_prefixes(tracker);
   trackers_.erase(client.id);
   if (!trackers_.empty()) return;
+  has_no_loop_.store(false);
   if (relay_.load() == nullptr) executor_.keyspace().set_tracker(nullptr);
   for (Shard& each : shards_) {
     const std::lock_guard shard_lock(each.mutex);
@@ -170,6 +176,10 @@ void advance(Tracker& tracker, const CommandSpec& spec, bool in_multi) {
   }
 }
 
+void note_levels(const Client& client) {
+  if (client.read_level || client.write_level) client.tracker->has_own_levels.store(true);
+}
+
 template <class Visit>
 void for_each_named_key(const CommandSpec& spec, Args args, const Visit& visit) {
   std::vector<int> indexes;
@@ -189,6 +199,7 @@ void for_each_read(const CommandSpec& spec, Args args, const Visit& visit) {
 
 void Tracking::note_command(Session& session, const CommandSpec& spec, Args args, bool is_inner) {
   const std::shared_ptr<Tracker>& tracker = static_cast<Client&>(session).tracker;
+  note_levels(static_cast<Client&>(session));
   if (!is_inner) advance(*tracker, spec, session.in_multi);
   if (!tracker->keeps_copies()) return;
   for_each_read(spec, args, [&](std::string_view key) { remember(tracker, key); });
@@ -220,6 +231,7 @@ void Tracking::note_read_elsewhere(Client& client, Args args, const ExecKeys& qu
   const std::shared_ptr<Tracker>& tracker = client.tracker;
   const CommandSpec* spec = executor_.commands().find(args);
   if (spec == nullptr) return;
+  note_levels(client);
   advance(*tracker, *spec, client.in_multi);
   const bool is_broadcast = tracker->mode == Tracker::Mode::kBroadcast;
   if (!is_broadcast && !tracker->keeps_copies()) return;
@@ -305,13 +317,17 @@ void Tracking::forget_one(Shard& shard) {
 
 void Tracking::note_change(std::string_view key, uint64_t by) {
   // Only commands make batches.
-  if (Relay* relay = relay_.load()) relay->note_change(key, broadcast_batch.depth != 0);
-  note_change_here(key, by);
+  const bool is_by_command = broadcast_batch.depth != 0;
+  if (Relay* relay = relay_.load()) relay->note_change(key, is_by_command, by);
+  note_change_here(key, !is_by_command && is_fully_fed_.load() ? Tracker::kByFed : by);
 }
 
-void Tracking::note_changes_elsewhere(std::span<const std::string_view> keys) {
+void Tracking::note_changes_elsewhere(std::span<const std::string_view> keys,
+                                      std::span<const uint64_t> writers) {
   const ChangeBatch batch(this);
-  for (const std::string_view key : keys) note_change_here(key, 0);
+  for (size_t i = 0; i < keys.size(); ++i) {
+    note_change_here(keys[i], i < writers.size() ? writers[i] : 0);
+  }
 }
 
 void Tracking::note_change_here(std::string_view key, uint64_t by) {
@@ -333,7 +349,7 @@ void Tracking::tell_readers(std::string_view key, uint64_t by) {
   Trackers& readers = found->second;
   // A client that does not want to hear of its own changes may have a copy of what it wrote.
   const auto stays = [by](const std::shared_ptr<Tracker>& reader) {
-    return reader->id == by && reader->no_loop.load() && !reader->is_over.load();
+    return reader->ignores_change_by(by) && !reader->is_over.load();
   };
   const std::string name(key);
   for (const auto& reader : readers) {
@@ -367,7 +383,7 @@ void Tracking::tell_broadcasts() {
       const auto found = prefixes_.find(std::string_view(key).substr(0, size));
       if (found == prefixes_.end()) continue;
       for (const std::shared_ptr<Tracker>& tracker : found->second) {
-        if (tracker->id == by && tracker->no_loop.load()) continue;
+        if (tracker->ignores_change_by(by)) continue;
         std::vector<std::string>& keys = told[{found->first, tracker}];
         if (keys.empty() || keys.back() != key) keys.push_back(key);
       }
@@ -481,15 +497,51 @@ void Tracking::release(Client& client) {
 
 void Tracking::pass_on(const std::shared_ptr<Tracker>& tracker, std::vector<std::string> keys) {
   const uint64_t target = tracker->target();
-  ClientHome* home = clients_.home_of(target);
-  if (home == nullptr) return end_redirect(*tracker);
+  if (Redirects* redirects = redirects_.load(); redirects && redirects->is_elsewhere(target)) {
+    if (!tracker->is_redirect_gone.load()) redirects->pass_on(target, std::move(keys));
+    return;
+  }
+  if (!has_listener(target)) return end_redirect(*tracker);
+  if (!tell_listener(target, std::move(keys))) tell_all(tracker);
+}
+
+bool Tracking::has_listener(uint64_t listener) const {
+  return clients_.home_of(listener) != nullptr;
+}
+
+bool Tracking::tell_listener(uint64_t listener, std::vector<std::string> keys) {
+  ClientHome* home = clients_.home_of(listener);
+  if (home == nullptr) return true;
   const bool is_all = keys.empty();
   const size_t bytes = bytes_of_names(keys);
   auto send = [names = std::move(keys)](ClientHome& thread, Client& client) {
     send_invalidation(thread, client, names, /*is_redirected=*/true);
   };
-  if (is_all) return home->reach(target, std::move(send));
-  if (!home->try_reach(target, bytes, std::move(send))) tell_all(tracker);
+  if (!is_all) return home->try_reach(listener, bytes, std::move(send));
+  home->reach(listener, std::move(send));
+  return true;
+}
+
+std::set<uint64_t> Tracking::listeners_elsewhere() const {
+  std::set<uint64_t> listeners;
+  const std::shared_lock lock(mutex_);
+  for (const auto& [_, tracker] : trackers_) {
+    const uint64_t listener = tracker->redirect.load();
+    if (listener == 0 || tracker->is_redirect_gone.load()) continue;
+    if (redirects_.load()->is_elsewhere(listener)) listeners.insert(listener);
+  }
+  return listeners;
+}
+
+void Tracking::end_redirects(const std::function<bool(uint64_t)>& is_gone, bool disconnects) {
+  const std::shared_lock lock(mutex_);
+  for (const auto& [id, tracker] : trackers_) {
+    const uint64_t listener = tracker->redirect.load();
+    if (listener == 0 || tracker->is_redirect_gone.load() || !is_gone(listener)) continue;
+    end_redirect(*tracker);
+    if (!disconnects) continue;
+    clients_.with(id, [](const ClientFacts& facts, ClientHome& thread) { thread.kill(facts); });
+  }
 }
 
 void Tracking::end_redirect(Tracker& tracker) {

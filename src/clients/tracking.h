@@ -43,6 +43,9 @@ class ClientHome;
 class ClientRegistry;
 class Executor;
 
+inline constexpr std::string_view kNoSuchListener =
+    "ERR The client ID you want redirect to does not exist";
+
 // One client that keeps copies. Only its own thread reads and writes what is not atomic.
 struct Tracker {
   enum class Mode : uint8_t { kAll, kOptIn, kOptOut, kBroadcast };
@@ -55,13 +58,19 @@ struct Tracker {
   std::set<std::string, std::less<>> prefixes;  // None begins with another.
   std::atomic<uint64_t> redirect{0};            // The client that gets the messages; 0: itself.
   std::atomic<bool> is_redirect_gone{false};
-  std::atomic<bool> no_loop{false};  // Does not want to hear of its own changes.
-  std::atomic<bool> is_over{false};  // The client has left, or tracks no longer.
+  std::atomic<bool> no_loop{false};         // Does not want to hear of its own changes.
+  std::atomic<bool> has_own_levels{false};  // It may have read elsewhere than at the sources.
+  std::atomic<bool> is_over{false};         // The client has left, or tracks no longer.
   // The client to which a message is on its way that no copy is valid. It stays if that one leaves.
   std::atomic<uint64_t> forgetting{0};
   // Redirected messages, each with the number of replies that have to leave first.
   std::deque<std::pair<uint64_t, std::vector<std::string>>> held;
 
+  // In place of a client's id: the change is a merge, of which a feed tells too, with its writer.
+  static constexpr uint64_t kByFed = UINT64_MAX;
+  [[nodiscard]] bool ignores_change_by(uint64_t by) const {
+    return no_loop.load() && (by == id || (by == kByFed && !has_own_levels.load()));
+  }
   [[nodiscard]] uint64_t target() const {
     const uint64_t other = redirect.load();
     return other != 0 ? other : id;
@@ -88,18 +97,43 @@ class Tracking final : public KeyTracker {
   class Relay {
    public:
     // `is_by_command`: one that runs here, as opposed to a merge or an expiry.
-    virtual void note_change(std::string_view key, bool is_by_command) = 0;
+    virtual void note_change(std::string_view key, bool is_by_command, uint64_t by) = 0;
     virtual void note_change_of_all() = 0;
 
    protected:
     ~Relay() = default;
   };
+  // Takes messages to the clients of other nodes. Any thread.
+  class Redirects {
+   public:
+    [[nodiscard]] virtual bool is_elsewhere(uint64_t listener) const = 0;
+    // Messages for it will follow.
+    virtual void introduce(uint64_t listener) = 0;
+    // No keys: all.
+    virtual void pass_on(uint64_t listener, std::vector<std::string> keys) = 0;
+
+   protected:
+    ~Redirects() = default;
+  };
+  void set_redirects(Redirects* redirects) { redirects_.store(redirects); }
+  // The clients of other nodes that messages are redirected to, and that are not known to be gone.
+  [[nodiscard]] std::set<uint64_t> listeners_elsewhere() const;
+  void end_redirects(const std::function<bool(uint64_t listener)>& is_gone, bool disconnects);
+  // For redirected messages. No keys: all. False if the listener is too far behind for keys.
+  [[nodiscard]] bool tell_listener(uint64_t listener, std::vector<std::string> keys);
+  [[nodiscard]] bool has_listener(uint64_t listener) const;
+
   void join_ring() { is_of_ring_.store(true); }
   // Null: none. One that was set must last as long as keys change.
   void set_relay(Relay* relay);
   [[nodiscard]] bool has_clients() const { return figures().clients != 0; }
+  // A client has asked for NOLOOP since there were none.
+  [[nodiscard]] bool has_no_loop() const { return has_no_loop_.load(); }
+  // Whether all reads at the ring's levels run at other nodes, which tell of all their changes.
+  void set_fully_fed(bool is_fed) { is_fully_fed_.store(is_fed); }
   // These are not relayed. The second: any key may have changed unnoticed.
-  void note_changes_elsewhere(std::span<const std::string_view> keys);
+  void note_changes_elsewhere(std::span<const std::string_view> keys,
+                              std::span<const uint64_t> writers);
   void note_loss();
 
   struct Options {
@@ -185,7 +219,10 @@ class Tracking final : public KeyTracker {
   std::atomic<int64_t> keys_{0};
   std::atomic<int64_t> items_{0};
   std::atomic<Relay*> relay_{nullptr};
+  std::atomic<Redirects*> redirects_{nullptr};
   std::atomic<bool> is_of_ring_{false};
+  std::atomic<bool> has_no_loop_{false};
+  std::atomic<bool> is_fully_fed_{false};
 
   mutable std::shared_mutex mutex_;  // Guards what follows.
   std::unordered_map<uint64_t, std::shared_ptr<Tracker>> trackers_;

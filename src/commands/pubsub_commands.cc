@@ -12,6 +12,7 @@
 #include "protocol/contains.h"
 #include "protocol/glob.h"
 #include "src/clients/channels.h"
+#include "src/clients/sentinel_port.h"
 #include "src/commands/all_commands.h"
 #include "src/peers/ring_node.h"
 #include "src/server/server.h"
@@ -53,6 +54,11 @@ void subscribe(Context& c) {
   static constexpr std::string_view kWords[] = {"subscribe", "psubscribe", "ssubscribe"};
   if (!is_connected(c)) return;
   Client& client = client_of(c);
+  if (client.is_at_sentinel_port &&
+      count_of(client, Kind) + std::ssize(c.args) - 1 > kSentinelSubscriptionsMax) {
+    return c.error("ERR expected at most " + std::to_string(kSentinelSubscriptionsMax) +
+                   " subscriptions at a Sentinel");
+  }
   for (std::string_view name : c.args.subspan(1)) {
     server_of(c).channels().subscribe(client, Kind, name);
     confirm(c, kWords[index_of(Kind)], name, Kind);

@@ -27,6 +27,7 @@ struct Request {
   }
 };
 
+// ClusterWideCommands has asked that node, unless this is a transaction.
 bool is_of_other_node(const RingNode* ring, uint64_t id) {
   const uint64_t node = ClientRegistry::node_of(id);
   return ring != nullptr && node != ring->self() && node < ring->topology()->nodes().size();
@@ -38,10 +39,9 @@ bool read_redirect(Context& c, std::string_view text, uint64_t* redirect) {
     c.error(errors::kNotInteger);
   } else if (*redirect != 0) {
     c.error("ERR A client can only redirect to a single other client");
-  } else if (is_of_other_node(server_of(c).ring(), static_cast<uint64_t>(*id))) {
-    c.error("ERR The client ID you want redirect to is of another node: connect both to the same");
-  } else if (!server_of(c).clients().with(static_cast<uint64_t>(*id), [](auto&, auto&) {})) {
-    c.error("ERR The client ID you want redirect to does not exist");
+  } else if (!is_of_other_node(server_of(c).ring(), static_cast<uint64_t>(*id)) &&
+             !server_of(c).tracking().has_listener(static_cast<uint64_t>(*id))) {
+    c.error(kNoSuchListener);
   } else {
     *redirect = static_cast<uint64_t>(*id);
     return true;

@@ -69,7 +69,8 @@ void ChangeFeeds::stop_all() {
 }
 
 void ChangeFeeds::begin(const View& view) {
-  if (std::ranges::none_of(sources_, &std::optional<Sources>::has_value)) look(view);
+  const bool is_first = std::ranges::none_of(sources_, &std::optional<Sources>::has_value);
+  if (is_first || (!with_own_ && ring_.context().tracking.has_no_loop())) look(view);
 }
 
 bool ChangeFeeds::is_starting() const {
@@ -89,7 +90,7 @@ void ChangeFeeds::received(NodeIndex from, const KeyChanges& changes) {
   feed.heard_us = monotonic_us();
   is_live_[from].store(true);
   if (std::exchange(feed.is_late, false) || changes.is_all) return tracking.note_loss();
-  tracking.note_changes_elsewhere(changes.keys);
+  tracking.note_changes_elsewhere(changes.keys, changes.writers);
 }
 
 void ChangeFeeds::look(const View& view) {
@@ -97,6 +98,8 @@ void ChangeFeeds::look(const View& view) {
   if (!tracking.has_clients()) {
     stop_all();
     sources_ = {};
+    with_own_ = false;
+    tracking.set_fully_fed(false);
     for (std::atomic<bool>& each : is_wanted_) each.store(false);
     return;
   }
@@ -105,16 +108,25 @@ void ChangeFeeds::look(const View& view) {
   const bool is_new_epoch = epoch_ != view.epoch->epoch();
   epoch_ = view.epoch->epoch();
   bool has_loss = false;
+  if (!with_own_ && tracking.has_no_loop()) {
+    with_own_ = true;
+    has_loss = !feeds_.empty();
+  }
+  if (with_own_) is_wanted_[static_cast<size_t>(ring_.rule_of(view, true).place)].store(true);
+  bool is_fully_fed = with_own_;
   std::set<NodeIndex> nodes;
   for (size_t place = 0; place < kPlaces; ++place) {
     if (!is_wanted_[place].load()) continue;
     Sources now = sources_at(static_cast<Place>(place), view);
     has_loss |= sources_[place] && (is_new_epoch || *sources_[place] != now);
     for (const Source& source : now.by_group) {
-      if (takes_news(ring_, view, source.node)) nodes.insert(source.node);
+      const bool tells = takes_news(ring_, view, source.node);
+      if (tells) nodes.insert(source.node);
+      is_fully_fed &= tells;
     }
     sources_[place] = std::move(now);
   }
+  tracking.set_fully_fed(is_fully_fed && !nodes.empty());
   if (has_loss) stop_all();
   const int64_t now_us = monotonic_us();
   for (const NodeIndex node : nodes) {
@@ -128,7 +140,8 @@ void ChangeFeeds::look(const View& view) {
     feed.is_late |= feed.number == 0 && now_us - feed.heard_us >= kStartUs;
     if (now_us - feed.asked_us < kFeedAskEveryUs) continue;
     feed.asked_us = now_us;
-    send_news(ring_, node, MessageKind::kChangesWanted, ChangesWanted{feed.session, epoch_});
+    send_news(ring_, node, MessageKind::kChangesWanted,
+              ChangesWanted{feed.session, epoch_, with_own_});
   }
   if (has_loss) tracking.note_loss();
 }

@@ -7,6 +7,9 @@
 // That holds only while the feed of the source is *live*: begun, and without a gap or a silence.
 // Otherwise, and whenever other nodes become the sources, all clients are told to drop all copies.
 //
+// A merge does not say who has written. So for clients with NOLOOP, the sources tell of all changes
+// and their writers, and while this node is no source those clients ignore its merges.
+//
 // Lane 0's thread, but for follows().
 #pragma once
 
@@ -44,7 +47,7 @@ class ChangeFeeds {
     return node == self_ || (node != kNoNode && is_live_[node].load());
   }
 
-  // Like look(), but only if a client is the first to track.
+  // Like look(), but only if a client is the first to track, or to ask for NOLOOP.
   void begin(const View& view);
   // A source has been asked, and may yet answer in time.
   [[nodiscard]] bool is_starting() const;
@@ -83,6 +86,7 @@ class ChangeFeeds {
   const NodeIndex self_;
   uint64_t sessions_;
   uint32_t epoch_ = 0;
+  bool with_own_ = false;                                // See ChangesWanted.
   std::array<std::optional<Sources>, kPlaces> sources_;  // By Place; none: it is not wanted.
   std::map<NodeIndex, Feed> feeds_;
   std::array<std::atomic<bool>, kPlaces> is_wanted_{};

@@ -5,18 +5,19 @@
 #include <utility>
 
 #include "engine/base/system_clock.h"
+#include "src/clients/client_registry.h"
 #include "src/peers/news_link.h"
 
 namespace dyno {
 
-void ChangeRelay::note_change(std::string_view key, bool is_by_command) {
+void ChangeRelay::note_change(std::string_view key, bool is_by_command, uint64_t by) {
   constexpr size_t kUnsentBytesMax = size_t{4} << 20;
   if (is_by_command && skips_commands_.load()) return;
   const std::lock_guard lock(mutex_);
   if (unsent_.empty()) ring_.lane_of(0).run_here([this] { flush(); });
   unsent_.bytes += key.size() + sizeof(unsent_.keys[0]);
   unsent_.is_all |= unsent_.bytes > kUnsentBytesMax;
-  if (!unsent_.is_all) unsent_.keys.emplace_back(key, is_by_command);
+  if (!unsent_.is_all) unsent_.keys.push_back({std::string(key), is_by_command, by});
 }
 
 void ChangeRelay::note_change_of_all() {
@@ -34,10 +35,15 @@ void ChangeRelay::flush() {
   const SharedTopology topology = ring_.topology();
   for (auto& [node, audience] : audience_) {
     KeyChanges told{audience.wanted.session, audience.number + 1, changes.is_all, {}};
-    for (const auto& [key, is_by_command] : changes.keys) {
-      const bool will_note = is_by_command && audience.wanted.epoch == topology->epoch() &&
+    for (const auto& [key, is_by_command, by] : changes.keys) {
+      const bool will_note = is_by_command && !audience.wanted.with_own &&
+                             audience.wanted.epoch == topology->epoch() &&
                              topology->owns(node, ring_.context().keyspace.hash(key).token);
-      if (!will_note && !told.is_all) told.keys.push_back(key);
+      if (will_note || told.is_all) continue;
+      told.keys.push_back(key);
+      if (by == 0 || ClientRegistry::node_of(by) != node) continue;
+      told.writers.resize(told.keys.size());
+      told.writers.back() = by;
     }
     if (told.keys.empty() && !told.is_all) continue;
     ++audience.number;
@@ -67,7 +73,8 @@ void ChangeRelay::look() {
 void ChangeRelay::follow_audience() {
   const SharedTopology topology = ring_.topology();
   skips_commands_.store(std::ranges::all_of(audience_, [&](const auto& each) {
-    return each.second.wanted.epoch == topology->epoch() && topology->owns_all(each.first);
+    const ChangesWanted& wanted = each.second.wanted;
+    return !wanted.with_own && wanted.epoch == topology->epoch() && topology->owns_all(each.first);
   }));
   ring_.context().tracking.set_relay(audience_.empty() ? nullptr : this);
 }

@@ -23,7 +23,7 @@ class ChangeRelay final : public Tracking::Relay {
  public:
   explicit ChangeRelay(RingNode& ring) : ring_(ring) {}
 
-  void note_change(std::string_view key, bool is_by_command) override;
+  void note_change(std::string_view key, bool is_by_command, uint64_t by) override;
   void note_change_of_all() override;
 
   void received(NodeIndex from, const ChangesWanted& wanted);
@@ -35,10 +35,15 @@ class ChangeRelay final : public Tracking::Relay {
     uint64_t number = 0;  // Of the last message.
     int64_t asked_us = 0;
   };
+  struct Change {
+    std::string key;
+    bool is_by_command = false;
+    uint64_t by = 0;
+  };
   struct Changes {
     [[nodiscard]] bool empty() const { return keys.empty() && !is_all; }
 
-    std::vector<std::pair<std::string, bool>> keys;  // With `is_by_command`.
+    std::vector<Change> keys;
     size_t bytes = 0;
     bool is_all = false;
   };

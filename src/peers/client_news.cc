@@ -18,6 +18,8 @@ void ClientNews::received(Outbox::Figures message) {
     if (message.kind == MessageKind::kListenersKnown) take(ListenersKnown(), census_);
     if (message.kind == MessageKind::kChangesWanted) take(ChangesWanted(), relay_);
     if (message.kind == MessageKind::kChanges) take(KeyChanges(), feeds_);
+    if (message.kind == MessageKind::kInvalidations) take(Invalidations(), receiver_);
+    if (message.kind == MessageKind::kInvalidationsTaken) take(InvalidationsTaken(), sender_);
     release();
   });
 }
@@ -35,6 +37,8 @@ void ClientNews::look() {
   census_.look(*view);
   relay_.look();
   feeds_.look(*view);
+  sender_.look();
+  receiver_.look();
   release();
 }
 

@@ -11,6 +11,8 @@
 #include "src/peers/change_feeds.h"
 #include "src/peers/change_relay.h"
 #include "src/peers/listener_census.h"
+#include "src/peers/redirect_receiver.h"
+#include "src/peers/redirect_sender.h"
 
 namespace dyno {
 
@@ -18,7 +20,8 @@ class RingNode;
 
 class ClientNews {
  public:
-  explicit ClientNews(RingNode& ring) : ring_(ring), census_(ring), relay_(ring), feeds_(ring) {}
+  explicit ClientNews(RingNode& ring)
+      : ring_(ring), census_(ring), relay_(ring), feeds_(ring), sender_(ring), receiver_(ring) {}
 
   // Any thread, like the next two.
   [[nodiscard]] ChangeFeeds& feeds() { return feeds_; }
@@ -43,6 +46,8 @@ class ClientNews {
   ListenerCensus census_;
   ChangeRelay relay_;
   ChangeFeeds feeds_;
+  RedirectSender sender_;
+  RedirectReceiver receiver_;
   std::vector<Waiting> waiting_;
 };
 

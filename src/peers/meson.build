@@ -34,6 +34,8 @@ dyno_server_sources += files(
   'own_keys.cc',
   'peer_link.cc',
   'pull_tasks.cc',
+  'redirect_receiver.cc',
+  'redirect_sender.cc',
   'remote_runs.cc',
   'remote_runs_locks.cc',
   'remote_runs_waits.cc',

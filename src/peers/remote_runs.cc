@@ -416,6 +416,7 @@ void RemoteRuns::prepare(Client& session, const SessionFacts& facts, const Outbo
   session.db = facts.db;
   session.protocol = facts.protocol;
   session.no_touch = facts.no_touch;
+  session.id = facts.writer;
   session.authenticated = true;
   session.awaits_disk = false;
   session.is_forwarded = true;

@@ -56,7 +56,7 @@ std::string encode(const SessionFacts& facts) {
               (facts.only_node != kNoNode ? kOnlyNode : 0) | (facts.user.empty() ? 0 : kLimited) |
               (facts.scripts_reach_keys ? kReachesKeys : 0) | (facts.is_reported ? kReported : 0) |
               (facts.switched ? kOfLayout : 0) |
-              (facts.wait.id != 0 || !facts.part_of.empty() ? kExtended : 0);
+              (facts.wait.id != 0 || !facts.part_of.empty() || facts.writer != 0 ? kExtended : 0);
   std::string out(1, kVersion);
   append_database(facts.db, &out);
   put(&out, facts.protocol);
@@ -68,6 +68,7 @@ std::string encode(const SessionFacts& facts) {
     put(&out, facts.wait.id);
     put(&out, static_cast<uint8_t>(facts.wait.waits_on));
     put_text(&out, facts.part_of);
+    put(&out, facts.writer);
   }
   for (const WatchedVersion& watched : facts.watched) {
     append_database(watched.db, &out);
@@ -90,8 +91,8 @@ std::optional<SessionFacts> decode_session_facts(std::string_view bytes) {
   if (good && (flags & kOfLayout) != 0) good = get(&bytes, &facts.switched.emplace());
   if (good && (flags & kExtended) != 0) {
     uint8_t waits_on = 0;
-    good =
-        get(&bytes, &facts.wait.id) && get(&bytes, &waits_on) && get_text(&bytes, &facts.part_of);
+    good = get(&bytes, &facts.wait.id) && get(&bytes, &waits_on) &&
+           get_text(&bytes, &facts.part_of) && get(&bytes, &facts.writer);
     facts.wait.waits_on = waits_on != 0;
   }
   facts.no_touch = (flags & kNoTouch) != 0;

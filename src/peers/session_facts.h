@@ -12,7 +12,8 @@
 //                   8 not everything is allowed to a script or a transaction: then size:u32
 //                     byte[size] follows, the user as Acl::describe_for() has it
 //                   16 after the parts of all other flags follow place:u64 waits_on:u8 size:u32
-//                     byte[size], for `wait` and `part_of`. Never to a node of 65b616d2
+//                     byte[size] writer:u64, for `wait`, `part_of` and `writer`. Never to a node of
+//                     65b616d2
 //                   32 scripts may use keys that they have not declared
 //                   64 the command is on all keys that the node owns in one layout: then
 //                     switched:u32 follows. Never in epoch 0
@@ -56,6 +57,7 @@ struct SessionFacts {
   std::optional<uint32_t> switched = {};
   WaitPlace wait = {};
   std::string part_of = {};  // The name of Session::part_of.
+  uint64_t writer = 0;       // The id of a client that tracks keys with NOLOOP.
 };
 
 [[nodiscard]] std::string encode(const SessionFacts& facts);

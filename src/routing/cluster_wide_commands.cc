@@ -14,6 +14,7 @@
 #include "protocol/words.h"
 #include "ring/membership/failure_detector.h"
 #include "src/clients/client_registry.h"
+#include "src/clients/tracking.h"
 #include "src/peers/request_text.h"
 #include "src/routing/keyspace_info.h"
 #include "src/routing/merged_replies.h"
@@ -36,6 +37,19 @@ std::optional<uint64_t> node_of_named_client(const CommandSpec& spec, Args args)
     if (is_word(args[i], "ID")) id = parse_uint64(args[i + 1]);
   }
   return id ? std::optional(ClientRegistry::node_of(*id)) : std::nullopt;
+}
+
+// 0 if CLIENT TRACKING has none.
+uint64_t listener_of_tracking(Args args) {
+  for (size_t i = 3; i + 1 < args.size(); ++i) {
+    if (is_word(args[i], "REDIRECT")) return parse_uint64(args[i + 1]).value_or(0);
+    if (is_word(args[i], "PREFIX")) ++i;
+  }
+  return 0;
+}
+
+bool answers_for_clients(const View::NodeView& node) {
+  return (node.may_read() || node.is_resting()) && !node.lacks_logs;
 }
 
 }  // namespace
@@ -486,6 +500,7 @@ Take ClusterWideCommands::take_pubsub(Client& client, Special special, Args args
 
 Take ClusterWideCommands::take_clients(Client& client, const CommandSpec& spec, Args args) {
   static constexpr std::string_view kNoSuchClient = "-ERR No such client\r\n";
+  if (spec.name == "CLIENT|TRACKING") return take_tracking(client, args);
   const Config::Ring& settings = config_.ring;
   const std::optional<uint64_t> only = node_of_named_client(spec, args);
   const bool is_per_node = settings.scope != RingScope::kRing || settings.redis_cluster;
@@ -497,25 +512,77 @@ Take ClusterWideCommands::take_clients(Client& client, const CommandSpec& spec, 
     return Take::kTaken;
   }
   const SharedView view = ring_.view();
+  const Topology& topology = planner_.topology();
   std::vector<NodeIndex> others;
-  for (NodeIndex node = 0; node < planner_.topology().nodes().size(); ++node) {
-    const View::NodeView& seen = view->nodes[node];
-    const bool answers = (seen.may_read() || seen.is_resting()) && !seen.lacks_logs;
-    if (node != ring_.self() && answers && only.value_or(node) == node) others.push_back(node);
+  std::vector<NodeIndex> away;
+  for (NodeIndex node = 0; node < topology.nodes().size(); ++node) {
+    if (node == ring_.self() || only.value_or(node) != node) continue;
+    if (answers_for_clients(view->nodes[node])) {
+      others.push_back(node);
+    } else if (!topology.is_gone(node) && topology.is_listed(node)) {
+      away.push_back(node);
+    }
   }
+  const std::string_view done = spec.name == "CLIENT|PAUSE"     ? "clients are paused"
+                                : spec.name == "CLIENT|UNPAUSE" ? "the pause has ended"
+                                                                : "";
   const Merging merging = spec.name == "CLIENT|LIST" ? Merging::kJoinTexts
                           : own.starts_with(':')     ? Merging::kSum
                                                      : Merging::kAllOk;
   // A client that kills itself still gets the reply.
   const bool closes = std::exchange(client.close_after_reply, false);
-  const auto join = [=, this, id = client.id](std::vector<std::string> replies, const auto&) {
+  const auto join = [=, this, id = client.id](std::vector<std::string> replies,
+                                              const auto& missed) {
     if (Client* found = replies_.find_client(id)) found->close_after_reply |= closes;
+    if (!done.empty() && !missed.empty()) {
+      return missed_error(std::string(done) + ", but not on the nodes that are away or older",
+                          missed);
+    }
     std::erase(replies, kNoSuchClient);
     return replies.empty() ? std::string(kNoSuchClient) : merged_reply(merging, replies);
   };
-  ask_others(client, place, std::move(own), args, std::move(others), {}, join);
+  ask_others(client, place, std::move(own), args, std::move(others), std::move(away), join);
   hold_pipeline(client);
   return Take::kTaken;
+}
+
+Take ClusterWideCommands::take_tracking(Client& client, Args args) {
+  const uint64_t listener = listener_of_tracking(args);
+  const uint64_t number = ClientRegistry::node_of(listener);
+  if (listener == 0 || number == ring_.self() || number >= planner_.topology().nodes().size()) {
+    return Take::kHere;
+  }
+  const auto node = static_cast<NodeIndex>(number);
+  if (!answers_for_clients(ring_.view()->nodes[node]))
+    return replies_.refuse(client, kNoSuchListener);
+  const ReplyPlace place = replies_.add_place(client, false, {});
+  const auto run = [this, place, id = client.id,
+                    words = std::vector<std::string>(args.begin(), args.end())](
+                       const std::vector<std::string>& replies, const auto&) {
+    if (is_error_reply(replies.back())) return replies.back();
+    Client* found = replies_.find_client(id);
+    if (found == nullptr || replies.back().find("id=") == std::string::npos) {
+      return resp_error(kNoSuchListener);
+    }
+    ByteBuffer buffer;
+    Reply writer(&buffer, found->protocol);
+    executor_.run(*found, std::vector<std::string_view>(words.begin(), words.end()), writer,
+                  unix_time_ms());
+    place->is_reported = true;
+    return std::string(buffer.view());
+  };
+  const std::string text = std::to_string(listener);
+  const std::string_view question[] = {"CLIENT", "LIST", "ID", text};
+  ask_others(client, place, {}, question, {node}, {}, run);
+  hold_pipeline(client);
+  return Take::kTaken;
+}
+
+std::string ClusterWideCommands::missed_error(std::string_view what, NodeSpan nodes) const {
+  const std::vector<PeerAddress> addresses = ring_.addresses();
+  std::string text = "-CLUSTERDOWN " + std::string(what) + ":";
+  for (NodeIndex node : nodes) text += " " + addresses[node].text();
+  return text + "\r\n";
 }
 
 Take ClusterWideCommands::take_levels(Client& client, Args args) {
@@ -523,10 +590,7 @@ Take ClusterWideCommands::take_levels(Client& client, Args args) {
   const auto join = [this](const auto& replies, const auto& left_out) {
     std::string reply = merged_reply(Merging::kAllOk, replies);
     if (left_out.empty() || is_error_reply(reply)) return reply;
-    const std::vector<PeerAddress> addresses = ring_.addresses();
-    std::string text = "-CLUSTERDOWN the level was set, but not yet on the nodes that are away:";
-    for (NodeIndex node : left_out) text += " " + addresses[node].text();
-    return text + "\r\n";
+    return missed_error("the level was set, but not yet on the nodes that are away", left_out);
   };
   ask_ring(client, args, join, [&] {
     const SharedLevels& levels = config_.ring.levels;

@@ -6,6 +6,7 @@
 // PUBSUB asks the whole ring, since subscribers may be anywhere. It leaves out nodes that are away:
 // messages do not reach their subscribers either. RING CONSISTENCY names the nodes that it missed.
 // CLIENT does as PUBSUB, but also leaves out older nodes, whose ids of clients are not unique.
+// PAUSE and UNPAUSE name the nodes that they missed.
 //
 // A read at a quorum level still asks one rack, but first waits until that has *caught up*: it has
 // applied all that the nodes of the data center had written when the command came. A scan does so
@@ -60,7 +61,7 @@ class ClusterWideCommands {
   // DBSIZE, KEYS, SCAN, RANDOMKEY and the flushes.
   [[nodiscard]] Take take_wide(Client& client, Special special, Args args);
   [[nodiscard]] Take take_pubsub(Client& client, Special special, Args args);
-  // CLIENT LIST, KILL, UNBLOCK, PAUSE and UNPAUSE.
+  // CLIENT LIST, KILL, UNBLOCK, PAUSE, UNPAUSE and TRACKING.
   [[nodiscard]] Take take_clients(Client& client, const CommandSpec& spec, Args args);
   // RING CONSISTENCY.
   [[nodiscard]] Take take_levels(Client& client, Args args);
@@ -100,6 +101,9 @@ class ClusterWideCommands {
   // The nodes of this rack that run writes, and replicas of the others; empty if there are too few.
   [[nodiscard]] std::vector<NodeIndex> flushers() const;
   void flush_in_order(const Client& client, const Wide& wide, const std::vector<NodeIndex>& nodes);
+  // Runs CLIENT TRACKING if the node has the client that it redirects to.
+  [[nodiscard]] Take take_tracking(Client& client, Args args);
+  [[nodiscard]] std::string missed_error(std::string_view what, NodeSpan nodes) const;
   // Runs the command in the client's own session, and adds a place for its reply.
   [[nodiscard]] ReplyPlace run_here(Client& client, Args args, std::string* reply);
 

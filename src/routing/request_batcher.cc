@@ -58,7 +58,8 @@ RequestBatcher::Group* RequestBatcher::open_group(const Client& client, const Me
         group.request.write == member.write && group.request.level == member.level;
     if (group.companions == member.companions && group.chain == member.chain &&
         (is_alike || member.chain != 0) && facts.db == client.db &&
-        facts.protocol == client.protocol && facts.no_touch == client.no_touch) {
+        facts.protocol == client.protocol && facts.no_touch == client.no_touch &&
+        facts.writer == planner_.writer_of(client)) {
       return &group;
     }
   }

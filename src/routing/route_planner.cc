@@ -5,6 +5,7 @@
 
 #include "engine/base/system_clock.h"
 #include "protocol/contains.h"
+#include "src/clients/tracking.h"
 #include "src/peers/request_text.h"
 
 namespace dyno {
@@ -165,7 +166,13 @@ SessionFacts RoutePlanner::facts_of(const Client& client) const {
   facts.no_touch = client.no_touch;
   facts.is_reported = true;
   facts.scripts_reach_keys = scripts_reach_keys(client);
+  facts.writer = writer_of(client);
   return facts;
+}
+
+uint64_t RoutePlanner::writer_of(const Client& client) const {
+  const bool is_named = client.tracks_keys && client.tracker->no_loop.load();
+  return is_named && !may_have_older_nodes() ? client.id : 0;
 }
 
 ScriptReach RoutePlanner::script_reach(const Client& client, bool write) const {

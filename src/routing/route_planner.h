@@ -138,6 +138,8 @@ class RoutePlanner {
   // that have their data, and are up or have been linked but silent for under `silence_us`.
   [[nodiscard]] size_t copies_in_touch(std::span<const Token> tokens, int64_t silence_us) const;
   [[nodiscard]] SessionFacts facts_of(const Client& client) const;
+  // See SessionFacts::writer.
+  [[nodiscard]] uint64_t writer_of(const Client& client) const;
 
   // Scripts reach keys that they do not name only on a node that has all.
   // What a script of this client may use here at present: other nodes know nothing of it.

@@ -37,6 +37,7 @@ SpecialCommands::SpecialCommands(const CommandTable& commands)
       {"CLIENT|UNBLOCK", Special::kClients},
       {"CLIENT|PAUSE", Special::kClients},
       {"CLIENT|UNPAUSE", Special::kClients},
+      {"CLIENT|TRACKING", Special::kClients},
       {"RING|CONSISTENCY", Special::kLevels},
       {"INFO", Special::kInfo},
   };

@@ -97,6 +97,19 @@ class OneServerTest(unittest.TestCase):
             b.close()
             await_counts(0, 0, 0)
 
+    def test_a_pause_names_the_nodes_that_it_misses(self):
+        with Ring(base=[]) as ring:
+            first, second, third = ring.nodes
+            a, b = self.connect(ring, first, "a"), self.connect(ring, second, "b")
+            ring.kill(third)
+            until(lambda: b"DOWN" in ring.status_line(first, third), "the first knows")
+            missed = rb"^CLUSTERDOWN .* away or older: 127.0.0.1:%d$" % third.peer
+            self.assertRegex(a.call("CLIENT", "PAUSE", 600_000, "WRITE"), missed)
+            b.send("PUBLISH", "news", "v")
+            until(lambda: b"flags=b" in a.must("CLIENT", "LIST"), "it is held")
+            self.assertRegex(a.call("CLIENT", "UNPAUSE"), missed)
+            self.assertEqual(b.read(), 0)
+
     def test_a_subscription_counts_when_it_is_confirmed(self):
         def route(dialer, node):
             return HeldLink(node.peer) if dialer.rack == "rack1" else None

@@ -74,6 +74,8 @@ class SentinelTest(unittest.TestCase):
             )
             by_name.must("SUBSCRIBE", "+switch-master")
             by_pattern.must("PSUBSCRIBE", "*")
+            self.assertEqual(ring.call(first, "PUBLISH", "news", "unheard"), 0)
+            self.assertEqual(ring.call(third, "PUBSUB", "NUMPAT"), 0)
             application.must("PSUBSCRIBE", "*")
 
             def await_switch(old, new):
@@ -162,6 +164,19 @@ class SentinelTest(unittest.TestCase):
         with ServerProcess(local_ring.SERVER[0]) as server, server.client() as client:
             reply = client.call("PUBLISH", "+switch-master", "mymaster 127.0.0.1 1 127.0.0.1 2")
             self.assertEqual(reply, b"ERR only Sentinel publishes to this channel")
+
+    def test_the_own_port_has_limits(self):
+        port = free_port()
+        options = {"sentinel-listen": "127.0.0.1:%d" % port}
+        with ServerProcess(local_ring.SERVER[0], options) as server, server.client() as admin:
+            with resp_client.Client(port, timeout=PATIENCE) as client:
+                client.pipeline([("SUBSCRIBE", name) for name in ("news", *range(63))])
+                self.assertIn(b"at most 64", client.call("SUBSCRIBE", "more"))
+                self.assertEqual(admin.must("PUBSUB", "CHANNELS"), [])
+                self.assertEqual(admin.must("PUBSUB", "NUMSUB", "news"), [b"news", 0])
+                admin.must("CONFIG", "SET", "maxclients", 2)
+                with resp_client.Client(port, timeout=PATIENCE) as extra:
+                    self.assertEqual(extra.read(), b"ERR max number of clients reached")
 
     def test_the_own_port_gives_away_nothing_but_addresses(self):
         for require in ("yes", "no"):

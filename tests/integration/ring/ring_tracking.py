@@ -81,11 +81,15 @@ class TrackingTest(unittest.TestCase):
                 RedirectedCache(ring.client(near), ring.client(near), *mode)
                 for mode in ((), ("BCAST", "PREFIX", "key"), ("OPTOUT",))
             ]
+            caches += [
+                RedirectedCache(ring.client(near), ring.client(ring.nodes[4]), *mode)
+                for mode in ((), ("BCAST",))
+            ]
             for value in (b"1", b"2"):
                 writer.pipeline([("SET", key, value) for key in KEYS])
                 self.fill(ring, caches, value)
-            reply = writer.call("CLIENT", "TRACKING", "ON", "REDIRECT", caches[-1].target)
-            self.assertIn(b"is of another node", reply)
+            reply = writer.call("CLIENT", "TRACKING", "ON", "REDIRECT", caches[-1].target + 999)
+            self.assertEqual(reply, b"ERR The client ID you want redirect to does not exist")
 
             # A client does not read its old copy of what it has just written.
             for cache in caches[:2]:
@@ -105,6 +109,45 @@ class TrackingTest(unittest.TestCase):
             ring.resume(ring.nodes[1])
             writing = [lambda node=node: ring.client(node) for node in ring.nodes[::2]]
             stay_current(caches, writing, lambda: ring.client(near), seconds=2)
+
+    def test_a_redirect_to_another_node_ends_safely(self):
+        with Ring(base=[]) as ring:
+            first, second, third = ring.nodes
+            ring.await_leader(first, "k")
+            with ring.client(second, resp=3) as client:
+                with ring.client(third) as listener:
+                    target = listener.must("CLIENT", "ID")
+                    client.must("CLIENT", "TRACKING", "ON", "REDIRECT", target)
+                self.assertEqual(list(client.read()), [b"tracking-redir-broken", target])
+
+            # Neither end goes on as before while the other is silent.
+            cache = RedirectedCache(ring.client(second), ring.client(third))
+            self.fill(ring, [cache], None)
+            ring.pause(second)
+            ring.await_true("it drops all", lambda: cache.hear() or not cache.copies)
+            ring.resume(second)
+            ring.kill(third)
+            self.assertEqual(cache.client.sock.recv(1), b"")
+            cache.close()
+
+    def test_noloop_hides_the_writes_that_other_nodes_run(self):
+        with Ring(nodes=2, base=[]) as ring, ring.client(ring.nodes[5]) as writer:
+            for node in ring.nodes[:2]:
+                ring.await_leader(node, ring.keys_of(node, 1)[0])
+            for mode in ((), ("BCAST",)):
+                writer.pipeline([("SET", key, "1") for key in KEYS])
+                cache = Cache(ring.client(ring.nodes[2], resp=3), "NOLOOP", *mode)
+                self.fill(ring, [cache], b"1")
+                ring.await_settled()
+                cache.catch_up()
+                for key in KEYS:
+                    cache.client.must("SET", key, "2")
+                ring.await_settled()
+                cache.client.must("PING")
+                self.assertEqual([push for push in cache.client.pushes if push[1]], [])
+                writer.pipeline([("SET", key, "3") for key in KEYS])
+                self.fill(ring, [cache], b"3")
+                cache.close()
 
     def test_a_redirected_message_does_not_overtake_the_reply(self):
         def route(dialer, node):
