@@ -50,6 +50,10 @@ void PartState::unbury(std::string_view name) {
   state_.unbury(type_, name);
 }
 
+void PartState::note_later_part() {
+  replica_.note_type(Type{kFirstAddedType});
+}
+
 void PartState::await_collection() {
   state_.await_collection();
 }

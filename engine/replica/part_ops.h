@@ -64,6 +64,9 @@ class PartState {
   // For when a later part takes its place.
   void unbury(std::string_view name);
 
+  // The key has a part that releases without the added types refuse. They must not open this disk.
+  void note_later_part();
+
   // Has PartOps::collect() called, until that returns that nothing waits.
   void await_collection();
   // No write up to this timestamp is on its way.

@@ -15,6 +15,11 @@ void put_stream_part(PartState& state, const StreamPart& part, std::string_view 
   if (old != 0) state.drop_term(name, old);
   state.add_term(name, stamp);
   state.make<StreamRecord>().put(part, name, value, stamp);
+  using Kind = StreamPart::Kind;
+  if (part.kind == Kind::kProducers || part.kind == Kind::kMessage ||
+      (part.kind == Kind::kPending && read_pending_value(value)->is_released)) {
+    state.note_later_part();
+  }
 }
 
 void drop_stream_part(PartState& state, const StreamPart& part, std::string_view name, Stamp old) {

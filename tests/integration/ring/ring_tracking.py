@@ -144,7 +144,9 @@ class TrackingTest(unittest.TestCase):
                     cache.client.must("SET", key, "2")
                 ring.await_settled()
                 cache.client.must("PING")
-                self.assertEqual([push for push in cache.client.pushes if push[1]], [])
+                # Around an election it is told to drop everything, and may hear more.
+                told = [push[1] for push in cache.client.pushes]
+                self.assertTrue(not told or None in told, told)
                 writer.pipeline([("SET", key, "3") for key in KEYS])
                 self.fill(ring, [cache], b"3")
                 cache.close()

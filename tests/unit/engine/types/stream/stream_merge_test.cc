@@ -252,4 +252,17 @@ TEST_CASE("thousands of late entries are delivered by one rack and known as such
   CHECK(read(racks.b).size() == kCount - 3000);
 }
 
+TEST_CASE("releases and producers are replicated, and raise the disk's format") {
+  for (const char* line : {"XNACK s g FAIL IDS 1 1 FORCE", "XADD s IDMP p m * v 2"}) {
+    Pair pair;
+    pair.a("XADD s 1 v 1");
+    CHECK_FALSE(pair.a.replica.has_had(Type{kFirstAddedType}));
+    pair.a(line);
+    ship(pair.a, pair.b);
+    CHECK(pair.a("DUMP s") == pair.b("DUMP s"));
+    CHECK(pair.a.replica.has_had(Type{kFirstAddedType}));
+    CHECK(pair.b.replica.has_had(Type{kFirstAddedType}));
+  }
+}
+
 }  // namespace dyno::stream_merge_test
