@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// JSON documents and Bloom filters as half of the keys, with --modules. Replicas must be equal at the
-// end, like those of all keys. A key that *lasts* is never deleted, and must also show each addition
-// that had to survive (World::check_modules()).
+// JSON documents and Bloom filters as half of the keys, with --modules. Replicas must be equal at
+// the end, like those of all keys. A key that *lasts* is never deleted, and must also show each
+// addition that had to survive (World::check_modules()).
 #pragma once
 
 #include <string>

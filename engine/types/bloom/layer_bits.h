@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The bits of a layer. They count as memory at once, but a stretch of them is first touched when one
-// of its bits is set. So creating, copying and sending a large layer costs what it holds.
+// The bits of a layer. They count as memory at once, but a stretch of them is first touched when
+// one of its bits is set. So creating, copying and sending a large layer costs what it holds.
 #pragma once
 
 #include <cstddef>

@@ -10,8 +10,8 @@
 //   2. A fact shows if the container around it shows, and is of the right kind. An element that is
 //      older than its array does not.
 //   3. A fact that does not show is kept, since its container may be on its way.
-//   4. An *opening* shows an empty object where nothing else shows, and replaces nothing. So writers
-//      that create the same object keep each other's members.
+//   4. An *opening* shows an empty object where nothing else shows, and replaces nothing. So
+//      writers that create the same object keep each other's members.
 #pragma once
 
 #include <cstddef>

@@ -46,8 +46,8 @@ inline constexpr uint16_t kRdbVersionStreamReleased = 14;
 [[nodiscard]] std::unique_ptr<StreamData> take_rdb_stream(uint8_t type, std::string_view* bytes,
                                                           uint64_t string_bytes_max);
 
-// Appends the type and the body. REQUIRES: the stream is not paged, and has no later parts unless the
-// type is kRdbStreamReleased.
+// Appends the type and the body. REQUIRES: the stream is not paged, and has no later parts unless
+// the type is kRdbStreamReleased.
 void save_rdb_stream(const StreamData& data, uint8_t type, std::string* out);
 
 }  // namespace dyno

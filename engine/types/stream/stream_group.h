@@ -82,7 +82,8 @@ class StreamGroup {
 
   // The position of a copy that cannot have late entries: it repeats some rather than skip any.
   [[nodiscard]] GroupPosition position_before_late() const;
-  // Whether it has no state that only replicas have: late entries, the turns of releases, or anything implied.
+  // Whether it has no state that only replicas have: late entries, the turns of releases, or
+  // anything implied.
   [[nodiscard]] bool is_plain() const;
 
   [[nodiscard]] size_t memory_bytes() const;
@@ -94,7 +95,8 @@ class StreamGroup {
   // Entries that came from another replica when the group had passed their IDs. They are delivered
   // first.
   memory::Set<StreamId> late;
-  // A replica knows of the group only through its consumers and pending entries, and it goes with the last.
+  // A replica knows of the group only through its consumers and pending entries, and it goes with
+  // the last.
   bool is_implied = false;
 
  private:

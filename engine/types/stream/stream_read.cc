@@ -245,7 +245,8 @@ void serve(Context& c, Args names) {
   DYNO_CHECK(reading.finish());
 }
 
-// When an entry may next have been idle long enough for CLAIM, also one that is yet to be delivered.
+// When an entry may next have been idle long enough for CLAIM, also one that is yet to be
+// delivered.
 int64_t next_claim_ms(Context& c, const ReadArguments& read) {
   constexpr int64_t kLeastMs = 100;
   constexpr int64_t kMostMs = 60'000;

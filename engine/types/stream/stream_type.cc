@@ -15,7 +15,8 @@ namespace dyno {
 
 namespace {
 
-// Redis 7.0 reads no later form than kRdbStreamCounted, which lacks when consumers were last active.
+// Redis 7.0 reads no later form than kRdbStreamCounted, which lacks when consumers were last
+// active.
 uint16_t save(const Entry* entry, std::string* out) {
   const bool is_later = stream_of(entry).has_later_parts();
   save_rdb_stream(stream_of(entry), is_later ? kRdbStreamReleased : kRdbStreamCounted, out);

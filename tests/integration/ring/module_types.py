@@ -188,7 +188,8 @@ class Faults(ModuleTest):
                 nonlocal rounds
                 rounds += 1
                 for key in keys:
-                    self.assertEqual(int(client.must("JSON.NUMINCRBY", "doc%d" % key, "n", 1)), rounds)
+                    count = client.must("JSON.NUMINCRBY", "doc%d" % key, "n", 1)
+                    self.assertEqual(int(count), rounds)
                     client.must("BF.ADD", "filter%d" % key, rounds)
                     found = client.must("BF.MEXISTS", "filter%d" % key, "first", *range(1, rounds))
                     self.assertEqual(found, [1] * rounds)
