@@ -23,6 +23,10 @@ RedirectSender::RedirectSender(RingNode& ring)
   ring.context().tracking.set_redirects(this);
 }
 
+RedirectSender::~RedirectSender() {
+  ring_.context().tracking.set_redirects(nullptr);
+}
+
 bool RedirectSender::is_elsewhere(uint64_t listener) const {
   return node_of_listener(listener) != self_;
 }

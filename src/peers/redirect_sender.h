@@ -30,6 +30,7 @@ class RedirectSender final : public Tracking::Redirects {
   static constexpr int kUnansweredMax = 12;
 
   explicit RedirectSender(RingNode& ring);
+  ~RedirectSender();
 
   [[nodiscard]] bool is_elsewhere(uint64_t listener) const override;
   void introduce(uint64_t listener) override;
