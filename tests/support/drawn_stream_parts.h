@@ -42,6 +42,10 @@ inline std::string stream_part_value(std::string_view name, uint32_t choice) {
       return PartBytes().signed_number(small).signed_number(-1).take();
     case StreamPart::Kind::kPending:
       return PartBytes().signed_number(5).number(small).rest((choice & 4) != 0 ? "a" : "b").take();
+    case StreamPart::Kind::kProducers:
+      return part_value(ProducerHead{.added = small});
+    case StreamPart::Kind::kMessage:
+      return part_value(StreamId{small, 0});
     case StreamPart::Kind::kPosition:
       break;
   }

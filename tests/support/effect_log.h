@@ -212,9 +212,14 @@ class EffectLog : public EffectRecorder {
       group->position = *read_group_position(effect.value);
     } else if (part.kind == StreamPart::Kind::kConsumer) {
       if (group->find_consumer(part.consumer) == nullptr) group->add_consumer(part.consumer, 0);
+    } else if (part.kind == StreamPart::Kind::kProducers) {
+      data.make_producers().head = *read_producer_head(effect.value);
+    } else if (part.kind == StreamPart::Kind::kMessage) {
+      data.make_producers().put({part.group, part.consumer}, *read_message_id(effect.value));
     } else {
-      const auto [at_ms, deliveries, consumer] = *read_pending_value(effect.value);
-      group->put_pending(part.id, {group->find_consumer(consumer), at_ms, deliveries});
+      const auto [at_ms, deliveries, consumer, is_released] = *read_pending_value(effect.value);
+      StreamConsumer* owner = is_released ? &group->nobody() : group->find_consumer(consumer);
+      group->put_pending(part.id, {owner, at_ms, deliveries});
     }
   }
 
@@ -222,6 +227,9 @@ class EffectLog : public EffectRecorder {
     if (part.kind == StreamPart::Kind::kEntry) {
       DYNO_CHECK(data.erase(part.id));
       return;
+    }
+    if (part.kind == StreamPart::Kind::kMessage) {
+      return data.make_producers().erase({part.group, part.consumer});
     }
     StreamGroup& group = *data.find_group(part.group);
     if (part.kind == StreamPart::Kind::kPending) {
