@@ -23,7 +23,9 @@
 #include "engine/replica/key_export.h"
 #include "engine/replica/missing_values.h"
 #include "engine/replica/replica.h"
+#include "engine/types/data_type.h"
 #include "engine/types/hash/hash.h"
+#include "engine/types/rdb_ops.h"
 #include "engine/types/rdb_save.h"
 #include "engine/types/stream/stream.h"
 #include "protocol/check.h"
@@ -70,7 +72,11 @@ class ColdValues final : public ColdKeys {
     // As in disk_form(): the saved form cannot tell late entries and implied consumers.
     if (live.key().is(Type::kStream) && !stream_of(live.key().entry()).is_plain()) return false;
     std::string bytes(1, kObject);
-    (void)save_rdb_value(live.key(), &bytes);
+    if (const Type type = live.key().type(); is_added(type) && data_type(type).rdb->save_exactly) {
+      data_type(type).rdb->save_exactly(live.key().entry(), &bytes);
+    } else {
+      (void)save_rdb_value(live.key(), &bytes);
+    }
     disk_[{slot, db, key}] = std::move(bytes);
     keep_version(*replica_, db, key);
     client_.keyspace().chill(live.key().slot(), live.key().word());
@@ -90,7 +96,8 @@ class ColdValues final : public ColdKeys {
     std::lock_guard lock(client_.keyspace().slot(client_.keyspace().hash(key).slot()).lock);
     LiveKey live(client_.executor(), db, key, INT64_MIN);
     if (!live.key().exists() || live.key().is_cold() ||
-        live.key().entry()->encoding() != Encoding::kLarge) {
+        live.key().entry()->encoding() != Encoding::kLarge ||
+        (is_added(live.key().type()) && data_type(live.key().type()).paging == nullptr)) {
       return false;
     }
     const bool has_state = client_.executor().recorder() != nullptr;

@@ -95,6 +95,7 @@ void write_effect(PartWrite& write, const Effect& effect) {
   if (edit.form == Edit::Form::kEmpty) {
     write_emptying(write, *record, latest, true);
     record->hidden = take_document(write.key());
+    write.await_collection();
     return set_term(write, *record, born, record->fingerprint);
   }
   // The document has returned, and only another JSON.DEL may take its key away.

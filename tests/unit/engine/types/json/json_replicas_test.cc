@@ -367,8 +367,10 @@ TEST_CASE("the key goes with the root's last member, but a member from another r
   SUBCASE("without one") {
     pair.a.swap_writes(pair.b);
     CHECK(pair.b("EXISTS k") == ":0\r\n");
-    pair.b.node.collect(pair.b.node.replica.clock().last());
-    CHECK(pair.b.log.bytes() == 0);
+    for (ModuleReplica* each : {&pair.a, &pair.b}) {
+      each->node.collect(each->node.replica.clock().last());
+      CHECK(each->log.bytes() == 0);
+    }
     pair.b("JSON.SET k $ {}");
     pair.check("{}");
   }
