@@ -48,13 +48,21 @@ std::optional<std::string> convert_timed_hash(std::string_view object, uint8_t t
   return out;
 }
 
-std::optional<std::string> convert_stream(std::string_view object, uint8_t type) {
+static std::optional<std::string> convert_stream(std::string_view object, uint8_t type) {
   const std::optional<RdbValue> value = load_rdb_value(object, kConvertedStringBytesMax);
   if (!value || value->type != Type::kStream) return std::nullopt;
   std::string out;
   stream_of(value->entry.get()).drop_later_parts();
   save_rdb_stream(stream_of(value->entry.get()), type, &out);
   return out;
+}
+
+std::optional<std::string> convert_stream_for_redis6(std::string_view object) {
+  return convert_stream(object, kRdbStream);
+}
+
+std::optional<std::string> convert_stream_for_redis7(std::string_view object) {
+  return convert_stream(object, kRdbStreamCounted);
 }
 
 std::string library_payload(std::string_view code) {

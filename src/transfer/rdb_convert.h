@@ -18,8 +18,10 @@ namespace dyno {
 [[nodiscard]] std::optional<std::string> convert_timed_hash(std::string_view object, uint8_t type,
                                                             int64_t (*change)(int64_t));
 
-// A stream as that type, without its later parts. Nothing if the object is malformed.
-[[nodiscard]] std::optional<std::string> convert_stream(std::string_view object, uint8_t type);
+// A stream as Redis 5 and 6 read it. Nothing if the object is malformed.
+[[nodiscard]] std::optional<std::string> convert_stream_for_redis6(std::string_view object);
+// The same for Redis 7 and Valkey.
+[[nodiscard]] std::optional<std::string> convert_stream_for_redis7(std::string_view object);
 
 // The payload with which FUNCTION RESTORE loads one library.
 [[nodiscard]] std::string library_payload(std::string_view code);

@@ -187,12 +187,12 @@ class RdbExport {
     const uint8_t type = object.empty() ? kRdbString : static_cast<uint8_t>(object.front());
     const RdbFormat format = options_.format;
     if (is_rdb_stream(type) && format == RdbFormat::kRedis6) {
-      return *converted = convert_stream(object, kRdbStream).value_or("");
+      return *converted = convert_stream_for_redis6(object).value_or("");
     }
     if (is_rdb_stream(type)) version_ = std::max(version_, kRdbVersionStream);
     // One such stream would keep all servers but Redis 8.8 from reading the file.
     if (type == kRdbStreamReleased) {
-      return *converted = convert_stream(object, kRdbStreamCounted).value_or("");
+      return *converted = convert_stream_for_redis7(object).value_or("");
     }
     if (!is_timed_hash_type(type)) return object;
     uint8_t wanted = kRdbHash;
