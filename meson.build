@@ -96,6 +96,8 @@ one_by_one = ['unity=off']
 allocator = get_option('allocator')
 needed = [
   ['boost', ['>=1.81'], 'libboost-dev, or libboost1.81-dev on Debian 12'],
+  ['stemmer', [], 'libstemmer-dev'],
+  ['utf8proc', [], 'libutf8proc-dev'],
   ['libzstd', [], 'libzstd-dev'],
   # Only the C++ build of Lua raises errors as exceptions, which run destructors on their way to
   # pcall; the C build jumps over them.
@@ -111,7 +113,7 @@ if allocator != 'system'
 endif
 libraries = {}
 foreach row : needed
-  if row[0] in ['lua5.1-cjson', 'mimalloc']
+  if row[0] in ['lua5.1-cjson', 'mimalloc', 'stemmer', 'utf8proc']
     library = cpp.find_library(row[0], required: false)
   else
     library = dependency(row[0], required: false)

@@ -10,6 +10,7 @@ subdir('script')
 subdir('replica')
 subdir('disk')
 subdir('commands')
+subdir('search')
 subdir('maintenance')
 engine_deps = [protocol_dep, threads_dep, xxhash_dep, rocksdb_dep, openssl_dep] + lua_deps
 dyno_families = static_library(
@@ -30,8 +31,16 @@ dyno_engine = static_library(
   implicit_include_directories: false,
   dependencies: engine_deps,
 )
+dyno_search = static_library(
+  'dyno_search',
+  search_sources,
+  cpp_pch: '../scripts/precompiled/engine.h',
+  include_directories: root,
+  implicit_include_directories: false,
+  dependencies: engine_deps + [libraries['stemmer'], libraries['utf8proc']],
+)
 engine_dep = declare_dependency(
-  link_with: dyno_engine,
+  link_with: [dyno_search, dyno_engine],
   include_directories: root,
   dependencies: engine_deps,
 )

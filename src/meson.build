@@ -19,6 +19,7 @@ subdir('transfer')
 subdir('server')
 subdir('commands')
 subdir('admin')
+subdir('search')
 dyno_config = static_library(
   'dyno_config',
   dyno_config_sources,

@@ -50,9 +50,9 @@ size_t mix(uint64_t prefix, size_t size) {
 
 std::string_view group_name(CommandGroup group) {
   static constexpr std::string_view kNames[] = {
-      "string",     "bitmap",      "hash",       "list",    "set",
-      "sorted-set", "hyperloglog", "geo",        "generic", "transactions",
-      "scripting",  "pubsub",      "connection", "server",  "stream",
+      "string",      "bitmap", "hash",    "list",         "set",       "sorted-set",
+      "hyperloglog", "geo",    "generic", "transactions", "scripting", "pubsub",
+      "connection",  "server", "stream",  "search",
   };
   return kNames[static_cast<size_t>(group)];
 }

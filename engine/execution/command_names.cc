@@ -13,7 +13,7 @@ namespace {
 // What a command of one of Redis' modules is for, if Dyno lacks that; else empty.
 std::string_view absent_feature(std::string_view command) {
   static constexpr std::pair<std::string_view, std::string_view> kByPrefix[] = {
-      {"CF.", "cuckoo filters"}, {"CMS.", "count-min sketches"}, {"FT.", "search"},
+      {"CF.", "cuckoo filters"}, {"CMS.", "count-min sketches"}, {"FT.", "this part of search"},
       {"TDIGEST.", "t-digests"}, {"TOPK.", "top-k sketches"},    {"TS.", "time series"}};
   constexpr std::string_view kOfVectorSets[] = {
       "VADD",   "VCARD",       "VDIM",   "VEMB", "VGETATTR", "VINFO", "VISMEMBER",

@@ -234,7 +234,7 @@ NextStep Coordinator::begin_here(Now now, Operation& op) {
   op.receipt.begin(nullptr);
   if (!rule.has_leader() && request.write) logs_.note_unlogged();
   if (!rule.has_leader()) return NextStep::kRun;
-  if (request.only_node != kNoNode && !request.is_under_locks) {
+  if (request.only_node != kNoNode && !request.is_under_locks && !request.is_inquiry) {
     const bool leads = request.is_flush() ? may_flush(*replicas_.tenures(), now)
                                           : replicas_.is_runner(op.tokens, false, request.level);
     if (!leads) return op.conclude(Outcome::kDone, std::string(kMovedError));

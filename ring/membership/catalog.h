@@ -28,7 +28,9 @@ enum class CatalogKind : uint8_t {
   kLibrary = 2,
   kScript = 3,
   kSetting = 4,
-  kUserFiles = 5
+  kUserFiles = 5,
+  kIndex = 6,
+  kIndexAlias = 7,
 };
 
 // Views in the entries that it returns are valid until the next change.

@@ -224,6 +224,19 @@ bool AclSelector::may_read_all() const {
          });
 }
 
+// If a pattern ends with a star and matches the prefix, the star takes whatever follows.
+bool AclSelector::may_use_all(std::string_view prefix, KeyUse use) const {
+  return has_all_keys_ || std::any_of(keys_.begin(), keys_.end(), [&](const KeyPattern& pattern) {
+           const std::string_view glob = pattern.glob;
+           const size_t set = glob.rfind('[');
+           const bool is_in_set = set != glob.npos && (glob.find(']', set) == glob.npos ||
+                                                       glob.find('\\') != glob.npos);
+           return (pattern.use.reads || !use.reads) && (pattern.use.writes || !use.writes) &&
+                  glob.ends_with('*') && !glob.ends_with("\\*") && !is_in_set &&
+                  glob_match(glob, prefix);
+         });
+}
+
 AclDenial AclSelector::check_channels(const CommandSpec& spec, Args args) const {
   const ChannelNames names = channel_names(spec);
   if (has_all_channels_ || names == ChannelNames::kNone) return {};

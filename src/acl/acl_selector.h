@@ -47,6 +47,8 @@ class AclSelector {
   [[nodiscard]] std::string apply(std::string_view rule);
   [[nodiscard]] AclDenial check(const CommandSpec& spec, Args args, int db) const;
   [[nodiscard]] bool may_read_all() const;
+  // Every key that begins so.
+  [[nodiscard]] bool may_use_all(std::string_view prefix, KeyUse use) const;
   [[nodiscard]] const DatabaseRules& databases() const { return databases_; }
   [[nodiscard]] bool allows_everything() const {
     return allows_all_ && changes_.empty() && has_all_keys_ && has_all_channels_ &&

@@ -18,6 +18,7 @@ std::span<const std::string_view> command_categories() {
     for (const DataType* type : all_types()) {
       if (is_added(type->type)) all.push_back(type->group);
     }
+    all.emplace_back("search");
     return all;
   }();
   return kAll;
@@ -42,9 +43,9 @@ constexpr std::pair<std::string_view, std::string_view> kFurther[] = {
 
 std::vector<std::string> categories_of(const CommandSpec& spec) {
   static constexpr std::string_view kGroupCategories[] = {
-      "string",    "bitmap",      "hash",       "list",     "set",
-      "sortedset", "hyperloglog", "geo",        "keyspace", "transaction",
-      "scripting", "pubsub",      "connection", "",         "stream",
+      "string",      "bitmap", "hash",     "list",        "set",       "sortedset",
+      "hyperloglog", "geo",    "keyspace", "transaction", "scripting", "pubsub",
+      "connection",  "",       "stream",   "search",
   };
   std::vector<std::string> names;
   auto add_if = [&](bool wanted, std::string_view name) {

@@ -11,6 +11,7 @@
 #include "protocol/words.h"
 #include "src/os/named_thread.h"
 #include "src/peers/ring_node.h"
+#include "src/search/index_keeper.h"
 #include "src/server/server.h"
 
 namespace dyno {
@@ -216,6 +217,7 @@ std::string RingMonitor::report_for(NodeIndex to, const ReportWanted& wanted) {
   for (const auto& [name, value] : recent.figures) report.figures.push_back({name, value});
   const auto tasks = server_.ring() == nullptr ? std::vector<RingTask>() : server_.ring()->tasks();
   for (const RingTask& task : tasks) report.tasks.push_back(reported_task(task));
+  if (const auto task = server_.index_keeper().task()) report.tasks.push_back(reported_task(*task));
   report.points = record_.history.after(self(), wanted.after_s);
   report.has_past = wanted.wants_past;
   std::string extensions;

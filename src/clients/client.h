@@ -36,6 +36,7 @@
 
 namespace dyno {
 
+struct GatheredParts;
 class ClientHome;
 struct CommandSpec;
 struct Tracker;
@@ -254,8 +255,9 @@ class Client : public LoopMember, public Session {
   size_t parked_until = 0;     // Continues when at most this many replies are pending.
   bool waits_on_ring = false;  // Parked until a blocking command, or WAIT, is served.
   bool pops_on_ring = false;   // It is the former, which may have taken an element already.
-  std::optional<Unblocking> unblocking;  // How CLIENT UNBLOCK wants that command to end.
-  std::optional<CatchUp> catch_up;       // For its next request, which was parked meanwhile.
+  std::optional<Unblocking> unblocking;     // How CLIENT UNBLOCK wants that command to end.
+  std::optional<CatchUp> catch_up;          // For its next request, which was parked meanwhile.
+  std::shared_ptr<GatheredParts> gathered;  // Likewise: see src/routing/ring_searches.h.
   LedCommand led;
   std::optional<Level> read_level;
   std::optional<Level> write_level;

@@ -30,6 +30,7 @@ extern const std::span<const CommandSpec> kDebugCommands;
 extern const std::span<const CommandSpec> kRingCommands;
 extern const std::span<const CommandSpec> kMemberCommands;
 extern const std::span<const CommandSpec> kClusterCommands;
+extern const std::span<const CommandSpec> kSearchCommands;
 extern const std::span<const CommandSpec> kSentinelCommands;
 extern const std::span<const CommandSpec> kStorageCommands;
 extern const std::span<const CommandSpec> kTransferCommands;

@@ -4,12 +4,13 @@
 #include <array>
 #include <utility>
 
+#include "engine/search/search_module.h"
 #include "engine/types/data_type.h"
 
 namespace dyno {
 namespace {
 
-constexpr std::array<std::pair<CommandGroup, std::string_view>, 15> kSections{{
+constexpr std::array<std::pair<CommandGroup, std::string_view>, 16> kSections{{
     {CommandGroup::kString, "Strings"},
     {CommandGroup::kBitmap, "Bitmaps"},
     {CommandGroup::kHash, "Hashes"},
@@ -20,6 +21,7 @@ constexpr std::array<std::pair<CommandGroup, std::string_view>, 15> kSections{{
     {CommandGroup::kHyperLogLog, "HyperLogLog"},
     {CommandGroup::kGeo, "Places"},
     {CommandGroup::kGeneric, "Keys of any type"},
+    {search::kSearchGroup, "Search"},
     {CommandGroup::kTransactions, "Transactions"},
     {CommandGroup::kScripting, "Scripts"},
     {CommandGroup::kPubSub, "Publish and subscribe"},

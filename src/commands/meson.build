@@ -22,6 +22,7 @@ dyno_server_sources += files(
   'modules.cc',
   'pubsub_commands.cc',
   'ring_commands.cc',
+  'search_commands.cc',
   'sentinel_commands.cc',
   'server_commands.cc',
   'storage_commands.cc',

@@ -3,6 +3,7 @@
 
 #include <vector>
 
+#include "engine/search/search_module.h"
 #include "engine/types/data_type.h"
 #include "protocol/number.h"
 #include "src/commands/info_section.h"
@@ -15,6 +16,7 @@ std::vector<Module> built_in_modules() {
   for (const DataType* type : all_types()) {
     if (!type->module.name.empty()) modules.push_back(type->module);
   }
+  modules.push_back(search::kSearchModule);
   return modules;
 }
 
@@ -46,6 +48,8 @@ void add_modules(std::string* text) {
 }
 
 bool is_of_module(const CommandSpec& spec, std::string_view module) {
+  if (spec.group == search::kSearchGroup)
+    return equals_ignore_case(search::kSearchModule.name, module);
   const DataType* type = type_of_group(spec.group);
   return type != nullptr && !module.empty() && equals_ignore_case(type->module.name, module);
 }

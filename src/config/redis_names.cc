@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "engine/search/search_module.h"
 #include "engine/types/data_type.h"
 #include "protocol/words.h"
 
@@ -92,7 +93,8 @@ const UnkeptPromise* find_unkept_promise(std::string_view name) {
 }
 
 bool names_built_in_module(std::string_view text) {
-  return text.empty() || std::ranges::any_of(all_types(), [text](const DataType* type) {
+  return text.empty() || text.ends_with(search::kSearchModule.file) ||
+         std::ranges::any_of(all_types(), [text](const DataType* type) {
            return !type->module.name.empty() && text.ends_with(type->module.file);
          });
 }

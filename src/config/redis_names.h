@@ -24,7 +24,8 @@ struct UnkeptPromise {
 // Whether loadmodule with this text asks for nothing more than Dyno has.
 [[nodiscard]] bool names_built_in_module(std::string_view text);
 inline constexpr std::string_view kOnlyBuiltInModules =
-    "modules cannot be loaded; rejson.so and redisbloom.so are built in, and take no arguments";
+    "modules cannot be loaded; rejson.so, redisbloom.so and redisearch.so are built in, and "
+    "take no arguments";
 
 // Redis' name for what Valkey has renamed; otherwise `name`.
 [[nodiscard]] std::string_view name_in_redis(std::string_view name);

@@ -20,6 +20,7 @@ class Acl;
 class Channels;
 class CommandStats;
 class Monitors;
+class SearchHost;
 class SlowLog;
 class Tracking;
 
@@ -54,6 +55,7 @@ struct NetworkContext {
   Chores& chores;
   const ReplicaMode& replica_mode;
   ResumeFence& fence;
+  SearchHost& search;
 };
 
 }  // namespace dyno

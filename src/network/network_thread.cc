@@ -97,7 +97,7 @@ NetworkThread::~NetworkThread() = default;
 void NetworkThread::join_ring(RingNode& node) {
   lane_ = node.make_lane(*this, loop_);
   gate_ = std::make_unique<RingGate>(node, node.replica(), context_.executor, context_.config,
-                                     lane_->lane(), *this, &node.locks());
+                                     lane_->lane(), *this, &node.locks(), &context_.search);
   lane_->set_gate(*gate_);
   news_ = &node.client_news();
   catalog_ = node.catalog();

@@ -43,7 +43,7 @@ constexpr std::string_view kTooLate = "TRYAGAIN the request has waited too long"
 bool may_use_any_key(const CommandTable& commands, Args args) {
   const CommandSpec* spec = commands.find(args);
   return spec != nullptr && spec->has_arity(args) &&
-         ((spec->flags & kRunsScript) != 0 ||
+         ((spec->flags & kRunsScript) != 0 || spec->name == "FT._PART" ||
           (spec->locks_all != nullptr && spec->locks_all(args)));
 }
 

@@ -13,6 +13,7 @@ struct Written {
   JoinedFrames evictions;
   JoinedFrames logged;
   EntryWriter entries;
+  const Receipt* receipt = nullptr;
   bool keeps_logged = false;
   bool is_evicting = false;
 };
@@ -56,7 +57,12 @@ void WrittenFrames::add_outcome(Token token, uint64_t ticket, std::string_view r
   written().entries.add_outcome(token, ticket, reply);
 }
 
+const Receipt* WrittenFrames::receipt() {
+  return written().receipt;
+}
+
 void WrittenFrames::InTenures::use(Receipt* receipt, bool keeps_frames) {
+  written().receipt = receipt;
   Written& mine = written();
   mine.entries.use(receipt);
   mine.keeps_logged = keeps_frames;

@@ -49,6 +49,8 @@ class WrittenFrames final : public FrameSink {
   void emit_everywhere(Stamp stamp, std::string_view frame) override;
   void commit(const std::function<void()>& store) override;
 
+  // That of the innermost InTenures of this thread; null if there is none.
+  [[nodiscard]] static const Receipt* receipt();
   // See EntryWriter::add_outcome().
   static void add_outcome(Token token, uint64_t ticket, std::string_view reply);
 

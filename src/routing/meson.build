@@ -19,6 +19,7 @@ dyno_routing_sources = files(
   'request_router.cc',
   'ring_cursor.cc',
   'ring_gate.cc',
+  'ring_searches.cc',
   'route_planner.cc',
   'routed_request.cc',
   'scatter_gather.cc',

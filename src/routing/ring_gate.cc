@@ -7,14 +7,17 @@
 #include "engine/base/system_clock.h"
 #include "engine/execution/permissions.h"
 #include "engine/replica/replica.h"
+#include "engine/search/search_module.h"
 #include "src/peers/change_feeds.h"
 #include "src/peers/cluster_map.h"
 #include "src/routing/cross_owner.h"
+#include "src/routing/ring_searches.h"
 
 namespace dyno {
 
 RingGate::RingGate(const RingState& ring, Replica& replica, Executor& executor,
-                   const Config& config, Lane& lane, ClientHome& home, NodeLocks* locks)
+                   const Config& config, Lane& lane, ClientHome& home, NodeLocks* locks,
+                   SearchHost* search)
     : ring_(ring),
       executor_(executor),
       config_(config),
@@ -38,6 +41,9 @@ RingGate::RingGate(const RingState& ring, Replica& replica, Executor& executor,
       waits_(ring, lane, replica.clock(), planner_, writers_, replies_, in_flight_),
       wide_(ring, executor, config, planner_, replies_, in_flight_, waits_) {
   in_flight_.set_rerouter(moved_);
+  if (search == nullptr) return;
+  searches_ = std::make_unique<RingSearches>(RingSearches::Parts{
+      *search, ring, config, home, planner_, replies_, in_flight_, waits_.alarms()});
 }
 
 RingGate::~RingGate() = default;
@@ -101,6 +107,13 @@ Take RingGate::take(Client& client, Args args, std::string_view bytes, const Key
   const bool may_follow_held = special == Special::kExec || spec->name == "MULTI";
   if (may_follow_held ? client.pending.has_requests() : !client.pending.empty())
     return park(client);
+  if (searches_ != nullptr && spec->group == search::kSearchGroup) {
+    return searches_->take(client, *spec, args);
+  }
+  if (searches_ != nullptr && special == Special::kFlush) {
+    if (const Take taken = searches_->take_before_flush(client, args); taken != Take::kHere)
+      return taken;
+  }
   if (special != Special::kNone) return take_special(client, special, command);
   return runs_script ? router_.take_keyless_script(client, command) : Take::kHere;
 }

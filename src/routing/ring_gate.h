@@ -11,6 +11,7 @@
 //   CrossOwner           what both find to need locks at several owners
 //   ReplicaWaits         WAIT and WAITAOF
 //   ClusterWideCommands  commands over all keys or all nodes, and cursors
+//   RingSearches         FT.*
 //
 // HeldReplies has those of the commands that run here at a leader. The other parts
 // ask the RoutePlanner where a request runs, begin it through InFlightRequests, and put its
@@ -40,6 +41,8 @@ namespace dyno {
 
 class ChangeFeeds;
 class NodeLocks;
+class RingSearches;
+class SearchHost;
 
 // Network thread only.
 class RingGate final : public LaneGate {
@@ -48,7 +51,7 @@ class RingGate final : public LaneGate {
 
   // Without `locks`, commands over several owners are refused.
   RingGate(const RingState& ring, Replica& replica, Executor& executor, const Config& config,
-           Lane& lane, ClientHome& home, NodeLocks* locks = nullptr);
+           Lane& lane, ClientHome& home, NodeLocks* locks = nullptr, SearchHost* search = nullptr);
   ~RingGate();
 
   // `bytes` is the request as it was sent; `hash` is the hash of args[1], or null.
@@ -120,6 +123,7 @@ class RingGate final : public LaneGate {
   TransactionRouter transactions_;
   ReplicaWaits waits_;
   ClusterWideCommands wide_;
+  std::unique_ptr<RingSearches> searches_;  // May be null.
   std::vector<int> indexes_;  // Of the keys of the request that is being taken; keeps its capacity.
   std::shared_ptr<const ClusterMap> cluster_map_;  // Kept for a turn; may be null.
   bool is_closed_ = false;

@@ -15,6 +15,7 @@
 #include "src/acl/secrets.h"
 #include "src/network/loop_drivers.h"
 #include "src/peers/ring_node.h"
+#include "src/search/index_keeper.h"
 #include "src/server/access_rules.h"
 #include "src/server/founder_recall.h"
 #include "src/server/page_keeper.h"
@@ -94,9 +95,11 @@ Server::Server(Config& config, ConfigTable& config_table, Limits& limits, Comman
               .make_room = [this] { return housekeeping_.make_room(); },
               .disk_moved = [this] { threads_.disk_moved(); },
               .fail = [this](std::string_view why) { fail(why); }}),
+      index_keeper_(std::make_unique<IndexKeeper>(
+          IndexKeeper::Parts{config, log_, executor_, disks_, ring_})),
       threads_({config, log_, executor_, acl_, clients_, client_log_, pause_, channels_,
                 reporter_.monitors(), reporter_.stats(), reporter_.slow_log(), tracking_,
-                housekeeping_, replica_mode_, fence_}),
+                housekeeping_, replica_mode_, fence_, *index_keeper_}),
       listener_(config, log_, certificates_,
                 [this](AcceptedSocket socket) { accept_client(std::move(socket)); }),
       systemd_([this](const std::string& why) {
@@ -117,6 +120,7 @@ Server::Server(Config& config, ConfigTable& config_table, Limits& limits, Comman
 // If run() has failed at the start, the disk's threads still run, and use the network threads.
 Server::~Server() {
   if (shared_ != nullptr) ring_->catalog()->stop();
+  index_keeper_->stop();
   disks_.stop();
 }
 
@@ -157,6 +161,7 @@ int Server::run(ServerCompanion& companion) {
   const bool reads_first = ring_ != nullptr && config_.storage.mode == StorageMode::kDurable;
   if (!error && reads_first) error = companion.open();
   if (!error) error = open_disks();
+  if (!error) error = index_keeper_->start();
   if (!error) error = open_catalog();
   if (!error && !may_open_peer_port()) return kExitBadConfig;
   if (!error) error = listener_.listen(config_.client.listen.get());
@@ -259,8 +264,8 @@ std::optional<std::string> Server::open_catalog() {
   CatalogKeeper* keeper = ring_ == nullptr ? nullptr : ring_->catalog();
   if (keeper == nullptr) return std::nullopt;
   notifications_.share_through(make_event_relay(*ring_));
-  shared_ = std::make_unique<SharedState>(
-      SharedState::Parts{commands_, config_table_, acl_, clients_, log_, *keeper, ring_->self()});
+  shared_ = std::make_unique<SharedState>(SharedState::Parts{
+      commands_, config_table_, acl_, clients_, log_, *keeper, ring_->self(), *index_keeper_});
   auto error = keeper->start(*shared_, disks_.storage());
   // Otherwise clients are answered while the disk is read, though none can sign in yet.
   if (!keeper->is_restored()) early_clients_.emplace();
@@ -321,6 +326,7 @@ int Server::serve(ServerCompanion& companion) {
   resume_watch_.reset();
   if (ring_ != nullptr) ring_->stop();
   if (shared_ != nullptr) ring_->catalog()->stop();
+  index_keeper_->stop();
   companion.close();
   stopping_.store(true);
   ScriptRun::end_all();
@@ -365,6 +371,7 @@ void Server::on_done(const Session& session, const CommandSpec& spec, Args args,
   reporter_.note_done(client, spec, args, cycles, failed);
   if (may_be_audited(spec)) [[unlikely]]
     audit_command(log_, client, spec, args, failed);
+  if (!failed) index_keeper_->note_done(session, spec);
   if (shared_ != nullptr && !failed && shared_->note_done(spec, args)) {
     client.has_changed_catalog = true;
   }

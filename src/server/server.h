@@ -46,6 +46,7 @@
 namespace dyno {
 
 class FounderRecall;
+class IndexKeeper;
 class ResumeWatch;
 class RingNode;
 class SharedState;
@@ -98,6 +99,7 @@ class Server final : public CommandObserver {
   [[nodiscard]] ClientPause& pause() { return pause_; }
   [[nodiscard]] Channels& channels() { return channels_; }
   [[nodiscard]] Tracking& tracking() { return tracking_; }
+  [[nodiscard]] IndexKeeper& index_keeper() { return *index_keeper_; }
   [[nodiscard]] Sentinel& sentinel() { return sentinel_; }
   // ConfigTable::set(), unless the ring is not ready for a value.
   [[nodiscard]] std::optional<std::string> set_config(std::span<const ConfigTable::Pair> pairs);
@@ -190,6 +192,7 @@ class Server final : public CommandObserver {
   std::unique_ptr<RingNode> ring_node_;
   LatePointer<RingNode> ring_;
   DiskTier disks_;
+  std::unique_ptr<IndexKeeper> index_keeper_;
   NetworkThreads threads_;
   Listener listener_;
   Systemd systemd_;

@@ -12,6 +12,7 @@
 #include "protocol/words.h"
 #include "src/clients/client.h"
 #include "src/clients/client_home.h"
+#include "src/search/index_keeper.h"
 #include "src/stats/audit_log.h"
 
 namespace dyno {
@@ -187,6 +188,7 @@ void SharedState::record_libraries(Catalog& catalog, const Libraries& present) {
 // Libraries from before the node shared them become the ring's, and yield to every change.
 void SharedState::begin(Catalog& catalog) {
   file_edits_.offer_password(catalog);
+  parts_.indexes.begin(catalog);
   libraries_ = function_registry().current()->libraries();
   for (const auto& [name, library] : libraries_) {
     catalog.merge({static_cast<uint8_t>(CatalogKind::kLibrary), name, 1, true, library->code});
@@ -230,6 +232,8 @@ void SharedState::take_edits(Catalog& catalog) const {
 void SharedState::apply(Catalog& catalog, const Catalog::Names& merged) {
   for (const auto& [kind, names] : merged) {
     if (kind == CatalogKind::kLibrary) apply_libraries(catalog);
+    if (kind == CatalogKind::kIndex || kind == CatalogKind::kIndexAlias)
+      parts_.indexes.apply(catalog);
     if (kind == CatalogKind::kScript) apply_scripts(catalog, names);
     for (const std::string& name : names) {
       if (kind == CatalogKind::kUser && !name.empty()) apply_user(catalog, name);

@@ -28,6 +28,8 @@
 
 namespace dyno {
 
+class IndexKeeper;
+
 class SharedState final : public CatalogContents {
  public:
   struct Parts {
@@ -38,6 +40,7 @@ class SharedState final : public CatalogContents {
     const Log& log;
     CatalogKeeper& keeper;
     NodeIndex self;
+    IndexKeeper& indexes;
   };
   explicit SharedState(Parts parts);
 

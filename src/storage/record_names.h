@@ -19,6 +19,8 @@ inline constexpr std::string_view kFunctions = "functions";
 // See src/peers/catalog_keeper.h: the entries of scripts, and all others.
 inline constexpr std::string_view kScripts = "scripts";
 inline constexpr std::string_view kCatalog = "catalog";
+// See src/search/index_keeper.h.
+inline constexpr std::string_view kIndexes = "indexes";
 // See slot_heat.h.
 inline constexpr std::string_view kHeat = "heat";
 // When the last snapshot was made; it may have been deleted since.
@@ -57,9 +59,9 @@ inline constexpr std::string_view kHoles = "holes";
 }
 
 [[nodiscard]] inline std::vector<std::string> all() {
-  const auto fixed = {kIdentity, kFunctions, kHeat, kSaved,    kClock,    kKnown, kBorn,
-                      kDropped,  kWasStale,  kGaps, kFounder,  kReplicas, kHoles, kScripts,
-                      kCatalog,  kMember,    kRing, kDetached, kSwaps};
+  const auto fixed = {kIdentity, kFunctions, kHeat, kSaved,    kClock,    kKnown,  kBorn,
+                      kDropped,  kWasStale,  kGaps, kFounder,  kReplicas, kHoles,  kScripts,
+                      kCatalog,  kMember,    kRing, kDetached, kSwaps,    kIndexes};
   std::vector<std::string> names(fixed.begin(), fixed.end());
   for (const int group : kFlushGroups) names.push_back(flushes_of(group));
   return names;

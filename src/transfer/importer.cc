@@ -7,12 +7,14 @@
 #include "engine/base/held_deadline.h"
 #include "engine/base/system_clock.h"
 #include "engine/script/shebang.h"
+#include "engine/search/search_module.h"
 #include "engine/types/dump.h"
 #include "engine/types/rdb_save.h"
 #include "protocol/words.h"
 #include "src/acl/key_specs.h"
 #include "src/peers/request_text.h"
 #include "src/transfer/cross_owner.h"
+#include "src/transfer/index_records.h"
 #include "src/transfer/rdb_convert.h"
 
 namespace dyno {
@@ -58,6 +60,10 @@ bool Importer::forget_source() {
 }
 
 bool Importer::add(const RdbRecord& record) {
+  if (const std::optional<IndexCommands> indexes = index_commands_of(record)) {
+    const auto call = [this](const auto& words) { return pipeline_.call(words); };
+    return pipeline_.select(0) && create_indexes(*indexes, call, warn_);
+  }
   switch (record.kind) {
     case RdbRecord::Kind::kKey:
       return add_key(record);
@@ -213,6 +219,12 @@ bool Importer::run_without_keys(const CommandSpec& spec, Words words) {
   if (name == "FLUSHALL" || name == "FLUSHDB") {
     if (options_.owns_all_data) return pipeline_.add({name, "ASYNC"});
     return name == "FLUSHDB" ? remove_own(db_, db_) : remove_own(0, KeyLedger::kLibraries - 1);
+  }
+  if (spec.group == search::kSearchGroup && (spec.flags & kWrite) != 0) {
+    // As in a snapshot, an index that Dyno cannot have costs no data.
+    const auto call = [this](const auto& each) { return pipeline_.call(each); };
+    return create_indexes({{std::vector<std::string>(words.begin(), words.end())}, ""}, call,
+                          warn_);
   }
   if (name == "SWAPDB") {
     if (options_.ledger == nullptr) return pipeline_.add(words);

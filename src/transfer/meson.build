@@ -7,6 +7,7 @@ dyno_server_sources += files(
   'follower.cc',
   'import_record.cc',
   'importer.cc',
+  'index_records.cc',
   'key_ledger.cc',
   'known_rdb.cc',
   'ledger_files.cc',

@@ -16,6 +16,7 @@
 #include "engine/types/string/string.h"
 #include "src/network/network_threads.h"
 #include "src/os/named_thread.h"
+#include "src/transfer/index_records.h"
 #include "src/transfer/rdb_convert.h"
 #include "src/transfer/server_link.h"
 
@@ -193,6 +194,21 @@ class InserterPool {
   std::string error_;
 };
 
+std::string load_indexes(const TransferContext& context, const std::vector<IndexCommands>& all) {
+  ServerLink node([] { return true; });
+  node.adopt(context.connect());
+  const auto call = [&](const auto& words) -> std::optional<std::string> {
+    const std::optional<std::string_view> reply =
+        node.send(words) ? node.read_reply() : std::nullopt;
+    return reply ? std::optional<std::string>(*reply) : std::nullopt;
+  };
+  const auto warn = [&](const std::string& text) { context.warn(text); };
+  for (const IndexCommands& each : all) {
+    if (!create_indexes(each, call, warn)) return node.error();
+  }
+  return "";
+}
+
 // For a record that is not a key of the node's databases.
 std::string load_other(const RdbRecord& record, Omissions& omissions) {
   const std::string place = "at offset " + std::to_string(record.offset) + ": ";
@@ -220,7 +236,12 @@ std::string load_in_parallel(const TransferContext& context, FileSource& file, O
   RdbReader reader(file);
   LoadBatch batch;
   std::string error;
+  std::vector<IndexCommands> indexes;
   for (RdbRecord record; error.empty() && reader.next(&record);) {
+    if (std::optional<IndexCommands> found = index_commands_of(record)) {
+      indexes.push_back(std::move(*found));
+      continue;
+    }
     if (record.kind != RdbRecord::Kind::kKey || std::cmp_greater_equal(record.db, databases)) {
       error = load_other(record, omissions);
       continue;
@@ -237,7 +258,7 @@ std::string load_in_parallel(const TransferContext& context, FileSource& file, O
   for (const std::string& each : {file.error(), pool.finish(), error, reader.error()}) {
     if (!each.empty()) return each;
   }
-  return "";
+  return indexes.empty() ? "" : load_indexes(context, indexes);
 }
 
 }  // namespace dyno

@@ -12,6 +12,7 @@
 #include "engine/types/rdb_save.h"
 #include "engine/types/stream/rdb_stream.h"
 #include "src/peers/request_text.h"
+#include "src/transfer/index_records.h"
 #include "src/transfer/node_requests.h"
 #include "src/transfer/rdb_convert.h"
 #include "src/transfer/rdb_reader.h"
@@ -36,7 +37,7 @@ class RdbExport {
     file_.append(header());
     write_aux("dyno-ver", DYNO_VERSION);
     write_aux("ctime", std::to_string(unix_time_ms() / 1000));
-    if (!write_libraries()) return false;
+    if (!write_libraries() || (!options_.only_functions && !write_indexes())) return false;
     for (int64_t db = 0; db < facts->databases && !options_.only_functions; ++db) {
       if (!write_database(static_cast<uint64_t>(db))) return false;
     }
@@ -88,6 +89,13 @@ class RdbExport {
       file_.append(libraries);
     }
     return true;
+  }
+
+  [[nodiscard]] bool write_indexes() {
+    const std::optional<std::string_view> reply = node_.must({"FT._DUMP"});
+    const std::string_view commands = reply ? bulk_of_reply(*reply).value_or("") : "";
+    if (!commands.empty()) write_aux(kIndexAuxName, commands);
+    return reply.has_value();
   }
 
   [[nodiscard]] bool write_database(uint64_t db) {

@@ -121,12 +121,15 @@ bool RdbReader::read_item(uint8_t code, RdbRecord* record) {
       record->kind = Kind::kModuleData;
       record->name = "metadata of keys";
       return is_before_key_ = true;
-    case kRdbOpModule:
+    case kRdbOpModule: {
+      const size_t begin = at_ - record_at_;
       name_ = module_type_name(length());
       skip_module_value();
       record->kind = Kind::kModuleData;
       record->name = name_;
+      record->body = bytes_of({begin, at_ - record_at_ - begin});
       return true;
+    }
     case kRdbOpLibrary:
       record->kind = Kind::kLibrary;
       record->body = text_of(skip_string(), &body_);

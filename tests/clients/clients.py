@@ -318,19 +318,19 @@ def redis_py():
     raise Skip("python3-redis is not installed")
 
 
-def npm_modules():
+def npm_modules(folder=PROGRAMS):
     """The directory with the installed packages; installs them once for each lock file."""
     for program in ("node", "npm"):
         if not shutil.which(program):
             raise Skip(program + " is not installed")
-    with open(os.path.join(PROGRAMS, "package-lock.json"), "rb") as file:
+    with open(os.path.join(folder, "package-lock.json"), "rb") as file:
         version = hashlib.sha256(file.read()).hexdigest()[:16]
     base = os.environ.get("XDG_CACHE_HOME") or os.path.expanduser("~/.cache")
     target = os.path.join(base, "dyno-tests", "npm-" + version)
     if not os.path.exists(os.path.join(target, "complete")):
         os.makedirs(target, exist_ok=True)
         for name in ("package.json", "package-lock.json"):
-            shutil.copy(os.path.join(PROGRAMS, name), target)
+            shutil.copy(os.path.join(folder, name), target)
         try:
             subprocess.run(
                 ["npm", "ci", "--ignore-scripts", "--no-audit", "--no-fund"],

@@ -18,14 +18,22 @@ def words(interpreter, program, ports):
     return [interpreter, os.path.join(PROGRAMS, program), *map(str, ports)]
 
 
-def node(program, ports):
-    return cases_of(words("node", program, ports), {"CLIENT_MODULES": npm_modules()})
+def node(program, ports, packages=""):
+    modules = npm_modules(os.path.join(PROGRAMS, packages))
+    return cases_of(words("node", program, ports), {"CLIENT_MODULES": modules})
 
 
 def python(program, module, ports):
     if subprocess.run([DEBIAN_PYTHON, "-c", "import " + module], capture_output=True).returncode:
         raise Skip("python3-%s is not installed" % module.replace("_", "-"))
     return cases_of(words(DEBIAN_PYTHON, program, ports))
+
+
+def own_python(program, module, ports):
+    """For a library that Debian lacks: DYNO_TEST_PYTHON names an interpreter that has it."""
+    if not os.environ.get("DYNO_TEST_PYTHON"):
+        raise Skip("DYNO_TEST_PYTHON names no Python with %s, such as conda-forge's" % module)
+    return cases_of(words(os.environ["DYNO_TEST_PYTHON"], program, ports))
 
 
 def ruby(program, gem, ports):

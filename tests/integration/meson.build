@@ -65,6 +65,7 @@ foreach name : [
   'metrics',
   'migrate',
   'module_types',
+  'search',
   'newer_commands',
   'notifications',
   'old_encodings',

@@ -51,11 +51,11 @@ ORDER = """
     engine/paging engine/script engine/replica/delta engine/replica/record engine/replica
     engine/disk engine/types/string/commands engine/types/list/commands engine/types/set/commands
     engine/types/zset/commands engine/types/hash/commands engine/commands engine/types/*
-    engine/maintenance
+    engine/search engine/maintenance
     ring/core ring/replication ring/membership ring/repair ring/consensus ring/change
     ring/transactions ring/coordinator ring
-    src/os src/config src/stats src/clients src/acl src/storage src/peers src/routing src/network
-    src/transfer src/server src/commands src/admin src
+    src/os src/config src/stats src/clients src/acl src/storage src/peers src/routing src/search
+    src/network src/transfer src/server src/commands src/admin src
     bench/load bench/report bench
 """.split()
 PLUG_IN = "engine/types/*"
@@ -75,6 +75,7 @@ LIBRARIES = {
     r"<toml": r"src/config/config_file\.cc",
     r"<yaml": r"src/config/yaml_pool\.cc",
     r"<rocksdb/": r"(engine/disk|tests)/\w*rocks\w*\.(cc|h)",
+    r"<(libstemmer|utf8proc)": r"engine/search/language\.cc",
     r"<zstd": r"protocol/compression\.cc",
     r"<openssl/": r"(src/os|bench/load)/tls_stream\.cc|(src/acl/secrets|engine/script/sha1)\.cc",
     r"<(lua|lualib|lauxlib)\.h": r"engine/script/lua_\w+\.cc",

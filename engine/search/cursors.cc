@@ -1,0 +1,70 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "engine/search/cursors.h"
+
+namespace dyno::search {
+
+std::optional<Cursors::Page> Cursors::open(const Request& request, Table table, uint64_t random) {
+  if (table.records.size() <= request.cursor_count) {
+    return Page{std::move(table.records), table.total};
+  }
+  Cursor cursor{request.definition->digest, std::move(table), request.cursor_count,
+                request.cursor_idle_ms * 1000};
+  for (const Record& record : cursor.table.records) cursor.bytes += record.bytes();
+  close_idle();
+  const std::lock_guard lock(mutex_);
+  size_t bytes = cursor.bytes;
+  for (const auto& [id, each] : open_) bytes += each.bytes;
+  if (open_.size() == kOpenMax || bytes > kBytesMax) return std::nullopt;
+  // JavaScript's numbers hold it.
+  uint64_t id = (random >> 16) + 1;
+  while (open_.contains(id)) ++id;
+  return next_page(open_.emplace(id, std::move(cursor)).first);
+}
+
+Cursors::Open::iterator Cursors::find(const Definition& definition, uint64_t id) {
+  const auto at = open_.find(id);
+  return at != open_.end() && at->second.digest == definition.digest ? at : open_.end();
+}
+
+Cursors::Page Cursors::next_page(Open::iterator at) {
+  Cursor& cursor = at->second;
+  std::vector<Record>& records = cursor.table.records;
+  Page page{{}, cursor.table.total, at->first};
+  while (cursor.next < records.size() && page.records.size() < cursor.count) {
+    page.records.push_back(std::move(records[cursor.next++]));
+  }
+  cursor.used_us = monotonic_us();
+  if (cursor.next == records.size()) {
+    page.cursor = 0;
+    open_.erase(at);
+  }
+  return page;
+}
+
+std::optional<Cursors::Page> Cursors::read(const Definition& definition, uint64_t id,
+                                           size_t count) {
+  close_idle();
+  const std::lock_guard lock(mutex_);
+  const auto at = find(definition, id);
+  if (at == open_.end()) return std::nullopt;
+  if (count != 0) at->second.count = count;
+  return next_page(at);
+}
+
+bool Cursors::close(const Definition& definition, uint64_t id) {
+  const std::lock_guard lock(mutex_);
+  const auto at = find(definition, id);
+  if (at == open_.end()) return false;
+  open_.erase(at);
+  return true;
+}
+
+void Cursors::close_idle() {
+  const int64_t now_us = monotonic_us();
+  const std::lock_guard lock(mutex_);
+  std::erase_if(open_, [now_us](const auto& each) {
+    return now_us - each.second.used_us > each.second.idle_us;
+  });
+}
+
+}  // namespace dyno::search

@@ -1,0 +1,83 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// What FT.CREATE says of an index. Constant, so threads may share it.
+#pragma once
+
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <set>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "engine/execution/session.h"
+#include "engine/search/vector_math.h"
+#include "engine/types/json/path.h"
+
+namespace dyno::search {
+
+enum class FieldKind : uint8_t { kTag, kText, kNumeric, kGeo, kVector };
+inline constexpr std::string_view kFieldKindNames[] = {"TAG", "TEXT", "NUMERIC", "GEO", "VECTOR"};
+
+using FieldId = uint16_t;
+
+struct Field {
+  [[nodiscard]] bool has_terms() const {
+    return kind == FieldKind::kTag || kind == FieldKind::kText;
+  }
+
+  std::string identifier;  // The field of a hash, or a path.
+  std::string name;
+  std::optional<json::Path> path;
+  FieldKind kind = FieldKind::kTag;
+  std::string separator;  // One byte, or none.
+  double weight = 1;
+  bool is_case_sensitive = false;
+  bool is_stemmed = true;
+  bool is_sortable = false;
+  bool sorts_as_written = false;
+  bool is_indexed = true;
+  bool indexes_missing = false;
+  bool indexes_empty = false;
+
+  VectorShape shape;
+  bool has_graph = false;
+  size_t links = 16;
+  size_t building_breadth = 200;
+  size_t breadth = 64;
+  double epsilon = 0.01;
+};
+
+struct Definition {
+  static constexpr size_t kFieldsMax = 1024;
+  static constexpr size_t kBytesMax = 256 << 10;
+
+  // `args` are those of FT.CREATE. Null after an error.
+  [[nodiscard]] static std::shared_ptr<const Definition> parse(Args args, std::string* error);
+  // From `bytes`.
+  [[nodiscard]] static std::shared_ptr<const Definition> decode(std::string_view bytes,
+                                                                std::string* error);
+  // With the further fields of FT.ALTER.
+  [[nodiscard]] std::shared_ptr<const Definition> with(Args further, std::string* error) const;
+  // The command that makes it.
+  [[nodiscard]] std::vector<std::string_view> command() const;
+
+  [[nodiscard]] std::optional<FieldId> find(std::string_view field_name) const;
+  [[nodiscard]] bool is_stopword(std::string_view word) const { return stopwords.contains(word); }
+
+  std::string bytes;  // As it is stored and shared: the arguments of FT.CREATE.
+  uint64_t digest = 0;
+  std::string name;
+  bool is_json = false;
+  std::vector<std::string> prefixes;
+  std::string language = "english";
+  double score = 1;
+  std::optional<Field> score_field;
+  std::set<std::string, std::less<>> stopwords;
+  bool has_own_stopwords = false;
+  std::vector<Field> fields;
+};
+using SharedDefinition = std::shared_ptr<const Definition>;
+
+}  // namespace dyno::search

@@ -1,0 +1,142 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "engine/search/expression.h"
+
+#include <array>
+
+#include "engine/search/query_reader.h"
+
+namespace dyno::search {
+namespace {
+
+// From the loosest to the tightest. Of two signs that begin alike, the longer comes first.
+constexpr std::string_view kSignsByLevel[] = {"||", "&&", "== != <= >= < >", "+ -", "* / %", "^"};
+
+class ExpressionParser {
+ public:
+  ExpressionParser(std::string_view text, const Parameters& parameters,
+                   std::vector<std::string>* properties)
+      : in_(text), parameters_(parameters), properties_(*properties) {}
+
+  Expression parse(std::string* error) {
+    Expression whole = binary(0);
+    if (!in_.is_at_end()) in_.expect("an operator");
+    *error = in_.error();
+    return whole;
+  }
+
+ private:
+  static Expression call(std::string_view sign, Expression left, Expression right) {
+    Expression made{find_function(sign)};
+    made.operands.push_back(std::move(left));
+    made.operands.push_back(std::move(right));
+    return made;
+  }
+
+  std::string_view take_sign(size_t level) {
+    for (const std::string_view sign : plain_words(kSignsByLevel[level])) {
+      if (in_.take(sign)) return sign;
+    }
+    return {};
+  }
+
+  Expression binary(size_t level) {
+    if (level == std::size(kSignsByLevel)) return operand();
+    Expression left = binary(level + 1);
+    for (std::string_view sign; !(sign = take_sign(level)).empty();) {
+      left = call(sign, std::move(left), binary(sign == "^" ? level : level + 1));
+    }
+    return left;
+  }
+
+  Expression operand() {
+    constexpr size_t kNestingMax = 64;
+    if (++terms_ > Expression::kTermsMax) in_.expect("at most 512 terms");
+    if (depth_ == kNestingMax) in_.expect("at most 64 levels of nesting");
+    if (!in_.error().empty()) return {};
+    ++depth_;
+    Expression made = bare_operand();
+    --depth_;
+    return made;
+  }
+
+  Expression bare_operand() {
+    if (in_.take("-")) return call("-", {.literal = Value::of(0.0)}, operand());
+    if (in_.take("+")) return operand();
+    if (in_.take("!")) return {find_function("!"), {operand()}};
+    if (in_.take("(")) {
+      Expression inner = binary(0);
+      in_.require(")");
+      return inner;
+    }
+    if (in_.sees("\"") || in_.sees("'")) {
+      return {.literal = Value::of(QueryReader::unescaped(in_.quoted()))};
+    }
+    if (in_.take("@")) {
+      properties_.push_back(in_.word(".$"));
+      if (properties_.back().empty()) in_.expect("a property");
+      return {.property = properties_.back()};
+    }
+    if (!in_.take("$")) return number_or_call();
+    const std::string name = in_.word();
+    const auto found = parameters_.find(name);
+    if (found == parameters_.end()) {
+      in_.fail("No such parameter " + cited(name));
+    } else if (found->second.size() > 64 << 10) {
+      in_.expect("a parameter of at most 64 KiB");
+    } else {
+      return {.literal = Value::of(std::string(found->second))};
+    }
+    return {};
+  }
+
+  Expression number_or_call() {
+    const size_t offset = in_.offset();
+    std::string name = to_lower(in_.word("."));
+    if (name.ends_with('e') && parse_double(name + "0")) {
+      for (const std::string_view sign : {"-", "+"}) {
+        if (in_.take_adjacent(sign)) name.append(sign).append(in_.word());
+      }
+    }
+    if (const auto number = parse_double(name)) return {.literal = Value::of(*number)};
+    if (name == "null") return {};
+    Expression made{find_function(name)};
+    if (made.function == nullptr) {
+      in_.return_to(offset);
+      in_.expect("a value, a property or a function");
+      return {};
+    }
+    in_.require("(");
+    do {
+      made.operands.push_back(binary(0));
+    } while (in_.take(","));
+    if (made.operands.size() < made.function->least || made.operands.size() > made.function->most) {
+      in_.expect("from " + std::to_string(made.function->least) + " to " +
+                 std::to_string(made.function->most) + " arguments of " + name);
+    }
+    in_.require(")");
+    return made;
+  }
+
+  QueryReader in_;
+  const Parameters& parameters_;
+  std::vector<std::string>& properties_;
+  size_t terms_ = 0;
+  size_t depth_ = 0;
+};
+
+}  // namespace
+
+Expression Expression::parse(std::string_view text, const Parameters& parameters,
+                             std::vector<std::string>* properties, std::string* error) {
+  return ExpressionParser(text, parameters, properties).parse(error);
+}
+
+Value Expression::evaluate(const Record& record) const {
+  if (function == nullptr) return property.empty() ? literal : record[property];
+  std::vector<Value> values;
+  values.reserve(operands.size());
+  for (const Expression& operand : operands) values.push_back(operand.evaluate(record));
+  return function->call(values);
+}
+
+}  // namespace dyno::search

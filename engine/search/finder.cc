@@ -1,0 +1,197 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "engine/search/finder.h"
+
+#include <algorithm>
+
+namespace dyno::search {
+namespace {
+
+// Calls visit(first, last) for the tokens between the ranges.
+template <class Visit>
+void for_each_gap(const PartOrder& order, const Visit& visit) {
+  double first = 0;
+  for (const TokenRange& range : order.ranges) {
+    visit(Numbered{first, 0}, Numbered{range.first - 1.0, UINT32_MAX});
+    first = range.last + 1.0;
+  }
+  visit(Numbered{first, 0}, Numbered{HUGE_VAL, UINT32_MAX});
+}
+
+}  // namespace
+
+Finder::Finder(const Index& index, const Request& request, const PartOrder& order, Effort& effort)
+    : index_(index),
+      request_(request),
+      order_(order),
+      effort_(effort),
+      matcher_(make_matcher(request.query, index, effort, &scored_)) {
+  for_each_gap(order, [&](const Numbered& first, const Numbered& last) {
+    shows_all_ &= index.tokens().estimate(first, last) == 0;
+  });
+}
+
+template <class Visit>
+void Finder::for_each_hidden(const Visit& visit) const {
+  for_each_gap(order_, [&](const Numbered& first, const Numbered& last) {
+    index_.tokens().for_each(first, last, [&](const Numbered& each) { visit(index_[each.doc]); });
+  });
+}
+
+size_t Finder::shown_documents(const Term& term) const {
+  if (shows_all_) return term.documents;
+  size_t count = 0;
+  std::optional<DocId> last;
+  term.for_each([&](const Posting& posting) {
+    if (std::exchange(last, posting.doc) != posting.doc && is_shown(posting.doc)) ++count;
+  });
+  return count;
+}
+
+Statistics Finder::statistics() const {
+  Statistics made{index_.size(), index_.total_length(), {}};
+  for_each_hidden([&](const Index::Stored& stored) {
+    --made.documents;
+    made.length -= stored.length;
+  });
+  for (const TermId id : scored_) {
+    const Term& term = index_.terms()[id];
+    made.terms.push_back({std::string(term.name), shown_documents(term)});
+  }
+  return made;
+}
+
+void Finder::find_tags(Part* part) const {
+  index_.terms().for_each(request_.tag_field, "", [&](TermId id, std::string_view text) {
+    if (shown_documents(index_.terms()[id]) != 0) part->rows.push_back({std::string(text)});
+    return effort_.spend() && effort_.hold(sizeof(Row) + text.size());
+  });
+}
+
+void Finder::count(Part* part) const {
+  part->total = statistics().documents;
+  part->waiting_vectors = index_.waiting_vectors();
+  for (const auto& [key, unfit] : index_.unfit()) {
+    if (!order_.has(unfit.token) || part->unfit++ != 0) continue;
+    part->unfit_key = std::string_view(key);
+    part->unfit_problem = std::string_view(unfit.problem);
+  }
+}
+
+std::vector<DocId> Finder::list_matches() {
+  std::vector<DocId> docs = matcher_->list();
+  if (!shows_all_) std::erase_if(docs, [this](DocId doc) { return !is_shown(doc); });
+  return docs;
+}
+
+std::vector<DocId> Finder::list_nearest() {
+  constexpr size_t kAlwaysScanned = 1000;
+  const VectorClause& clause = *request_.query.nearest;
+  const VectorField& vectors = index_.vectors(clause.field);
+  const float* vector = clause.vector.data();
+  // A walk that passes one document in n is n times as long.
+  const auto passing = static_cast<double>(matcher_->estimate());
+  const auto breadth = static_cast<double>(std::max(clause.count, clause.breadth));
+  const double walk_cost =
+      8 * breadth * static_cast<double>(vectors.linked_count()) / (passing + 1);
+  std::optional<std::vector<Neighbour>> found;
+  if (!clause.is_exact && passing > kAlwaysScanned && passing > walk_cost) {
+    Graph::Filter filter;
+    if (!shows_all_ || request_.query.root.kind != Clause::Kind::kAll) {
+      filter = [this](DocId doc) { return is_shown(doc) && matcher_->test(doc); };
+    }
+    found = vectors.walk(vector, clause.count, clause.breadth, filter);
+  }
+  if (!found) {
+    found.emplace();
+    for (const DocId doc : list_matches()) {
+      if (!effort_.spend()) break;
+      if (index_.has(doc, clause.field))
+        found->push_back({vectors.rows().distance(vector, doc), doc});
+    }
+  }
+  const auto cut = found->begin() + static_cast<ptrdiff_t>(std::min(clause.count, found->size()));
+  std::partial_sort(found->begin(), cut, found->end(), [&](Neighbour a, Neighbour b) {
+    return a.distance != b.distance ? a < b : *index_[a.doc].key < *index_[b.doc].key;
+  });
+  std::vector<DocId> docs;
+  for (auto each = found->begin(); each != cut; ++each) docs.push_back(each->doc);
+  return docs;
+}
+
+std::optional<double> Finder::distance_of(DocId doc, size_t vector) const {
+  const VectorClause& clause = request_.vector_clause(vector);
+  if (!index_.has(doc, clause.field)) return std::nullopt;
+  const double distance = index_.vectors(clause.field).rows().distance(clause.vector.data(), doc);
+  if (vector < request_.query.ranges.size() && distance > clause.radius) return std::nullopt;
+  return distance;
+}
+
+double Finder::score_of(DocId doc, Scorer& scorer) {
+  return index_[doc].score * (request_.needs_statistics() ? matcher_->score(doc, scorer) : 1);
+}
+
+Finder::Hit Finder::hit_of(DocId doc, Scorer& scorer) {
+  using By = Request::Order::By;
+  const Request::Order& order = request_.order;
+  Hit hit{{}, *index_[doc].key, doc};
+  if (order.by == By::kScore) {
+    hit.rank.number = score_of(doc, scorer);
+  } else if (order.by == By::kDistance) {
+    const std::optional<double> distance = distance_of(doc, order.vector);
+    hit.rank = {!distance, distance.value_or(0)};
+  } else if (order.by != By::kIndexed) {
+    return hit;
+  } else if (!index_.has(doc, order.field)) {
+    hit.rank.is_missing = true;
+  } else if (index_.definition().fields[order.field].has_terms()) {
+    hit.rank.text = index_.sort_text(doc, order.field);
+  } else {
+    hit.rank.number = index_.number_of(doc, order.field, 0);
+  }
+  return hit;
+}
+
+void Finder::find_rows(const Statistics& statistics, size_t wanted, Part* part) {
+  const bool is_nearest = request_.query.nearest.has_value();
+  if (request_.count == 0 && !is_nearest && request_.query.root.kind == Clause::Kind::kAll) {
+    part->total = this->statistics().documents;
+    return;
+  }
+  const std::vector<DocId> docs = is_nearest ? list_nearest() : list_matches();
+  part->total = docs.size();
+  if (is_nearest) wanted = docs.size();
+  if (wanted == 0) return;
+  if (request_.order.by == Request::Order::By::kLoaded) wanted = docs.size();
+  const auto comes_first = [this](const Hit& a, const Hit& b) {
+    const int order = compare_ranks(a.rank, b.rank, request_.order.is_descending);
+    return order != 0 ? order < 0 : a.key < b.key;
+  };
+  Scorer scorer(index_, request_.scoring, statistics);
+  std::vector<Hit> best;  // Once it is full: a heap, with the last on top.
+  for (const DocId doc : docs) {
+    if (!effort_.spend()) return;
+    const Hit hit = hit_of(doc, scorer);
+    if (best.size() < wanted) {
+      best.push_back(hit);
+      if (best.size() == wanted) std::ranges::make_heap(best, comes_first);
+    } else if (comes_first(hit, best.front())) {
+      std::ranges::pop_heap(best, comes_first);
+      best.back() = hit;
+      std::ranges::push_heap(best, comes_first);
+    }
+  }
+  std::ranges::sort(best, comes_first);
+  for (const Hit& hit : best) {
+    Row& row = part->rows.emplace_back(Row{std::string(hit.key)});
+    row.rank = {hit.rank.is_missing, hit.rank.number, std::string(hit.rank.text)};
+    if (request_.shows_scores) row.score = score_of(hit.doc, scorer);
+    if (is_nearest) row.distance = *distance_of(hit.doc, request_.query.ranges.size());
+    for (const Request::Yield& yield : request_.yields) {
+      const std::optional<double> distance = distance_of(hit.doc, yield.vector);
+      if (distance) row.cells.push_back({yield.name, number_text(*distance)});
+    }
+    if (!effort_.spend() || !effort_.hold(row.bytes())) return;
+  }
+}
+
+}  // namespace dyno::search

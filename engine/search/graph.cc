@@ -1,0 +1,236 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "engine/search/graph.h"
+
+#include <algorithm>
+#include <cmath>
+#include <queue>
+#include <utility>
+
+#include "protocol/check.h"
+
+namespace dyno::search {
+namespace {
+
+// The nodes that this thread's present walk has seen.
+class Visited {
+ public:
+  static Visited& anew(size_t nodes) {
+    static thread_local Visited visited;
+    if (++visited.walk_ == 0) {
+      visited.marks_.clear();
+      visited.walk_ = 1;
+    }
+    if (visited.marks_.size() < nodes) visited.marks_.resize(nodes);
+    return visited;
+  }
+  [[nodiscard]] bool add(DocId doc) { return std::exchange(marks_[doc], walk_) != walk_; }
+
+ private:
+  std::vector<uint16_t> marks_;
+  uint16_t walk_ = 0;
+};
+
+struct Farther {
+  bool operator()(const Neighbour& a, const Neighbour& b) const { return b < a; }
+};
+
+}  // namespace
+
+const DocId* Graph::list_of(DocId doc, int level) const {
+  return level == 0 ? base_.data() + doc * (2 * links_ + 1)
+                    : nodes_[doc].upper.data() + static_cast<size_t>(level - 1) * (links_ + 1);
+}
+
+DocId* Graph::list_of(DocId doc, int level) {
+  return const_cast<DocId*>(std::as_const(*this).list_of(doc, level));
+}
+
+std::span<const DocId> Graph::links_of(DocId doc, int level) const {
+  const DocId* list = list_of(doc, level);
+  return {list + 1, list[0]};
+}
+
+bool Graph::has_link(DocId from, DocId to, int level) const {
+  const std::span<const DocId> links = links_of(from, level);
+  return std::ranges::find(links, to) != links.end();
+}
+
+void Graph::link(DocId from, DocId to, int level) {
+  DocId* list = list_of(from, level);
+  DYNO_CHECK(list[0] < links_max(level) && from != to);
+  list[++list[0]] = to;
+  nodes_[to].sources.push_back(from);
+}
+
+void Graph::unlink(DocId from, DocId to, int level) {
+  DocId* list = list_of(from, level);
+  *std::find(list + 1, list + list[0], to) = list[list[0]];
+  --list[0];
+  memory::Vector<DocId>& sources = nodes_[to].sources;
+  const auto source = std::ranges::find(sources, from);
+  DYNO_CHECK(source != sources.end());
+  *source = sources.back();
+  sources.pop_back();
+}
+
+void Graph::keep_diverse(std::vector<Neighbour>* candidates, size_t count) const {
+  size_t kept = 0;
+  for (size_t i = 0; i < candidates->size() && kept < count; ++i) {
+    const Neighbour each = (*candidates)[i];
+    const float* vector = rows_.at(each.doc);
+    const auto covers = [&](const Neighbour& other) {
+      return rows_.distance(vector, other.doc) < each.distance;
+    };
+    if (std::ranges::none_of(std::span(*candidates).first(kept), covers)) {
+      (*candidates)[kept++] = each;
+    }
+  }
+  candidates->resize(kept);
+}
+
+void Graph::offer_link(DocId from, DocId to, int level) {
+  const std::span<const DocId> links = links_of(from, level);
+  if (links.size() < links_max(level)) return link(from, to, level);
+  const std::vector<DocId> before(links.begin(), links.end());
+  const float* vector = rows_.at(from);
+  for (const DocId each : before) rows_.prefetch(each);
+  std::vector<Neighbour> kept = {{rows_.distance(vector, to), to}};
+  for (const DocId each : before) kept.push_back({rows_.distance(vector, each), each});
+  std::sort(kept.begin(), kept.end());
+  keep_diverse(&kept, links_max(level));
+  const auto stays = [&](DocId doc) {
+    return std::ranges::find(kept, doc, &Neighbour::doc) != kept.end();
+  };
+  for (const DocId each : before) {
+    if (!stays(each)) unlink(from, each, level);
+  }
+  if (stays(to)) link(from, to, level);
+}
+
+void Graph::insert(DocId doc) {
+  constexpr int kLevelMax = 16;
+  DYNO_CHECK(!has(doc));
+  if (nodes_.size() <= doc) {
+    nodes_.resize(size_t{doc} + 1);
+    base_.resize(nodes_.size() * (2 * links_ + 1));
+  }
+  int level = 0;
+  for (; level < kLevelMax; ++level) {
+    draws_ = draws_ * 6364136223846793005U + 1442695040888963407U;
+    if ((draws_ >> 33) % links_ != 0) break;
+  }
+  const int top = size_++ == 0 ? -1 : nodes_[entry_].level;
+  nodes_[doc].level = level;
+  nodes_[doc].upper.assign(static_cast<size_t>(level) * (links_ + 1), 0);
+  const float* vector = rows_.at(doc);
+  Neighbour start = top < 0 ? Neighbour() : descend(vector, level);
+  for (int at = std::min(level, top); at >= 0; --at) {
+    std::vector<Neighbour> near = walk(vector, start, at, breadth_, {}, SIZE_MAX);
+    start = near.front();
+    keep_diverse(&near, links_);
+    for (const Neighbour& each : near) {
+      link(doc, each.doc, at);
+      offer_link(each.doc, doc, at);
+    }
+  }
+  if (level > top) entry_ = doc;
+}
+
+// Each source gets the nearest of the targets that it lacks, and each target the nearest source.
+void Graph::bridge(DocId gone, int level) {
+  const std::span<const DocId> links = links_of(gone, level);
+  const std::vector<DocId> targets(links.begin(), links.end());
+  for (const DocId target : targets) unlink(gone, target, level);
+  const std::vector<DocId> sources(nodes_[gone].sources.begin(), nodes_[gone].sources.end());
+  constexpr Neighbour kNobody{HUGE_VALF, 0};
+  std::vector<Neighbour> best_sources(targets.size(), kNobody);
+  for (const DocId source : sources) {
+    if (nodes_[source].level < level || !has_link(source, gone, level)) continue;
+    unlink(source, gone, level);
+    Neighbour best = kNobody;
+    for (size_t i = 0; i < targets.size(); ++i) {
+      if (targets[i] == source || has_link(source, targets[i], level)) continue;
+      const float distance = rows_.distance(rows_.at(source), targets[i]);
+      best = std::min(best, {distance, targets[i]});
+      best_sources[i] = std::min(best_sources[i], {distance, source});
+    }
+    if (best < kNobody) link(source, best.doc, level);
+  }
+  for (size_t i = 0; i < targets.size(); ++i) {
+    const DocId source = best_sources[i].doc;
+    if (best_sources[i] < kNobody && !has_link(source, targets[i], level)) {
+      offer_link(source, targets[i], level);
+    }
+  }
+}
+
+void Graph::erase(DocId doc) {
+  DYNO_CHECK(has(doc));
+  const int top = nodes_[doc].level;
+  if (doc == entry_ && !links_of(doc, top).empty()) entry_ = links_of(doc, top).front();
+  for (int level = top; level >= 0; --level) bridge(doc, level);
+  DYNO_CHECK(nodes_[doc].sources.empty());
+  nodes_[doc] = Node();
+  --size_;
+  if (doc != entry_) return;
+  entry_ = static_cast<DocId>(std::ranges::max_element(nodes_, {}, &Node::level) - nodes_.begin());
+}
+
+Neighbour Graph::descend(const float* vector, int level) const {
+  Neighbour best{rows_.distance(vector, entry_), entry_};
+  for (int at = nodes_[entry_].level; at > level;) {
+    const DocId before = best.doc;
+    for (const DocId each : links_of(before, at)) rows_.prefetch(each);
+    for (const DocId each : links_of(before, at)) {
+      best = std::min(best, {rows_.distance(vector, each), each});
+    }
+    if (best.doc == before) --at;
+  }
+  return best;
+}
+
+std::vector<Neighbour> Graph::walk(const float* vector, Neighbour start, int level, size_t breadth,
+                                   const Filter& filter, size_t visits_max) const {
+  Visited& visited = Visited::anew(nodes_.size());
+  std::priority_queue<Neighbour, std::vector<Neighbour>, Farther> open;
+  std::vector<Neighbour> found;  // A heap, with the farthest on top.
+  const auto consider = [&](Neighbour each) {
+    if (found.size() == breadth && !(each < found.front())) return;
+    open.push(each);
+    __builtin_prefetch(list_of(each.doc, level));
+    if (filter && !filter(each.doc)) return;
+    if (found.size() == breadth) {
+      std::pop_heap(found.begin(), found.end());
+      found.pop_back();
+    }
+    found.push_back(each);
+    std::push_heap(found.begin(), found.end());
+  };
+  (void)visited.add(start.doc);
+  consider(start);
+  std::vector<DocId> fresh;
+  fresh.reserve(links_max(level));
+  for (size_t visits = 0; !open.empty(); visits += fresh.size()) {
+    if (visits > visits_max) return {};
+    const Neighbour next = open.top();
+    if (found.size() == breadth && found.front() < next) break;
+    open.pop();
+    fresh.clear();
+    for (const DocId each : links_of(next.doc, level)) {
+      if (!visited.add(each)) continue;
+      fresh.push_back(each);
+      rows_.prefetch(each);
+    }
+    for (const DocId each : fresh) consider({rows_.distance(vector, each), each});
+  }
+  std::sort(found.begin(), found.end());
+  return found;
+}
+
+std::vector<Neighbour> Graph::nearest(const float* vector, size_t breadth, const Filter& filter,
+                                      size_t visits_max) const {
+  if (size_ == 0 || breadth == 0) return {};
+  return walk(vector, descend(vector, 0), 0, breadth, filter, visits_max);
+}
+
+}  // namespace dyno::search

@@ -1,0 +1,73 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// A hierarchical navigable small world (Malkov and Yashunin 2018) over the vectors of a field.
+// Each node knows who links to it, so a removal frees it at once and bridges the gap.
+//
+// Any number of threads may search while nobody changes it.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <span>
+#include <vector>
+
+#include "engine/memory/containers.h"
+#include "engine/search/vector_rows.h"
+
+namespace dyno::search {
+
+class Graph {
+ public:
+  // `links` is M; `breadth` is EF_CONSTRUCTION.
+  Graph(const VectorRows& rows, size_t links, size_t breadth)
+      : rows_(rows), links_(links), breadth_(std::max(breadth, links)) {}
+
+  [[nodiscard]] size_t size() const { return size_; }
+  [[nodiscard]] bool has(DocId doc) const { return doc < nodes_.size() && nodes_[doc].level >= 0; }
+  // The document's row must not change in between.
+  void insert(DocId doc);
+  void erase(DocId doc);
+
+  using Filter = std::function<bool(DocId)>;
+  // About the `breadth` nearest that pass the filter, if there is one; the nearest first. None if
+  // that takes more than `visits_max` distances.
+  [[nodiscard]] std::vector<Neighbour> nearest(const float* vector, size_t breadth,
+                                               const Filter& filter = {},
+                                               size_t visits_max = SIZE_MAX) const;
+
+ private:
+  struct Node {
+    int level = -1;
+    memory::Vector<DocId> upper;    // For each level above 0: a count, and room for the links.
+    memory::Vector<DocId> sources;  // Once for each link to this node, at any level.
+  };
+
+  [[nodiscard]] size_t links_max(int level) const { return level == 0 ? 2 * links_ : links_; }
+  [[nodiscard]] const DocId* list_of(DocId doc, int level) const;
+  [[nodiscard]] DocId* list_of(DocId doc, int level);
+  [[nodiscard]] std::span<const DocId> links_of(DocId doc, int level) const;
+  [[nodiscard]] bool has_link(DocId from, DocId to, int level) const;
+  void link(DocId from, DocId to, int level);
+  void unlink(DocId from, DocId to, int level);
+  // If the list is full, its most diverse links stay.
+  void offer_link(DocId from, DocId to, int level);
+  void bridge(DocId gone, int level);
+  // Keeps those that are nearer to the node than to any that is kept. They ascend.
+  void keep_diverse(std::vector<Neighbour>* candidates, size_t count) const;
+
+  [[nodiscard]] Neighbour descend(const float* vector, int level) const;
+  [[nodiscard]] std::vector<Neighbour> walk(const float* vector, Neighbour start, int level,
+                                            size_t breadth, const Filter& filter,
+                                            size_t visits_max) const;
+
+  const VectorRows& rows_;
+  const size_t links_;
+  const size_t breadth_;
+  memory::Vector<Node> nodes_;
+  memory::Vector<DocId> base_;  // The lists of level 0, one after another.
+  DocId entry_ = 0;             // A node of the highest level.
+  size_t size_ = 0;
+  uint64_t draws_ = 1;
+};
+
+}  // namespace dyno::search

@@ -1,0 +1,39 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// A query's clauses, bound to the contents of an index. An intersection lists the documents of its
+// smallest part and tests them against the others, so its cost is that of the smallest.
+//
+// Valid while the index does not change. Results are wrong once the effort has failed.
+#pragma once
+
+#include <memory>
+#include <vector>
+
+#include "engine/search/effort.h"
+#include "engine/search/query.h"
+#include "engine/search/scorer.h"
+
+namespace dyno::search {
+
+class Matcher {
+ public:
+  virtual ~Matcher() = default;
+
+  // About how many documents list() has to look at.
+  [[nodiscard]] virtual size_t estimate() = 0;
+  // Each once.
+  [[nodiscard]] virtual std::vector<DocId> list() = 0;
+  // REQUIRES: the document exists.
+  [[nodiscard]] virtual bool test(DocId doc) = 0;
+  // REQUIRES: test(doc).
+  [[nodiscard]] virtual double score(DocId /*doc*/, Scorer& /*scorer*/) { return 0; }
+};
+
+// The patterns of a query stand for at most so many terms together.
+inline constexpr size_t kExpansionsMax = 100'000;
+
+// Adds the terms that scores depend on to `scored`.
+[[nodiscard]] std::unique_ptr<Matcher> make_matcher(const Query& query, const Index& index,
+                                                    Effort& effort, std::vector<TermId>* scored);
+
+}  // namespace dyno::search

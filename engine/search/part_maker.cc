@@ -1,0 +1,202 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "engine/search/part_maker.h"
+
+#include <algorithm>
+
+#include "engine/search/finder.h"
+
+namespace dyno::search {
+namespace {
+
+class PartMaker {
+ public:
+  PartMaker(LiveIndex& live, const Request& request, const PartOrder& order, KeyReader& reader)
+      : live_(live),
+        request_(request),
+        definition_(*request.definition),
+        order_(order),
+        reader_(reader),
+        effort_(reader.effort()) {}
+
+  Part make() {
+    // A row that has ceased to match leaves a gap in its page, which another attempt fills.
+    constexpr int kAttemptsMax = 3;
+    for (int attempt = 1;; ++attempt) {
+      effort_.release_all();
+      since_ = live_.catch_up(reader_);
+      if (effort_.has_failed()) return {};
+      is_stale_ = false;
+      Part part = find();
+      const bool is_paged = request_.kind == Request::Kind::kSearch || request_.query.nearest;
+      if (live_.backlog()->has_begun_anew(since_)) continue;
+      if (!is_stale_ || !is_paged || attempt == kAttemptsMax) return part;
+    }
+  }
+
+ private:
+  Part find() {
+    Part part;
+    const size_t wanted = request_.count == 0 ? 0 : request_.offset + request_.count;
+    live_.read([&](const Index& index) {
+      Finder finder(index, request_, order_, effort_);
+      if (request_.kind == Request::Kind::kTagValues) return finder.find_tags(&part);
+      if (request_.needs_statistics()) {
+        statistics_ =
+            order_.round == PartOrder::Round::kRows ? order_.statistics : finder.statistics();
+      }
+      if (order_.round == PartOrder::Round::kStatistics) {
+        part.statistics = statistics_;
+      } else {
+        finder.find_rows(statistics_, wanted, &part);
+      }
+    });
+    if (request_.kind == Request::Kind::kAggregate && part.total > Query::kRowsMax) {
+      effort_.fail("ERR an aggregation reads at most 1000000 documents");
+    }
+    const bool is_page = request_.kind == Request::Kind::kSearch && !request_.query.nearest;
+    if (is_page && request_.order.by == Request::Order::By::kLoaded) {
+      load(&part, /*only_ranks=*/true);
+      sort_rows(request_, &part.rows);
+      part.rows.resize(std::min(part.rows.size(), wanted));
+    }
+    if (is_page && order_.round == PartOrder::Round::kAlone) {
+      part.skipped = std::min(request_.offset, part.rows.size());
+      part.rows.erase(part.rows.begin(), part.rows.begin() + static_cast<ptrdiff_t>(part.skipped));
+    }
+    if (request_.loads_values()) load(&part, /*only_ranks=*/false);
+    return part;
+  }
+
+  void load(Part* part, bool only_ranks) {
+    constexpr size_t kStepsPerKey = 32;
+    std::vector<Row> kept;
+    for (Row& row : part->rows) {
+      if (!effort_.spend(kStepsPerKey)) return;
+      const Rank before = row.rank;
+      if (!load_row(&row, only_ranks)) {
+        is_stale_ = true;
+        --part->total;
+        continue;
+      }
+      is_stale_ |= !only_ranks && !request_.query.nearest && row.rank != before;
+      kept.push_back(std::move(row));
+    }
+    part->rows = std::move(kept);
+  }
+
+  // False if it no longer matches.
+  bool load_row(Row* row, bool only_ranks) {
+    const int64_t now_ms = reader_.setting().now_ms;
+    bool has_changed = false;
+    bool exists = false;
+    Document document;
+    std::vector<Cell> cells;
+    std::optional<Rank> rank;
+    const auto need = [&] {
+      has_changed = live_.backlog()->has_changed(row->key, since_);
+      return has_changed ? KeyReader::Need::kChanged : KeyReader::Need::kUnchanged;
+    };
+    const auto copy = [&](Entry* entry, Token token) {
+      exists = entry != nullptr;
+      if (!exists) return;
+      if (has_changed) {
+        document = {row->key, token};
+        read_document(definition_, entry, now_ms, &document);
+      }
+      if (request_.order.by == Request::Order::By::kLoaded) rank = read_rank(entry);
+      if (!only_ranks) cells = read_cells(entry);
+    };
+    const bool needs_all = !only_ranks && (request_.shows_all || !request_.shown.empty());
+    reader_.read({definition_, row->key, needs_all, need, copy});
+    if (!exists || (has_changed && !judge_again(document, row))) return false;
+    if (rank) row->rank = std::move(*rank);
+    effort_.hold(row->rank.text.size());
+    const auto yields = static_cast<ptrdiff_t>(row->cells.size());
+    for (Cell& cell : cells) {
+      const auto end = row->cells.begin() + yields;
+      if (std::ranges::find(row->cells.begin(), end, cell.name, &Cell::name) != end) continue;
+      row->cells.push_back(std::move(cell));
+    }
+    return true;
+  }
+
+  Rank read_rank(Entry* entry) const {
+    const Field& field = definition_.fields[request_.order.field];
+    const std::optional<std::string> text =
+        read_shown({field.identifier, "", field.path}, entry, reader_.setting().now_ms, false);
+    return {!text, 0, text.value_or("")};
+  }
+
+  std::vector<Cell> read_cells(Entry* entry) {
+    const int64_t now_ms = reader_.setting().now_ms;
+    std::vector<Cell> cells;
+    const auto add = [&](Cell cell) {
+      effort_.hold(sizeof(Cell) + cell.name.size() + cell.text.size());
+      cells.push_back(std::move(cell));
+    };
+    for (const Shown& shown : request_.shown) {
+      if (effort_.has_failed()) break;
+      auto text = read_shown(shown, entry, now_ms, request_.shows_arrays);
+      if (text) add({shown.name, std::move(*text)});
+    }
+    std::vector<Cell> all;
+    if (request_.shows_all) read_all(entry, now_ms, request_.shows_arrays, &all);
+    for (Cell& cell : all) {
+      if (std::ranges::count(request_.shown, cell.name, &Shown::name) == 0) add(std::move(cell));
+    }
+    return cells;
+  }
+
+  // By the same query on an index of this one document.
+  bool judge_again(const Document& document, Row* row) {
+    Index alone(request_.definition);
+    alone.put(document);
+    Part part;
+    Finder(alone, request_, order_, effort_).find_rows(statistics_, 1, &part);
+    if (part.rows.empty()) return false;
+    is_stale_ |= part.rows.front().distance != row->distance;
+    *row = std::move(part.rows.front());
+    return true;
+  }
+
+  LiveIndex& live_;
+  const Request& request_;
+  const Definition& definition_;
+  const PartOrder& order_;
+  KeyReader& reader_;
+  Effort& effort_;
+  uint64_t since_ = 0;
+  Statistics statistics_;
+  bool is_stale_ = false;
+};
+
+// It does not wait long for an index that is being built, but says so.
+Part describe_contents(LiveIndex& live, const Request& request, const PartOrder& order,
+                       KeyReader& reader) {
+  constexpr int64_t kPatienceMs = 1000;
+  constexpr double kNearlyAll = 0.99;
+  Effort brief(kPatienceMs);
+  KeyReader hurried(reader.setting(), brief);
+  live.catch_up(hurried);
+  Part part;
+  if (brief.has_failed()) part.share_built = std::min(live.share_built(), kNearlyAll);
+  live.read(
+      [&](const Index& index) { Finder(index, request, order, reader.effort()).count(&part); });
+  return part;
+}
+
+}  // namespace
+
+Part make_part(LiveIndex& live, const Request& request, const PartOrder& order, KeyReader& reader) {
+  if (request.kind == Request::Kind::kInfo) return describe_contents(live, request, order, reader);
+  return PartMaker(live, request, order, reader).make();
+}
+
+void sort_rows(const Request& request, std::vector<Row>* rows) {
+  std::ranges::sort(*rows, [&](const Row& a, const Row& b) {
+    const int order = compare_ranks(a.rank, b.rank, request.order.is_descending);
+    return order != 0 ? order < 0 : a.key < b.key;
+  });
+}
+
+}  // namespace dyno::search

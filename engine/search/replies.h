@@ -1,0 +1,25 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Joins the parts of a search, and writes the replies in the forms that Redis gives them.
+#pragma once
+
+#include <span>
+#include <vector>
+
+#include "engine/search/part.h"
+#include "engine/search/request.h"
+#include "protocol/resp_reply.h"
+
+namespace dyno::search {
+
+// With the rows in their final order, and for KNN only the nearest.
+[[nodiscard]] Part join_parts(const Request& request, std::vector<Part> parts);
+// Runs the pipeline of FT.AGGREGATE.
+[[nodiscard]] Table aggregate(const Request& request, Part whole, Effort& effort);
+
+void reply_search(const Request& request, const Part& whole, Reply& reply);
+void reply_records(std::span<const Record> records, size_t total, Reply& reply);
+void reply_tags(const Part& whole, Reply& reply);
+void reply_info(const Definition& definition, const Part& whole, Reply& reply);
+
+}  // namespace dyno::search

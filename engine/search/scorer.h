@@ -1,0 +1,60 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// How relevant the words of a query make a document.
+#pragma once
+
+#include <cmath>
+#include <cstdint>
+#include <unordered_map>
+
+#include "engine/search/index.h"
+#include "engine/search/part.h"
+
+namespace dyno::search {
+
+enum class Scoring : uint8_t { kBm25, kTfIdf, kTfIdfByLength, kOfDocument };
+
+class Scorer {
+ public:
+  // The statistics must outlive it.
+  Scorer(const Index& index, Scoring scoring, const Statistics& statistics)
+      : index_(index),
+        scoring_(scoring),
+        documents_(std::max(1.0, static_cast<double>(statistics.documents))),
+        mean_length_(std::max(1.0, static_cast<double>(statistics.length)) / documents_) {
+    for (const auto& count : statistics.terms) counts_[count.term] += count.documents;
+  }
+
+  // `frequency` counts each occurrence with the weight of its field.
+  [[nodiscard]] double of_term(TermId term, DocId doc, double frequency) {
+    constexpr double kSaturation = 1.2;
+    constexpr double kLengthShare = 0.75;
+    const Index::Stored& stored = index_[doc];
+    if (scoring_ != Scoring::kBm25) {
+      const uint32_t norm = scoring_ == Scoring::kTfIdf ? stored.peak : stored.length;
+      return rarity_of(term) * frequency / norm;
+    }
+    const double length = 1 - kLengthShare + kLengthShare * stored.length / mean_length_;
+    return rarity_of(term) * frequency * (kSaturation + 1) / (frequency + kSaturation * length);
+  }
+
+ private:
+  [[nodiscard]] double rarity_of(TermId term) {
+    const auto [at, is_new] = rarities_.try_emplace(term);
+    if (!is_new) return at->second;
+    const auto known = static_cast<double>(counts_[index_.terms()[term].name]);
+    const double count = std::clamp(known, 1.0, documents_);
+    return at->second = scoring_ == Scoring::kBm25
+                            ? std::log(1 + (documents_ - count + 0.5) / (count + 0.5))
+                            : std::logb(1 + (documents_ + 1) / count);
+  }
+
+  const Index& index_;
+  const Scoring scoring_;
+  const double documents_;
+  const double mean_length_;
+  std::unordered_map<std::string_view, uint64_t> counts_;
+  std::unordered_map<TermId, double> rarities_;
+};
+
+}  // namespace dyno::search

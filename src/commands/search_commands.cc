@@ -1,0 +1,382 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// FT.*: the commands that define indexes, and those that search them (engine/search/).
+#include "engine/base/stats.h"
+#include "engine/search/part_maker.h"
+#include "engine/search/replies.h"
+#include "engine/search/search_module.h"
+#include "protocol/peer_codec.h"
+#include "protocol/words.h"
+#include "src/commands/all_commands.h"
+#include "src/peers/request_text.h"
+#include "src/peers/ring_node.h"
+#include "src/search/index_access.h"
+#include "src/search/index_keeper.h"
+#include "src/search/ring_parts.h"
+#include "src/server/server.h"
+
+namespace dyno::search {
+namespace {
+
+// Libraries compare these texts, and that of find_index().
+constexpr std::string_view kUnknownIndex = "Unknown index name";
+constexpr std::string_view kIndexExists = "Index already exists";
+
+IndexKeeper& keeper_of(Context& c) {
+  return server_of(c).index_keeper();
+}
+
+// Most of these errors lack a code, as in Redis, and must not become one in the statistics.
+void refuse(Context& c, std::string_view error) {
+  const std::string_view code = error.substr(0, error.find(' '));
+  constexpr std::string_view kCodes[] = {"NOPERM", "OOM", "LOADING", "TRYAGAIN", "CLUSTERDOWN"};
+  c.failed = true;
+  count_error(std::ranges::count(kCodes, code) != 0 ? code : "ERR");
+  c.reply.error(error);
+}
+
+// Forms such as FT._CREATEIFNX, which a primary sends to its replicas.
+bool is_lenient(const Context& c) {
+  return c.spec->name.ends_with("IFNX") || c.spec->name.ends_with("IFX");
+}
+
+bool refuses_inside_ring(Context& c) {
+  if (server_of(c).ring() == nullptr || (!c.in_exec && !c.session.is_forwarded)) return false;
+  c.error("ERR " + std::string(c.spec->name) + " cannot run in a transaction or script of a ring");
+  return true;
+}
+
+// Null after an error.
+SharedIndex find_index(Context& c, std::string_view name) {
+  if (refuses_inside_ring(c)) return nullptr;
+  SharedIndex index = keeper_of(c).indexes().find(name);
+  const bool is_query = c.spec->name == "FT.SEARCH" || c.spec->name == "FT.AGGREGATE" ||
+                        c.spec->name.starts_with("FT.EXPLAIN");
+  const std::string error = index != nullptr
+                                ? refusal_of_index(c.session, *c.spec, c.args, *index->definition())
+                            : is_query ? std::string(echo(name)) + ": no such index"
+                                       : std::string(kUnknownIndex);
+  if (error.empty()) return index;
+  refuse(c, error);
+  return nullptr;
+}
+
+void change_declarations(Context& c, const IndexKeeper::Edit& edit) {
+  if (refuses_inside_ring(c)) return;
+  if (const std::string error = keeper_of(c).change(edit); !error.empty()) return refuse(c, error);
+  RingNode* ring = server_of(c).ring();
+  client_of(c).has_changed_catalog = ring != nullptr && ring->catalog() != nullptr;
+  stats().changes.add();
+  c.reply.ok();
+}
+
+std::string refusal_of(const Context& c, const Definition& definition) {
+  return refusal_of_index(c.session, *c.spec, c.args, definition);
+}
+
+// Null if there is none.
+SharedDefinition declared(const Declarations& all, std::string_view name) {
+  const auto alias = all.aliases.find(name);
+  auto found = all.indexes.find(name);
+  if (found == all.indexes.end() && alias != all.aliases.end()) {
+    found = all.indexes.find(alias->second);
+  }
+  return found == all.indexes.end() ? nullptr : found->second;
+}
+
+void ft_create(Context& c) {
+  if (!is_lenient(c) && keeper_of(c).indexes().find(c.args[1])) return refuse(c, kIndexExists);
+  std::string error;
+  const SharedDefinition definition = Definition::parse(c.args, &error);
+  if (error.empty()) error = refusal_of(c, *definition);
+  if (!error.empty()) return refuse(c, error);
+  change_declarations(c, [&](Declarations& all) {
+    if (declared(all, definition->name)) return std::string(is_lenient(c) ? "" : kIndexExists);
+    all.indexes.emplace(definition->name, definition);
+    return std::string();
+  });
+}
+
+void ft_alter(Context& c) {
+  Arguments in(c.args, 2);
+  in.take("SKIPINITIALSCAN");
+  if (!in.take("SCHEMA") || !in.take("ADD")) in.expect("SCHEMA ADD");
+  if (!in.error().empty()) return refuse(c, in.error());
+  change_declarations(c, [&](Declarations& all) {
+    const SharedDefinition former = declared(all, c.args[1]);
+    std::string error = former ? refusal_of(c, *former) : std::string(kUnknownIndex);
+    if (!error.empty()) return error;
+    if (auto next = former->with(c.args.subspan(in.position()), &error)) {
+      all.indexes[former->name] = std::move(next);
+    }
+    return is_lenient(c) && error.starts_with("Duplicate") ? "" : error;
+  });
+}
+
+void ft_alias(Context& c) {
+  const std::string alias(c.args[1]);
+  const bool may_replace = is_lenient(c) || c.spec->name == "FT.ALIASUPDATE";
+  change_declarations(c, [&](Declarations& all) -> std::string {
+    if (alias.empty() || alias.size() > 1024) return "ERR expected an alias of 1 to 1024 bytes";
+    if (all.indexes.contains(alias)) return "Alias conflicts with an existing index name";
+    const SharedDefinition former = declared(all, alias);
+    if (std::string error = former ? refusal_of(c, *former) : ""; !error.empty()) return error;
+    if (c.args.size() == 2) {
+      return all.aliases.erase(alias) != 0 || may_replace ? "" : "Alias does not exist";
+    }
+    const auto index = all.indexes.find(c.args[2]);
+    if (index == all.indexes.end()) return "Unknown index name (or name is an alias itself)";
+    if (former && !may_replace) return "Alias already exists";
+    all.aliases[alias] = index->first;
+    return refusal_of(c, *index->second);
+  });
+}
+
+void ft_list(Context& c) {
+  const std::vector<SharedIndex> all = keeper_of(c).indexes().all();
+  c.reply.set(all.size());
+  for (const SharedIndex& index : all) c.reply.bulk(index->definition()->name);
+}
+
+void ft_dump(Context& c) {
+  const Declarations all = keeper_of(c).indexes().declarations();
+  std::string commands;
+  for (const auto& [name, definition] : all.indexes) {
+    std::vector<std::string_view> words = definition->command();
+    words.front() = "FT._CREATEIFNX";
+    append_request(&commands, words);
+  }
+  for (const auto& [alias, name] : all.aliases) {
+    append_request(&commands, {"FT._ALIASADDIFNX", alias, name});
+  }
+  c.reply.bulk(commands);
+}
+
+Part own_part(Context& c, LiveIndex& index, const Request& request, const PartOrder& order,
+              Effort& effort) {
+  KeyReader::Setting setting = keeper_of(c).setting(c.now_ms);
+  setting.holds_all = c.holds_all;
+  if (ColdKeys* cold = c.keyspace.cold_keys(); cold != nullptr && !cold->lost().empty()) {
+    effort.fail("LOADING some keys have yet to be copied from the other racks");
+    return {};
+  }
+  KeyReader reader(setting, effort);
+  Part part = make_part(index, request, order, reader);
+  if (effort.error() == Effort::kTimedOut && !index.is_built()) {
+    effort = Effort(0);
+    effort.fail("LOADING the index is being built: FT.INFO shows the progress");
+  }
+  return part;
+}
+
+// It is of no use if the effort has failed.
+Part whole_of(Context& c, LiveIndex& index, const Request& request, Effort& effort) {
+  std::vector<Part> parts;
+  const std::shared_ptr<GatheredParts> gathered = std::exchange(client_of(c).gathered, nullptr);
+  if (server_of(c).ring() == nullptr) {
+    parts.push_back(own_part(c, index, request, {}, effort));
+  } else if (gathered == nullptr || gathered->digest != request.definition->digest) {
+    effort.fail("TRYAGAIN the index has just changed");
+  } else {
+    effort.fail(gathered->error);
+    for (const std::string& reply : gathered->replies) {
+      if (read_body(bulk_of_reply(reply).value_or(""), &parts.emplace_back())) continue;
+      effort.fail("ERR a node of the ring gave an answer that cannot be understood");
+    }
+  }
+  return effort.has_failed() ? Part() : join_parts(request, std::move(parts));
+}
+
+void reply_page(Context& c, const Cursors::Page& page) {
+  c.reply.array(2);
+  reply_records(page.records, page.total, c.reply);
+  c.reply.integer(static_cast<int64_t>(page.cursor));
+}
+
+void reply_aggregate(Context& c, const Request& request, Table table) {
+  if (request.cursor_count == 0) return reply_records(table.records, table.total, c.reply);
+  const auto page = keeper_of(c).cursors().open(request, std::move(table), c.random());
+  if (page) return reply_page(c, *page);
+  c.error("ERR a node has at most 1024 open cursors, with 512 MiB of rows");
+}
+
+void ft_query(Context& c) {
+  const SharedIndex index = find_index(c, c.args[1]);
+  if (index == nullptr) return;
+  std::string error;
+  const std::optional<Request> request = Request::parse(c.args, index->definition(), &error);
+  if (!request) return refuse(c, error);
+  if (c.spec->name.starts_with("FT.EXPLAIN")) {
+    const std::string text = explain(request->query, *request->definition);
+    if (c.spec->name == "FT.EXPLAIN") return c.reply.bulk(text);
+    const std::vector<std::string_view> lines = plain_words(text, "\n");
+    c.reply.array(lines.size());
+    for (const std::string_view line : lines) c.reply.bulk(line);
+    return;
+  }
+  Effort effort(request->timeout_ms);
+  Part whole = whole_of(c, *index, *request, effort);
+  if (effort.has_failed()) return refuse(c, effort.error());
+  if (request->kind == Request::Kind::kSearch) return reply_search(*request, whole, c.reply);
+  if (request->kind == Request::Kind::kTagValues) return reply_tags(whole, c.reply);
+  if (request->kind == Request::Kind::kInfo)
+    return reply_info(*request->definition, whole, c.reply);
+  Table table = aggregate(*request, std::move(whole), effort);
+  effort.has_failed() ? refuse(c, effort.error()) : reply_aggregate(c, *request, std::move(table));
+}
+
+// Each under its own lock, so that no client waits for all.
+void delete_documents(Context& c, const Definition& definition, const std::vector<Row>& rows) {
+  for (const Row& row : rows) {
+    const auto lock = c.lock_slot(c.keyspace.hash(row.key).slot());
+    const bool commits = c.records() && !c.holds_all;
+    if (commits) c.effects->begin_command(c.now_ms);
+    Key key(c, row.key, Key::Use::kPeek, c.keyspace.physical_db(0));
+    if (key.exists() && is_document(definition, key.entry(), c.now_ms)) {
+      key.erase();
+      key.changed(events::kDel);
+    }
+    if (commits) c.effects->commit();
+  }
+}
+
+void ft_drop(Context& c) {
+  const bool deletes = deletes_documents(*c.spec, c.args);
+  Arguments in(c.args, 2);
+  if (!deletes) in.take_any({"KEEPDOCS", "_FORCEKEEPDOCS"});
+  if (!deletes && in.has_more()) in.expect("DD");
+  if (!in.error().empty()) return refuse(c, in.error());
+  if (is_lenient(c) && !keeper_of(c).indexes().find(c.args[1])) return c.reply.ok();
+  const SharedIndex index = find_index(c, c.args[1]);
+  if (index == nullptr) return;
+  const Definition& definition = *index->definition();
+  for (bool has_more = deletes; has_more;) {
+    std::string error;
+    const std::optional<Request> request = Request::parse(c.args, index->definition(), &error);
+    Effort effort(request->timeout_ms);
+    // A ring has deleted them by now, and has no rows.
+    const Part whole = whole_of(c, *index, *request, effort);
+    if (effort.has_failed()) return refuse(c, effort.error());
+    delete_documents(c, definition, whole.rows);
+    has_more = whole.total > whole.rows.size();
+  }
+  change_declarations(c, [&](Declarations& all) {
+    all.indexes.erase(definition.name);
+    std::erase_if(all.aliases, [&](const auto& alias) { return alias.second == definition.name; });
+    return std::string();
+  });
+}
+
+void ft_cursor(Context& c) {
+  const SharedIndex index = find_index(c, c.args[2]);
+  if (index == nullptr) return;
+  Arguments in(c.args, 3);
+  const auto id = static_cast<uint64_t>(in.integer("a cursor", 0, INT64_MAX));
+  const int64_t count = in.take("COUNT") ? in.integer("a count", 1, INT64_MAX) : 0;
+  if (in.has_more()) in.expect("COUNT");
+  if (!in.error().empty()) return refuse(c, in.error());
+  Cursors& cursors = keeper_of(c).cursors();
+  if (c.spec->name == "FT.CURSOR|DEL") {
+    return cursors.close(*index->definition(), id) ? c.reply.ok()
+                                                   : refuse(c, "Cursor does not exist");
+  }
+  const auto page = cursors.read(*index->definition(), id, static_cast<size_t>(count));
+  page ? reply_page(c, *page) : refuse(c, "Cursor not found, id: " + std::to_string(id));
+}
+
+void ft_part(Context& c) {
+  const RingNode* ring = server_of(c).ring();
+  PartOrder order;
+  if (ring == nullptr || !c.session.is_forwarded || c.in_exec || c.session.owns_locks ||
+      !read_body(c.args[1], &order)) {
+    return c.error("ERR FT._PART is only for the nodes of a ring");
+  }
+  const SharedIndex index = keeper_of(c).indexes().find(order.index);
+  if (index == nullptr || index->definition()->digest != order.digest) {
+    return c.error("TRYAGAIN a node has another definition of the index");
+  }
+  std::string error(refusal_of_part(*ring, order));
+  if (!error.empty()) return c.error(error);
+  const auto request = Request::parse(c.args.subspan(2), index->definition(), &error);
+  if (!request) return refuse(c, error);
+  if (order.has_others && !index->is_built() && request->kind != Request::Kind::kInfo) {
+    return c.error("LOADING the index is being built");
+  }
+  const uint64_t drops = ring->drops();
+  Effort effort(request->timeout_ms);
+  Part part = own_part(c, *index, *request, order, effort);
+  effort.fail(refusal_of_part(*ring, order));
+  if (drops != ring->drops()) effort.fail("LOADING a node has dropped its data");
+  effort.has_failed() ? refuse(c, effort.error()) : c.reply.bulk(body_of(part));
+}
+
+constexpr uint32_t kDefines = kWrite | kDenyOom;
+constexpr uint32_t kDrops = kWrite | kLocksItself | kDangerous;
+constexpr uint32_t kSearches = kReadonly | kLocksItself;
+constexpr auto kOf = kSearchGroup;
+constexpr std::string_view kFrom = "8.0.0";
+constexpr std::string_view kPerDocument = "O(N) for N documents that match";
+constexpr std::string_view kForImports = "The form that an import gets from its source.";
+constexpr std::string_view kSchema =
+    "name [ON (HASH | JSON)] [PREFIX count prefix [prefix ...]] [option [option ...]] SCHEMA field "
+    "[field ...]";
+constexpr std::string_view kQuery = "name query [option [option ...]]";
+
+// clang-format off
+const CommandSpec kSearchRows[] = {
+    {"FT.CREATE", -5, kDefines, {}, kOf, kFrom, "O(1), and O(N) keys in the background",
+     "Creates an index of hashes or JSON documents.", kSchema, ft_create},
+    {"FT.ALTER", -6, kDefines, {}, kOf, kFrom, "O(1), and O(N) keys in the background",
+     "Adds fields to an index, which is built anew.", "name SCHEMA ADD field [field ...]",
+     ft_alter},
+    {"FT.DROPINDEX", -2, kDrops, {}, kOf, kFrom, "O(1), or O(N) documents with DD",
+     "Drops an index, and with DD deletes its documents.", "name [DD]", ft_drop},
+    {"FT.DROP", -2, kDrops, {}, kOf, kFrom, "O(N) for N documents",
+     "Drops an index and deletes its documents.", "name [KEEPDOCS]", ft_drop},
+    {"FT.ALIASADD", 3, kDefines, {}, kOf, kFrom, "O(1)", "Gives an index a further name.",
+     "alias name", ft_alias},
+    {"FT.ALIASUPDATE", 3, kDefines, {}, kOf, kFrom, "O(1)", "Points an alias at an index.",
+     "alias name", ft_alias},
+    {"FT.ALIASDEL", 2, kWrite, {}, kOf, kFrom, "O(1)", "Removes an alias.", "alias", ft_alias},
+    {"FT._LIST", 1, kReadonly, {}, kOf, kFrom, "O(N) for N indexes",
+     "Returns the names of all indexes.", "", ft_list},
+    {"FT.INFO", 2, kSearches, {}, kOf, kFrom, "O(1)",
+     "Returns the schema of an index, its size, and how far it is built.", "name", ft_query},
+    {"FT.SEARCH", -3, kSearches, {}, kOf, kFrom, kPerDocument,
+     "Returns the documents that match a query.", kQuery, ft_query},
+    {"FT.AGGREGATE", -3, kSearches, {}, kOf, kFrom, kPerDocument,
+     "Groups, computes with and sorts the documents that match a query.", kQuery, ft_query},
+    {"FT.TAGVALS", 3, kSearches, {}, kOf, kFrom, "O(N) for N tags",
+     "Returns the distinct tags of a field.", "name field", ft_query},
+    {"FT.EXPLAIN", -3, kReadonly, {}, kOf, kFrom, "O(1)", "Shows how a query is understood.",
+     kQuery, ft_query},
+    {"FT.EXPLAINCLI", -3, kReadonly, {}, kOf, kFrom, "O(1)",
+     "Shows how a query is understood, as an array of lines.", kQuery, ft_query},
+    {"FT.CURSOR", -2, kContainer, {}, kOf, kFrom, "", "Cursors of FT.AGGREGATE.", "", nullptr},
+    {"FT.CURSOR|READ", -4, kReadonly, {}, kOf, kFrom, "O(N) for N rows",
+     "Returns the next rows of an aggregation.", "name cursor [COUNT count]", ft_cursor},
+    {"FT.CURSOR|DEL", 4, kReadonly, {}, kOf, kFrom, "O(N) for N rows", "Closes a cursor.",
+     "name cursor", ft_cursor},
+    {"FT._CREATEIFNX", -5, kDefines, {}, kOf, kFrom, "O(1)", kForImports, kSchema, ft_create},
+    {"FT._ALTERIFNX", -6, kDefines, {}, kOf, kFrom, "O(1)", kForImports,
+     "name SCHEMA ADD field [field ...]", ft_alter},
+    {"FT._DROPINDEXIFX", -2, kDrops, {}, kOf, kFrom, "O(1)", kForImports, "name [DD]", ft_drop},
+    {"FT._DROPIFX", -2, kDrops, {}, kOf, kFrom, "O(1)", kForImports, "name [KEEPDOCS]", ft_drop},
+    {"FT._ALIASADDIFNX", 3, kDefines, {}, kOf, kFrom, "O(1)", kForImports, "alias name", ft_alias},
+    {"FT._ALIASDELIFX", 2, kWrite, {}, kOf, kFrom, "O(1)", kForImports, "alias", ft_alias},
+    {"FT._DUMP", 1, kAdmin, {}, kOf, kFrom, "O(N) for N indexes",
+     "Returns the commands that make all indexes and aliases, in RESP.", "", ft_dump},
+    {"FT._PART", -4, kSearches | kNoMulti | kNoScript | kNoMonitor, {}, kOf, kFrom, kPerDocument,
+     "Only for the nodes of a ring: one node's part of a search.", "order word [word ...]",
+     ft_part},
+};
+// clang-format on
+
+}  // namespace
+}  // namespace dyno::search
+
+namespace dyno {
+
+const std::span<const CommandSpec> kSearchCommands = search::kSearchRows;
+
+}  // namespace dyno

@@ -1,0 +1,35 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "src/search/index_access.h"
+
+#include "protocol/words.h"
+#include "src/acl/acl_user.h"
+
+namespace dyno {
+
+bool deletes_documents(const CommandSpec& spec, Args args) {
+  if (spec.name == "FT.DROP" || spec.name == "FT._DROPIFX") {
+    return args.size() == 2 || (args.size() == 3 && args[2].empty());
+  }
+  return spec.name.find("DROPINDEX") != spec.name.npos && args.size() == 3 &&
+         is_word(args[2], "DD");
+}
+
+std::string refusal_of_index(const Session& session, const CommandSpec& spec, Args args,
+                             const search::Definition& definition) {
+  if (session.db != 0) return "ERR indexes exist only in database 0";
+  if (!is_limited(session)) return "";
+  const auto& user = static_cast<const AclUser&>(*session.permissions);
+  const KeyUse use{.reads = true, .writes = deletes_documents(spec, args)};
+  const auto is_enough = [&](const AclSelector& selector) {
+    const auto allows = [&](const std::string& prefix) {
+      return selector.may_use_all(prefix, use);
+    };
+    return selector.check(spec, args, 0).what == AclDenial::What::kNothing &&
+           std::ranges::all_of(definition.prefixes, allows);
+  };
+  const std::shared_ptr<const AclRules> rules = user.rules();
+  if (is_enough(rules->root) || std::ranges::any_of(rules->others, is_enough)) return "";
+  return "NOPERM User " + user.name() + " has no permissions to access all keys of the index";
+}
+
+}  // namespace dyno

@@ -1,0 +1,20 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Which index a command means, and whether its client may use it. An index shows the keys below its
+// prefixes, so a user needs all of those. Thread-safe.
+#pragma once
+
+#include <string>
+
+#include "engine/execution/command.h"
+#include "engine/search/indexes.h"
+
+namespace dyno {
+
+// FT.DROPINDEX with DD, and its older form.
+[[nodiscard]] bool deletes_documents(const CommandSpec& spec, Args args);
+// The error; empty if it may.
+[[nodiscard]] std::string refusal_of_index(const Session& session, const CommandSpec& spec,
+                                           Args args, const search::Definition& definition);
+
+}  // namespace dyno

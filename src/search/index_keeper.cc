@@ -1,0 +1,243 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "src/search/index_keeper.h"
+
+#include <map>
+#include <utility>
+
+#include "protocol/peer_codec.h"
+#include "protocol/quote.h"
+#include "src/peers/ring_node.h"
+#include "src/search/index_access.h"
+#include "src/storage/memory_budget.h"
+#include "src/storage/record_names.h"
+
+namespace dyno {
+namespace {
+
+constexpr CatalogKind kKindsOfSearch[] = {CatalogKind::kIndex, CatalogKind::kIndexAlias};
+
+struct Declared {
+  CatalogKind kind = CatalogKind::kIndex;
+  std::string name;
+  std::string value;
+
+  auto operator<=>(const Declared&) const = default;
+  void visit(auto& codec) { codec(kind, name, value); }
+};
+struct DeclaredList {
+  std::vector<Declared> all;  // They ascend.
+  void visit(auto& codec) { codec(all); }
+};
+
+DeclaredList list_of(const search::Declarations& declarations) {
+  DeclaredList list;
+  for (const auto& [name, definition] : declarations.indexes) {
+    list.all.push_back({CatalogKind::kIndex, name, definition->bytes});
+  }
+  for (const auto& [alias, name] : declarations.aliases) {
+    list.all.push_back({CatalogKind::kIndexAlias, alias, name});
+  }
+  return list;
+}
+
+// Returns why it is left out.
+std::string add_declared(const Declared& each, search::Declarations* declarations) {
+  std::string error;
+  if (each.kind == CatalogKind::kIndexAlias) {
+    declarations->aliases[each.name] = each.value;
+  } else if (auto definition = search::Definition::decode(each.value, &error)) {
+    declarations->indexes[each.name] = std::move(definition);
+  }
+  return error;
+}
+
+}  // namespace
+
+IndexKeeper::IndexKeeper(const Parts& parts)
+    : parts_(parts),
+      indexes_(parts.executor.keyspace()),
+      worker_(indexes_, cursors_, [this]() -> std::optional<search::KeyReader::Setting> {
+        if (parts_.disks.is_reading()) return std::nullopt;
+        search::KeyReader::Setting hurried = setting(unix_time_ms());
+        hurried.is_patient = false;
+        return hurried;
+      }) {}
+
+search::KeyReader::Setting IndexKeeper::setting(int64_t now_ms) const {
+  const Limits& limits = parts_.executor.limits();
+  const bool is_bound = limits.maxmemory_bytes != 0 && data_limit_bytes(parts_.config, limits) != 0;
+  RingNode* ring = parts_.ring;
+  return {.executor = parts_.executor,
+          .locks = ring == nullptr ? nullptr : &ring->locks(),
+          .now_ms = now_ms,
+          .has_memory = !is_bound || memory::used_bytes() <= limits.maxmemory_bytes};
+}
+
+std::optional<RingTask> IndexKeeper::task() const {
+  RingTask task{.what = "indexing", .phase = "building"};
+  for (const search::SharedIndex& index : indexes_.all()) {
+    if (index->is_built()) continue;
+    if (task.total == 0) task.phase += " " + quoted_bytes(index->definition()->name.substr(0, 64));
+    task.done += index->backlog()->unscanned();
+    task.total += kSlotCount;
+  }
+  return task.total == 0 ? std::nullopt : std::optional(task);
+}
+
+CatalogKeeper* IndexKeeper::catalog() const {
+  const RingNode* ring = parts_.ring;
+  return ring == nullptr ? nullptr : ring->catalog();
+}
+
+std::optional<std::string> IndexKeeper::start() {
+  Storage* storage = parts_.disks.storage();
+  std::string bytes;
+  std::string why = storage == nullptr ? "" : storage->read_record(record_names::kIndexes, &bytes);
+  DeclaredList list;
+  if (!bytes.empty() && !read_body(bytes, &list)) why = "their record is malformed";
+  search::Declarations declarations;
+  for (const Declared& each : list.all) {
+    if (why.empty()) why = add_declared(each, &declarations);
+  }
+  if (!why.empty()) return "the definitions of indexes cannot be read: " + why;
+  worker_.wake(indexes_.adopt(std::move(declarations)));
+  return std::nullopt;
+}
+
+std::string IndexKeeper::store(const search::Declarations& declarations) const {
+  Storage* storage = parts_.disks.storage();
+  if (storage == nullptr) return "";
+  return storage->write_record(record_names::kIndexes, body_bytes(list_of(declarations)));
+}
+
+// The storage reports a failure of the disk.
+void IndexKeeper::adopt_anyway(search::Declarations declarations) {
+  (void)store(declarations);
+  worker_.wake(indexes_.adopt(std::move(declarations)));
+}
+
+// The releases with leaders are those with search.
+std::string IndexKeeper::refusal_by_ring() const {
+  const RingNode* ring = parts_.ring;
+  if (ring == nullptr) return "";
+  if (catalog() == nullptr) return "ERR indexes need ring.scope = \"ring\"";
+  const SharedView view = ring->view();
+  for (NodeIndex node = 0; node < view->epoch->nodes().size(); ++node) {
+    const View::NodeView& seen = view->nodes[node];
+    if (!seen.lacks_logs || !seen.is_awaited || view->epoch->is_gone(node)) continue;
+    return "ERR indexes need a release that knows them on all nodes of the ring: upgrade " +
+           view->epoch->node(node).address.text();
+  }
+  return "";
+}
+
+void IndexKeeper::share(std::function<void(Catalog&)> edit) {
+  if (catalog() == nullptr) return;
+  ++unshared_;
+  catalog()->change([this, edit = std::move(edit)](Catalog& shared) {
+    edit(shared);
+    std::unique_lock lock(mutex_);
+    --unshared_;
+    lock.unlock();
+    apply(shared);
+  });
+}
+
+std::string IndexKeeper::change(const Edit& edit) {
+  const std::lock_guard lock(mutex_);
+  const search::Declarations former = indexes_.declarations();
+  search::Declarations next = former;
+  if (std::string error = edit(next); !error.empty()) return error;
+  const DeclaredList before = list_of(former);
+  const DeclaredList after = list_of(next);
+  if (before.all == after.all) return "";
+  if (std::max(next.indexes.size(), next.aliases.size()) > search::Declarations::kMost &&
+      after.all.size() > before.all.size()) {
+    return "ERR there are at most 1024 indexes, and as many aliases";
+  }
+  if (after.all.size() >= before.all.size()) {
+    if (std::string refusal = refusal_by_ring(); !refusal.empty()) return refusal;
+  }
+  if (const std::string failure = store(next); !failure.empty()) {
+    return "ERR the definitions of indexes cannot be written to disk: " + failure;
+  }
+  worker_.wake(indexes_.adopt(std::move(next)));
+  std::map<std::pair<CatalogKind, std::string>, std::optional<std::string>> changes;
+  for (const Declared& each : before.all) {
+    if (!std::ranges::binary_search(after.all, each)) changes[{each.kind, each.name}];
+  }
+  for (const Declared& each : after.all) {
+    if (!std::ranges::binary_search(before.all, each)) changes[{each.kind, each.name}] = each.value;
+  }
+  share([changes = std::move(changes)](Catalog& shared) {
+    for (const auto& [name, value] : changes) {
+      shared.put(name.first, name.second, value, unix_time_ms());
+    }
+  });
+  return "";
+}
+
+// The floors are no later than what they remove. So several nodes may run one flush, and none
+// drops an index that is created after it.
+void IndexKeeper::clear() {
+  const std::lock_guard lock(mutex_);
+  adopt_anyway({});
+  share([](Catalog& shared) {
+    for (const CatalogKind kind : kKindsOfSearch) {
+      const std::vector<CatalogEntry> existing = shared.existing(kind);
+      if (!existing.empty()) shared.raise_floor(kind, existing.front().stamp);
+    }
+  });
+}
+
+void IndexKeeper::note_flush(const Session& session, const CommandSpec& spec) {
+  if (session.db == 0 || spec.name == "FLUSHALL") clear();
+}
+
+void IndexKeeper::drop_all(std::function<void()> then) {
+  clear();
+  if (catalog() == nullptr) return then();
+  catalog()->await(parts_.config.ring.timeout_ms, [then](const std::string&) { then(); });
+}
+
+// What a node had before it shared anything yields to every change.
+void IndexKeeper::begin(Catalog& catalog) {
+  for (const Declared& each : list_of(indexes_.declarations()).all) {
+    catalog.merge({static_cast<uint8_t>(each.kind), each.name, 1, true, each.value});
+  }
+  apply(catalog);
+}
+
+void IndexKeeper::apply(const Catalog& catalog) {
+  const std::lock_guard lock(mutex_);
+  if (unshared_ != 0) return;
+  search::Declarations shared;
+  for (const CatalogKind kind : kKindsOfSearch) {
+    for (const CatalogEntry& entry : catalog.existing(kind)) {
+      const Declared each{kind, std::string(entry.name), std::string(entry.value)};
+      if (const std::string error = add_declared(each, &shared); !error.empty()) {
+        parts_.log.write(LogLevel::kWarning, "an index of the ring is left out",
+                         {{"index", each.name}, {"reason", error}});
+      }
+    }
+  }
+  if (list_of(shared).all != list_of(indexes_.declarations()).all) adopt_anyway(std::move(shared));
+}
+
+std::shared_ptr<const search::Request> IndexKeeper::request_of(const Client& client,
+                                                               const CommandSpec& spec,
+                                                               Args args) const {
+  const bool needs_contents = spec.name == "FT.SEARCH" || spec.name == "FT.AGGREGATE" ||
+                              spec.name == "FT.INFO" || spec.name == "FT.TAGVALS" ||
+                              deletes_documents(spec, args);
+  const search::SharedIndex index = needs_contents ? indexes_.find(args[1]) : nullptr;
+  if (index == nullptr || !refusal_of_index(client, spec, args, *index->definition()).empty()) {
+    return nullptr;
+  }
+  std::string error;
+  std::optional<search::Request> request =
+      search::Request::parse(args, index->definition(), &error);
+  return request ? std::make_shared<search::Request>(std::move(*request)) : nullptr;
+}
+
+}  // namespace dyno

@@ -1,0 +1,88 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Keeps the definitions and aliases of indexes: in effect, in a record of the disk, and on a ring
+// in the catalog. Their contents are never stored or sent; each node builds its own.
+//
+//   the record := list of (kind:u8 name:bytes value:bytes)     as the catalog's entries
+//
+// Thread-safe.
+#pragma once
+
+#include <atomic>
+#include <functional>
+#include <mutex>
+#include <optional>
+#include <string>
+
+#include "engine/search/indexes.h"
+#include "src/os/late_pointer.h"
+#include "src/peers/catalog_keeper.h"
+#include "src/peers/ring_tasks.h"
+#include "src/routing/ring_searches.h"
+#include "src/search/index_worker.h"
+#include "src/storage/disk_tier.h"
+
+namespace dyno {
+
+class RingNode;
+
+class IndexKeeper final : public SearchHost {
+ public:
+  struct Parts {
+    const Config& config;
+    const Log& log;
+    Executor& executor;
+    const DiskTier& disks;
+    const LatePointer<RingNode>& ring;
+  };
+  explicit IndexKeeper(const Parts& parts);
+
+  // Once the disk is open. Returns why the record cannot be read.
+  [[nodiscard]] std::optional<std::string> start();
+  void stop() { worker_.stop(); }
+
+  [[nodiscard]] const search::Indexes& indexes() const { return indexes_; }
+  [[nodiscard]] search::Cursors& cursors() { return cursors_; }
+  [[nodiscard]] search::KeyReader::Setting setting(int64_t now_ms) const;
+  // For the console. Nothing unless an index is being built.
+  [[nodiscard]] std::optional<RingTask> task() const;
+
+  // After an error nothing has changed. A ring hears of the change afterwards.
+  using Edit = std::function<std::string(search::Declarations&)>;
+  [[nodiscard]] std::string change(const Edit& edit);
+  // After a command has succeeded: a flush of database 0 drops all indexes.
+  void note_done(const Session& session, const CommandSpec& spec) {
+    if (!indexes_.empty() && spec.name.starts_with("FLUSH")) [[unlikely]]
+      note_flush(session, spec);
+  }
+
+  // On the catalog's thread: see CatalogContents.
+  void begin(Catalog& catalog);
+  void apply(const Catalog& catalog);
+
+  // SearchHost.
+  [[nodiscard]] bool has_indexes() const override { return !indexes_.empty(); }
+  [[nodiscard]] std::shared_ptr<const search::Request> request_of(const Client& client,
+                                                                  const CommandSpec& spec,
+                                                                  Args args) const override;
+  void drop_all(std::function<void()> then) override;
+
+ private:
+  [[nodiscard]] CatalogKeeper* catalog() const;
+  [[nodiscard]] std::string refusal_by_ring() const;
+  void note_flush(const Session& session, const CommandSpec& spec);
+  void clear();
+  // mutex_ is held for these.
+  [[nodiscard]] std::string store(const search::Declarations& declarations) const;
+  void adopt_anyway(search::Declarations declarations);
+  void share(std::function<void(Catalog&)> edit);
+
+  const Parts parts_;
+  search::Indexes indexes_;
+  search::Cursors cursors_;
+  std::mutex mutex_;
+  size_t unshared_ = 0;  // Changes that are in effect here, and not yet in the catalog.
+  IndexWorker worker_;
+};
+
+}  // namespace dyno

@@ -1,0 +1,399 @@
+#!/usr/bin/env python3
+# SPDX-License-Identifier: Apache-2.0
+"""FT.* in real processes: random queries equal a scan, on one node and on rings."""
+
+import base64
+import random
+import struct
+import threading
+import time
+import unittest
+
+import durable_node
+import local_ring
+import programs
+from changing_ring import ChangingRing
+from durable_node import Node
+from local_ring import DiskRing, Ring
+from moved_data import Dyno, await_true, download, import_file
+from resp_client import Error, info
+from search_model import Model, blob, pairs
+from tally import Skip, heavy
+
+NUMBERS = "FT.CREATE", "i", "PREFIX", 1, "k", "SCHEMA", "n", "NUMERIC", "t", "TAG"
+PASSING = b"TRYAGAIN", b"CLUSTERDOWN", b"LOADING", b"NOQUORUM", b"NOREPLICAS"
+
+
+def models(client, seed=1):
+    made = [Model(name, name == "j", random.Random(seed)) for name in "hj"]
+    for model in made:
+        model.change(client, 100)
+        client.must(*model.create())
+        model.change(client, 100)
+    return made
+
+
+def total(client, query="*"):
+    return client.must("FT.SEARCH", "i", query, "LIMIT", 0, 0)[0]
+
+
+def described(client, name="i"):
+    return pairs(client.must("FT.INFO", name))
+
+
+def await_ready(ring):
+    for number, node in enumerate(ring.nodes):
+        ring.await_true("ready", lambda node=node: ring.is_ready(node))
+        words = "JSON.SET", "first%d" % number, "$", 1
+        ring.await_true(words, lambda node=node, words=words: ring.call(node, *words) == b"OK")
+
+
+def check_unless_refused(ring, node, model, count):
+    """Each reply is right, or an error that passes."""
+    for _ in range(count):
+        query = model.query()
+
+        def is_answered(query=query):
+            reply = ring.call(node, *query[0])
+            if isinstance(reply, Error) and reply.startswith(PASSING):
+                return False
+            model.judge(query, reply)
+            return True
+
+        ring.await_true(query[0], is_answered)
+
+
+class Writers:
+    """Threads that call write(client, step) until the block is left."""
+
+    def __init__(self, clients, write):
+        self.is_over = False
+        self.threads = [threading.Thread(target=self.run, args=(c, write)) for c in clients]
+
+    def run(self, client, write):
+        with client:
+            step = 0
+            while not self.is_over:
+                write(client, step := step + 1)
+
+    def __enter__(self):
+        for thread in self.threads:
+            thread.start()
+
+    def __exit__(self, *_):
+        self.is_over = True
+        for thread in self.threads:
+            thread.join()
+
+
+class OneNode(unittest.TestCase):
+    def test_queries_equal_a_scan(self):
+        with Dyno() as node, node.client() as client:
+            for model in models(client):
+                for _ in range(25):
+                    model.change(client, 20)
+                    model.check(client, 20)
+
+    def test_rows_match_their_query_during_writes(self):
+        with Dyno() as node, node.client() as client:
+            client.must(*NUMBERS)
+
+            def write(writer, step):
+                writer.pipeline([("HSET", "k%d" % i, "n", (i + step) % 10) for i in range(40)])
+
+            with Writers([node.client()], write):
+                await_true("they write", lambda: total(client) == 40)
+                for _ in range(300):
+                    reply = client.must("FT.SEARCH", "i", "@n:[0 4]", "SORTBY", "n")
+                    numbers = [int(row[1]) for row in reply[2::2]]
+                    self.assertEqual(numbers, sorted(n for n in numbers if n <= 4))
+
+    def test_what_has_expired_is_not_found(self):
+        with Dyno() as node, node.client() as client:
+            client.must(*NUMBERS)
+            for key in "k1", "k2", "k3":
+                client.must("HSET", key, "n", 1, "t", "a")
+            client.must("PEXPIRE", "k1", 50)
+            client.must("HPEXPIRE", "k2", 50, "FIELDS", 1, "n")
+            client.must("SET", "later", 1, "PX", 60)
+            await_true("the time is over", lambda: client.call("GET", "later") is None)
+            self.assertEqual([total(client, q) for q in ("*", "@n:[1 1]", "@t:{a}")], [2, 1, 2])
+
+    def test_an_unfit_document_is_left_out_and_counted(self):
+        with Dyno() as node, node.client() as client:
+            client.must(*NUMBERS)
+            for value, counts in ("one", [0, 1, b"k"]), (1, [1, 0, b"N/A"]):
+                client.must("HSET", "k", "n", value)
+                told = client.must("FT.INFO", "i")
+                # node-redis 4 reads the first two by their places.
+                self.assertEqual([told[9], told[39], pairs(told)[b"Index Errors"][5]], counts)
+
+    def test_a_restart_builds_the_indexes_again(self):
+        with Node() as node:
+            with node.client() as client:
+                made = models(client)
+                client.must("FT.ALIASADD", "other", "h")
+                client.must(*NUMBERS)
+                client.must("HSET", "k", "n", 1)
+                client.must("FT.DROPINDEX", "i", "DD")
+            node.kill()
+            node.start()
+            with node.client() as client:
+                for model in made:
+                    model.check(client, 30)
+                self.assertEqual(client.must("FT._LIST"), [b"h", b"j"])
+                self.assertEqual(described(client, "other")[b"num_docs"], len(made[0].docs))
+                self.assertEqual(client.must("EXISTS", "k"), 0)
+
+    def test_an_index_counts_towards_maxmemory(self):
+        with Dyno() as node, node.client() as client:
+            client.pipeline([("HSET", "k%d" % i, "n", i, "t", i) for i in range(30000)])
+            used = int(info(client, "memory")["used_memory"])
+            client.must("CONFIG", "SET", "maxmemory", used + (3 << 20))
+            client.must(*NUMBERS)
+            await_true("it is full", lambda: client.call("SET", "a", 1).startswith(b"OOM"))
+            client.must("CONFIG", "SET", "maxmemory", 0)
+            self.assertEqual(total(client), 30000)
+
+    @heavy
+    def test_documents_on_disk_are_found(self):
+        options = ["--memory-maxmemory", str(32 << 20)]
+        with Node("everysec", options, mode="spill") as node, node.client() as client:
+            client.pipeline([("HSET", "k%d" % i, "n", i, "pad", "x" * 20000) for i in range(4000)])
+            client.must(*NUMBERS)
+            await_true("it is built", lambda: described(client)[b"indexing"] == 0)
+            for first in range(0, 4000, 100):
+                reply = client.must("FT.SEARCH", "i", "@n:[%d +inf]" % first, "SORTBY", "n")
+                self.assertEqual(reply[0], 4000 - first)
+                self.assertEqual(pairs(reply[2]), {b"n": b"%d" % first, b"pad": b"x" * 20000})
+
+    def test_the_graph_finds_the_nearest_with_filters(self):
+        draw = random.Random(2)
+        shape = "VECTOR", "HNSW", 8, "TYPE", "FLOAT32", "DIM", 8, "DISTANCE_METRIC", "COSINE"
+
+        def vector():
+            return blob([draw.gauss(0, 1) for _ in range(8)])
+
+        with Dyno() as node, node.client() as client:
+            client.must(*NUMBERS, "v", *shape, "EF_CONSTRUCTION", 40)
+            client.pipeline([("HSET", "k%d" % i, "n", i % 10, "v", vector()) for i in range(3000)])
+            await_true("it is linked", lambda: described(client)[b"vectors_awaiting_graph"] == 0)
+            for query in "*", "@n:[0 6]":
+                found = 0
+                for _ in range(20):
+                    rest = "NOCONTENT", "PARAMS", 2, "q", vector()
+                    walked, exact = (
+                        client.must("FT.SEARCH", "i", query + "=>[KNN 10 @v $q %s]" % how, *rest)
+                        for how in ("", "HYBRID_POLICY ADHOC_BF")
+                    )
+                    found += len(set(walked[1:]) & set(exact[1:]))
+                self.assertGreater(found, 190)
+
+
+class ThreeRacks(unittest.TestCase):
+    @classmethod
+    def setUpClass(cls):
+        # Racks that are divided differently have several groups on each node.
+        cls.ring = cls.enterClassContext(Ring(nodes=lambda _, rack: (1, 2, 3)[rack], base=[]))
+        await_ready(cls.ring)
+
+    def setUp(self):
+        self.clients = [self.enterContext(self.ring.client(node)) for node in self.ring.nodes]
+        self.clients[1].must("FLUSHALL")
+        self.assertEqual([client.must("FT._LIST") for client in self.clients], [[]] * 6)
+
+    def test_any_node_sees_every_acknowledged_write(self):
+        for model in models(self.clients[0]):
+            for step in range(24):
+                model.change(self.clients[step % 6], 5)
+                model.check(self.clients[step // 4], 4)
+
+    def test_replies_are_those_of_a_single_node(self):
+        grouped = "GROUPBY", 1, "@kind", "REDUCE", "AVG", 1, "@n", "REDUCE", "TOLIST", 1, "@title"
+        with Dyno() as node, node.client() as single:
+            models(single, seed=3)
+            models(self.clients[2], seed=3)
+            for words in (
+                ("FT.SEARCH", "h", "cats | run* ~red", "WITHSCORES", "LIMIT", 5, 20),
+                ("FT.SEARCH", "j", '"red dog" | green', "WITHSCORES", "SCORER", "TFIDF"),
+                ("FT.AGGREGATE", "j", "dog", "ADDSCORES", "SORTBY", 2, "@__score", "DESC"),
+                ("FT.AGGREGATE", "h", "*", *grouped),
+                ("FT.TAGVALS", "h", "tags"),
+                ("FT.INFO", "j"),
+            ):
+                for client in self.clients:
+                    self.assertEqual(client.must(*words), single.must(*words))
+
+    def test_definitions_are_shared_and_documents_deleted(self):
+        first, second, third = self.clients[:3]
+        first.must(*NUMBERS)
+        self.assertEqual(second.call(*NUMBERS), b"Index already exists")
+        first.pipeline([("HSET", "k%d" % i, "n", i, "m", -i) for i in range(600)])
+        second.must("FT.ALTER", "i", "SCHEMA", "ADD", "m", "NUMERIC")
+        self.assertEqual(total(third, "@m:[-9 0]"), 10)
+        third.must("MULTI")
+        third.must("FT.SEARCH", "i", "*")
+        self.assertIn(b"cannot run in a transaction", third.must("EXEC")[0])
+        self.assertIn(b"only for the nodes", third.call("FT._PART", "", "FT.INFO", "i"))
+        third.must("HSET", "other", "n", 1)
+        third.must("FT.DROPINDEX", "i", "DD")
+        self.assertEqual(first.call("FT.INFO", "i"), b"Unknown index name")
+        self.assertEqual(second.must("KEYS", "*"), [b"other"])
+
+    def test_the_inside_of_a_transaction_is_not_shown(self):
+        self.clients[0].must(*NUMBERS)
+        keys = ["k%d" % i for i in range(8)]
+        script = "for n = 1, 2 do for _, k in ipairs(KEYS) do redis.call('HSET', k, 'n', n) end end"
+        self.clients[0].must("EVAL", script, len(keys), *keys)
+
+        def write(writer, _):
+            writer.must("EVAL", script, len(keys), *keys)
+
+        with Writers([self.ring.client(self.ring.nodes[3])], write):
+            for step in range(60):
+                reply = self.clients[step % 6].must("FT.SEARCH", "i", "@n:[2 2]")
+                self.assertEqual([reply[0], *reply[2::2]], [8] + [[b"n", b"2"]] * 8)
+
+
+def redis_file(*items):
+    """With these items as the data of Redis' module ft_index0, in version 25."""
+    data = b"REDIS0009\xf7\x81" + base64.urlsafe_b64decode("ft_index0Bk=")
+    for item in items:
+        if isinstance(item, str):
+            data += b"\x05%c%s\0" % (len(item) + 1, item.encode())
+        elif isinstance(item, float):
+            data += b"\x04" + struct.pack("<d", item)
+        else:
+            data += b"\x02\x81" + struct.pack(">q", item)
+    return data + b"\0\xff" + bytes(8)
+
+
+class Imports(unittest.TestCase):
+    @heavy
+    def test_definitions_come_with_files_of_dyno(self):
+        with Dyno() as source, Dyno() as target, source.client() as client:
+            model = models(client)[1]
+            client.must("FT.ALIASADD", "other", "j")
+            path = source.path("export.rdb")
+            self.assertEqual(download(source, path).returncode, 0)
+            self.assertEqual(import_file(target, path).returncode, 0)
+            with Dyno("--dbfilename=export.rdb", folder=source.folder) as loaded:
+                for node in target, loaded:
+                    with node.client() as other:
+                        model.check(other, 10)
+                        self.assertEqual(described(other, "other"), described(client, "j"))
+
+    def test_definitions_come_with_files_of_redis(self):
+        tag = "t", 1, "$.t", 8, 512 + 1, 0, 1, ""
+        text = "$.w", 0, 1, 2, -1, 0, 2.0
+        vector = "v", 1, "$.v", 16, 0, -1, 6, 2, 1, 0, 3, 3, 2, 0, 12, 100, 10, 0.01
+        rule = 1, "k", 0, 0, 0, 0, 1.0, 9, 0
+        index = "i", 8, 3, *tag, *text, *vector, "JSON", *rule, 1, "der", 0, 1, "other"
+        shape = "shapes", 0, 1, "s", 0, 32, 0, -1, 0, "HASH", *rule, 0, 0
+        same = "ON JSON PREFIX 1 k LANGUAGE german STOPWORDS 1 der SCHEMA $.t AS t TAG SORTABLE "
+        same += "CASESENSITIVE INDEXMISSING $.w TEXT NOSTEM WEIGHT 2 $.v AS v VECTOR HNSW 10 "
+        same += "TYPE FLOAT16 DIM 3 DISTANCE_METRIC COSINE M 12 EF_CONSTRUCTION 100"
+        with Dyno() as node, node.client() as client:
+            with open(node.path("redis.rdb"), "wb") as file:
+                file.write(redis_file(1, 2, *shape, *index))
+            done = import_file(node, node.path("redis.rdb"))
+            self.assertRegex(done.stdout + done.stderr, "left out.*shapes.*GEOSHAPE")
+            imported = described(client, "other")
+            client.must("FT.DROPINDEX", "i")
+            client.must("FT.CREATE", "i", *same.split())
+            self.assertEqual(imported, described(client))
+
+
+class Libraries(unittest.TestCase):
+    def check(self, port):
+        for name, run in (
+            ("npm", lambda: programs.node("search_libraries.mjs", [port], "search")),
+            ("RedisVL", lambda: programs.own_python("search_redisvl.py", "redisvl", [port])),
+        ):
+            with self.subTest(name):
+                try:
+                    self.assertEqual([text for how, text in run() if how != "ok"], [])
+                except Skip as skip:
+                    self.skipTest(str(skip))
+
+    @heavy
+    def test_on_one_node(self):
+        with Dyno() as node:
+            self.check(node.port)
+
+    @heavy
+    def test_through_three_racks_of_two(self):
+        with Ring(nodes=2, base=[]) as ring:
+            await_ready(ring)
+            self.check(ring.nodes[3].port)
+
+
+class Failures(unittest.TestCase):
+    def test_all_or_an_error_while_nodes_die_and_return(self):
+        with DiskRing(nodes=2, base=["--storage-mode=durable"]) as ring:
+            await_ready(ring)
+            with ring.client(ring.nodes[5]) as client:
+                model = models(client)[0]
+            ring.kill(ring.nodes[0])
+            check_unless_refused(ring, ring.nodes[1], model, 10)
+            ring.kill(ring.nodes[2])
+
+            def is_refused():
+                reply = ring.call(ring.nodes[1], "FT.SEARCH", "h", "*")
+                self.assertTrue(isinstance(reply, Error) or reply[0] == len(model.docs), reply)
+                return isinstance(reply, Error)
+
+            ring.await_true("the last lease has ended", is_refused)
+            for node in ring.nodes[0], ring.nodes[2]:
+                ring.start(node)
+            for node in ring.nodes[0], ring.nodes[2]:
+                check_unless_refused(ring, node, model, 10)
+
+    @heavy
+    def test_an_uncommitted_write_is_not_shown(self):
+        with Ring(base=[]) as ring:
+            await_ready(ring)
+            leader = ring.nodes[0]
+            ring.await_leader(leader, "k")
+            with ring.client(leader) as writer, ring.client(leader) as reader:
+                writer.must(*NUMBERS)
+                ring.pause(*ring.nodes[1:])
+                writer.send("HSET", "k", "n", 1)
+                time.sleep(0.02)  # Within its lease, and almost surely after the write.
+                reply = reader.call("FT.SEARCH", "i", "*")
+                self.assertTrue(reply == [0] or isinstance(reply, Error), reply)
+
+    @heavy
+    def test_levels_without_leaders(self):
+        one = ["--ring-read-consistency=dc_one", "--ring-write-consistency=dc_one"]
+        for racks, base in (1, []), (2, []), (2, one):
+            with self.subTest(racks=racks), Ring(racks=racks, nodes=2, base=base) as ring:
+                await_ready(ring)
+                with ring.client(ring.nodes[-1]) as client:
+                    model = models(client)[1]
+                    model.check(client, 30)
+                if racks == 2:
+                    ring.await_settled()
+                    ring.kill(ring.nodes[0])
+                    check_unless_refused(ring, ring.nodes[1], model, 20)
+
+    @heavy
+    def test_all_or_an_error_while_ranges_move(self):
+        with ChangingRing(base=[]) as ring:
+            await_ready(ring)
+            with ring.client(ring.nodes[0]) as client:
+                model = models(client)[0]
+
+            def search(_, step):
+                check_unless_refused(ring, ring.nodes[step % 3], model, 1)
+
+            with Writers([ring.client(ring.nodes[0])], search):
+                joined = ring.join("rack0", "rack1", "rack2")
+                ring.await_changed()
+            for node in joined:
+                check_unless_refused(ring, node, model, 20)
+
+
+if __name__ == "__main__":
+    durable_node.SERVER = local_ring.SERVER
+    local_ring.main()
