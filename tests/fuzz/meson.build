@@ -15,7 +15,7 @@ foreach name, dep : {
   'redis_conf': tested_deps, 'dynomite': tested_deps,
   'config': tested_deps, 'resp': protocol_dep, 'commands': engine_dep, 'storm': engine_dep,
   'restore': engine_dep, 'delta': engine_dep, 'merge': engine_dep, 'peer_message': protocol_dep,
-  'document': tested_deps, 'json': engine_dep,
+  'document': tested_deps, 'json': engine_dep, 'search': engine_dep,
 }
   fuzz_name = 'fuzz_' + name
   fuzz = get_option('fuzz')

@@ -81,6 +81,7 @@ unit_names = [
   'engine/replica/slot_drop',
   'engine/script/lua_string_hash',
   'engine/script/script_keys',
+  'engine/search/search_index',
   'engine/types/bloom/bloom',
   'engine/types/dump',
   'engine/types/hash/field_search',
