@@ -99,9 +99,20 @@ groups:
               and (dyno_storage_durable == 1 or dyno_backups_total > 0))
             * on (job, instance) group_left (dc, rack) dyno_node_info
           ) or dyno_export_last_timestamp_seconds > 0) > 26 * 3600
+          unless on (job) dyno_backup_restorable_timestamp_seconds
         for: 15m
         labels: {severity: warning}
         annotations: {summary: "The last complete backup is {{ $value | humanizeDuration }} old."}
+      - alert: DynoBackupBehind
+        expr: time() - max by (job) (dyno_backup_restorable_timestamp_seconds) > 300
+        for: 15m
+        labels: {severity: critical}
+        annotations: {summary: "The writes of the last {{ $value | humanizeDuration }} cannot be restored."}
+      - alert: DynoBackupFailing
+        expr: dyno_backup_is_failing == 1
+        for: 2m
+        labels: {severity: warning}
+        annotations: {summary: "{{ $labels.instance }} cannot write backups: see backup_error in INFO."}
       - alert: DynoOutOfMemory
         expr: increase(dyno_errors_total{err="OOM"}[5m]) > 0 or dyno_storage_is_stuck == 1
         labels: {severity: critical}

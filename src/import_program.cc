@@ -4,15 +4,12 @@
 #include <unistd.h>
 
 #include <algorithm>
-#include <csignal>
 #include <cstdio>
 #include <cstdlib>
-#include <cstring>
 #include <optional>
 #include <string>
 
-#include "engine/base/system_clock.h"
-#include "protocol/number.h"
+#include "src/client_program.h"
 #include "src/commands/all_commands.h"
 #include "src/config/config.h"
 #include "src/transfer/file_import.h"
@@ -20,123 +17,26 @@
 namespace dyno {
 namespace {
 
-constexpr char kImportUsage[] =
-    "Usage: dyno-server --import PATH [OPTION...]\n"
-    "Adds an RDB file, an append-only file or an append-only directory to a running node or ring.\n"
-    "Keys of the same names are replaced, and others stay.\n"
-    "\n"
-    "  -h, --host HOST      any node (default 127.0.0.1)\n"
-    "  -p, --port PORT      its port for clients (default 6379)\n"
-    "  -s, --socket PATH    its Unix socket, instead\n"
-    "  -a, --pass PASSWORD  also taken from REDISCLI_AUTH\n"
-    "  --user NAME\n"
-    "  --tls                with --cacert FILE, and --cert FILE --key FILE if the node asks\n"
-    "  --skip-unknown       leave out the keys and commands of unknown modules, and list them\n";
-
-volatile std::sig_atomic_t import_signal = 0;
+std::string import_usage() {
+  return std::string(
+             "Usage: dyno-server --import PATH [OPTION...]\n"
+             "Adds an RDB file, an append-only file or an append-only directory to a running node "
+             "or ring.\nKeys of the same names are replaced, and others stay.\n\n") +
+         kNodeOptionsUsage +
+         "  --skip-unknown       leave out the keys and commands of unknown modules, and list "
+         "them\n";
+}
 
 struct ImportArguments {
-  // Returns the error.
-  [[nodiscard]] std::string read(std::span<char* const> args);
-
-  std::string path;
-  std::string host = "127.0.0.1";
-  std::string port = "6379";
-  std::string socket;
-  std::string user;
-  std::string password;
-  TlsFiles files{.may_be_anonymous = true};
-  bool uses_tls = false;
+  ClientArguments client;
   bool skips_unknown = false;
 };
-
-std::string ImportArguments::read(std::span<char* const> args) {
-  const std::pair<std::string_view, std::string*> options[] = {{"-h", &host},
-                                                               {"--host", &host},
-                                                               {"-p", &port},
-                                                               {"--port", &port},
-                                                               {"-s", &socket},
-                                                               {"--socket", &socket},
-                                                               {"-a", &password},
-                                                               {"--pass", &password},
-                                                               {"--user", &user},
-                                                               {"--cacert", &files.authority},
-                                                               {"--cert", &files.certificate},
-                                                               {"--key", &files.key}};
-  if (const char* secret = std::getenv("REDISCLI_AUTH")) password = secret;
-  for (size_t i = 0; i < args.size(); ++i) {
-    const std::string_view word = args[i];
-    const auto* option =
-        std::ranges::find_if(options, [word](const auto& each) { return each.first == word; });
-    if (option != std::end(options)) {
-      if (++i == args.size()) return "expected a value after " + std::string(word);
-      *option->second = args[i];
-      // Others can see the arguments of a process.
-      if (option->second == &password) std::memset(args[i], '*', password.size());
-    } else if (word == "--tls" || word == "--skip-unknown") {
-      (word == "--tls" ? uses_tls : skips_unknown) = true;
-    } else if (word.starts_with('-') || !path.empty()) {
-      return "unexpected argument " + std::string(word);
-    } else {
-      path = word;
-    }
-  }
-  const int64_t number = parse_int64(port).value_or(0);
-  if (number < 1 || number > UINT16_MAX) return "expected a port from 1 to 65535; got " + port;
-  return path.empty() ? "expected the path of a file or directory" : "";
-}
-
-// On standard error. A terminal gets one line that changes, a log a line every five seconds.
-class ProgressBar {
- public:
-  ProgressBar(const char* title, uint64_t total) : title_(title), total_(total) {}
-
-  // False after a signal.
-  [[nodiscard]] bool show(uint64_t bytes) {
-    if (bytes >= next_bytes_) {
-      next_bytes_ = bytes + kStepBytes;
-      const int64_t now_us = monotonic_us();
-      if (now_us - drawn_us_ >= (is_terminal_ ? 100'000 : 5'000'000)) draw(bytes, now_us);
-    }
-    return import_signal == 0;
-  }
-  void complete() {
-    draw(total_, monotonic_us());
-    if (is_terminal_) std::fputc('\n', stderr);
-  }
-
- private:
-  static constexpr uint64_t kStepBytes = 64 << 10;
-  static constexpr size_t kWidth = 30;
-
-  void draw(uint64_t bytes, int64_t now_us) {
-    drawn_us_ = now_us;
-    const double share = total_ == 0 ? 1 : static_cast<double>(bytes) / static_cast<double>(total_);
-    const double seconds = static_cast<double>(now_us - began_us_) / 1e6;
-    std::string bar(static_cast<size_t>(share * kWidth), '#');
-    bar.resize(kWidth, '.');
-    std::fprintf(stderr, "%s%-9s [%s] %3.0f%% of %.1f MB, %.0f s%s", is_terminal_ ? "\r" : "",
-                 title_, bar.c_str(), 100 * share, static_cast<double>(total_) / 1e6, seconds,
-                 is_terminal_ ? "" : "\n");
-  }
-
-  const char* const title_;
-  const uint64_t total_;
-  const bool is_terminal_ = ::isatty(STDERR_FILENO) != 0;
-  const int64_t began_us_ = monotonic_us();
-  int64_t drawn_us_ = began_us_;
-  uint64_t next_bytes_ = 0;
-};
-
-void print_import_line(const std::string& text) {
-  std::fprintf(stderr, "%s%s\n", ::isatty(STDERR_FILENO) != 0 ? "\r\x1b[K" : "", text.c_str());
-}
 
 class ImportProgram {
  public:
   explicit ImportProgram(const ImportArguments& arguments)
       : arguments_(arguments),
-        omissions_(arguments.skips_unknown, "--skip-unknown", print_import_line) {}
+        omissions_(arguments.skips_unknown, "--skip-unknown", print_program_line) {}
   ~ImportProgram() {
     std::error_code ignored;
     if (!folder_.empty()) std::filesystem::remove_all(folder_, ignored);
@@ -144,7 +44,7 @@ class ImportProgram {
 
   // Returns the error.
   [[nodiscard]] std::string run() {
-    std::string error = files_.open(arguments_.path);
+    std::string error = files_.open(arguments_.client.path());
     if (error.empty()) error = check();
     if (error.empty()) error = make_ledger();
     if (error.empty()) error = connect();
@@ -188,20 +88,14 @@ class ImportProgram {
 
   [[nodiscard]] std::string connect() {
     constexpr int64_t kPatienceMs = 120'000;
-    const bool is_local = !arguments_.socket.empty();
-    const std::string host =
-        is_local ? std::filesystem::absolute(arguments_.socket).string() : arguments_.host;
     node_.emplace([] { return true; }, kPatienceMs);
     importer_.emplace(*node_, commands_,
                       Importer::Options{.holds_deadlines = ledger_.has_value(),
                                         .ledger = ledger_ ? &*ledger_ : nullptr},
-                      omissions_, print_import_line);
-    const auto port = static_cast<uint16_t>(parse_int64(arguments_.port).value_or(0));
-    if (node_->connect(host, port, arguments_.uses_tls ? &arguments_.files : nullptr)) {
-      static_cast<void>(node_->log_in(arguments_.user, arguments_.password));
-    }
+                      omissions_, print_program_line);
+    arguments_.client.connect(*node_);
     if (importer_->begin()) return "";
-    return host + (is_local ? "" : ":" + arguments_.port) + ": " + importer_->failure().why;
+    return arguments_.client.address() + ": " + importer_->failure().why;
   }
 
   const ImportArguments& arguments_;
@@ -218,23 +112,18 @@ class ImportProgram {
 
 int run_import_program(std::span<char* const> args) {
   if (std::ranges::count(args, std::string_view("--help")) != 0) {
-    return std::fputs(kImportUsage, stdout), 0;
+    return std::fputs(import_usage().c_str(), stdout), 0;
   }
   ImportArguments arguments;
-  if (const std::string error = arguments.read(args); !error.empty()) {
-    std::fprintf(stderr, "%s\n\n%s", error.c_str(), kImportUsage);
+  const std::string refusal =
+      arguments.client.read(args, {}, {{"--skip-unknown", &arguments.skips_unknown}});
+  if (!refusal.empty()) {
+    std::fprintf(stderr, "%s\n\n%s", refusal.c_str(), import_usage().c_str());
     return kExitBadConfig;
   }
-  // The first signal ends the import in order, and the second at once.
-  for (const int signal : {SIGINT, SIGTERM}) {
-    std::signal(signal, [](int number) {
-      import_signal = 1;
-      std::signal(number, SIG_DFL);
-    });
-  }
-  std::signal(SIGPIPE, SIG_IGN);
+  catch_program_signals();
   const std::string error = ImportProgram(arguments).run();
-  if (!error.empty()) print_import_line(error);
+  if (!error.empty()) print_program_line(error);
   return error.empty() ? 0 : 1;
 }
 

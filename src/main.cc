@@ -32,6 +32,7 @@
 #include "src/os/control_group.h"
 #include "src/os/daemon.h"
 #include "src/os/systemd.h"
+#include "src/restore_program.h"
 #include "src/server/ring_start.h"
 #include "src/server/server.h"
 #include "src/stats/log.h"
@@ -152,6 +153,12 @@ int main(int argc, char** argv) {
   }
   if (argc >= 2 && std::string_view(argv[1]) == "--import") {
     return dyno::run_import_program({argv + 2, static_cast<size_t>(argc - 2)});
+  }
+  if (argc >= 2 && std::string_view(argv[1]) == "--restore") {
+    return dyno::run_restore_program({argv + 2, static_cast<size_t>(argc - 2)});
+  }
+  if (argc >= 2 && std::string_view(argv[1]) == "--list-backups") {
+    return dyno::run_list_program({argv + 2, static_cast<size_t>(argc - 2)});
   }
   dyno::Config config;
   dyno::Limits limits;

@@ -1,10 +1,12 @@
 # Sources of src/. Those that the configuration's tests also need are a library of their own.
 dyno_config_sources = files()
 dyno_server_sources = files(
+  'client_program.cc',
   'config_check.cc',
   'delta_dump.cc',
   'import_program.cc',
   'main.cc',
+  'restore_program.cc',
 )
 subdir('os')
 subdir('config')
@@ -15,7 +17,9 @@ subdir('storage')
 subdir('peers')
 subdir('routing')
 subdir('network')
+subdir('feed')
 subdir('transfer')
+subdir('backup')
 subdir('server')
 subdir('commands')
 subdir('admin')

@@ -9,6 +9,7 @@
 #include "engine/base/stats.h"
 #include "engine/execution/blocking.h"
 #include "engine/execution/command.h"
+#include "engine/execution/effect_tap.h"
 #include "engine/execution/executor.h"
 #include "engine/keyspace/access_clock.h"
 #include "engine/keyspace/read_sample.h"
@@ -205,6 +206,7 @@ void Key::record(Effect effect) {
   effect.db = db_;
   effect.key = name_;
   if (effect.kind >= EffectKind::kPart) effect.type = type();
+  EffectTap::recording = this;
   context_.effects->record(effect);
 }
 

@@ -251,6 +251,7 @@ void Executor::call(Context& context) {
       // It has its error.
     } else if (slot.side == nullptr && context.db == keyspace_.physical_db(context.session.db))
         [[likely]] {
+      context.effects = recorder();  // A tap may have come or gone before the lock.
       if ((key_locks_ != nullptr && is_locked_out(context)) ||
           (cold_gate_ != nullptr &&
            cold_gate_->holds_command(context, context.db, /*awaits_pages=*/true))) [[unlikely]] {

@@ -65,6 +65,7 @@ bool Executor::lock_for(Context& context, LockSet* locks) {
     if (!locks->all) add_destinations(locks);
     if (locks->slots.size() == wanted) {
       context.db = db;
+      context.effects = recorder();  // A tap may have come or gone before the locks.
       context.holds_all = locks->all;
       return true;
     }

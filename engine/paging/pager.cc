@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "engine/base/system_clock.h"
+#include "engine/execution/effect_tap.h"
 #include "engine/execution/executor.h"
 #include "engine/execution/live_key.h"
 #include "engine/keyspace/access_clock.h"
@@ -212,7 +213,7 @@ std::string_view Pager::refusal(const Reach& reach, bool is_inner) const {
     return kTooMuchAtOnce;
   }
   // Repair, compaction and a restart handle a key's state as a whole.
-  if (executor_.recorder() == nullptr || !reach.grows() || is_inner) return {};
+  if (EffectTap::stamper_of(executor_) == nullptr || !reach.grows() || is_inner) return {};
   Value& value = Value::of(paged);
   const uint64_t away = value.away_bytes(paged->type());
   // The first estimate is cheap, but knows nothing of elements that were removed.

@@ -49,6 +49,7 @@ constexpr AuditedCommand kAuditedCommands[] = {
     {"SLAVEOF", AuditTopic::kImport, AuditedWords::kAll, true},
     {"TRANSFER|BEGIN", AuditTopic::kImport},
     {"SYNC", AuditTopic::kExport, AuditedWords::kNone, true},
+    {"PSYNC", AuditTopic::kExport, AuditedWords::kNone, true},
     {"SAVE", AuditTopic::kExport},
     {"BGSAVE", AuditTopic::kExport, AuditedWords::kNone, true},
     {"RING|SNAPSHOT", AuditTopic::kExport, AuditedWords::kFirst},

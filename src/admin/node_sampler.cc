@@ -10,6 +10,7 @@
 #include "protocol/number.h"
 #include "src/admin/history.h"
 #include "src/admin/legible.h"
+#include "src/backup/backups.h"
 #include "src/commands/info.h"
 #include "src/commands/info_section.h"
 #include "src/config/setup_review.h"
@@ -115,6 +116,11 @@ NodeSampler::Reading NodeSampler::read() {
   add("cores_max", cores_);
   add("threads", server_.threads().all().size());
   if (RingNode* ring = server_.ring()) add("held_writes", ring->figure_exchange().own_writes());
+  if (const Backups::Status backups = server_.backups().status();
+      backups.role != Backups::Role::kOff) {
+    add("restorable_s", backups.last_second);
+    add("backup_is_failing", !backups.error.empty());
+  }
   add_findings(&reading.gauges);
   add_users(&reading);
   reading.counts["cores"] = process_seconds();

@@ -5,6 +5,7 @@
 #include <algorithm>
 
 #include "engine/base/system_clock.h"
+#include "src/backup/replica_feeds.h"
 #include "src/commands/info_section.h"
 #include "src/server/server.h"
 #include "src/transfer/transfers.h"
@@ -73,6 +74,18 @@ void add_named_master(const ClientAddress& master, Section& s) {
   s.add("slave_read_only", 0);
 }
 
+void add_followers(const ReplicaFeeds::Figures& figures, Section& s) {
+  s.add("followers", figures.connected.size());
+  size_t number = 0;
+  for (const ReplicaFeed::Status& each : figures.connected) {
+    s.add("follower" + std::to_string(number++),
+          "addr=" + each.address + ",state=" + (each.has_file ? "online" : "copying") + ",offset=" +
+              std::to_string(each.offset) + ",acknowledged=" + std::to_string(each.acknowledged));
+  }
+  s.add("follower_full_syncs", figures.full_syncs);
+  s.add("follower_partial_syncs", figures.partial_syncs);
+}
+
 void reply_role_in_ring(Server& server, bool is_tls, Reply& reply) {
   const std::optional<Sentinel::Picture> roles = server.sentinel().roles();
   if (roles && !roles->is_master()) {
@@ -118,6 +131,7 @@ void add_replication(Server& server, std::string* text) {
           "ip=" + address.host + ",port=" + std::to_string(address.any_port_for(/*is_tls=*/false)) +
               ",state=online,offset=0,lag=0");
   }
+  add_followers(server.followers().figures(), s);
   s.add("master_failover_state", "no-failover");
   s.add("master_replid", status.history.empty() ? server.run_id() : status.history);
   s.add("master_replid2", std::string(40, '0'));

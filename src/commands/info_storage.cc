@@ -5,6 +5,7 @@
 #include "engine/base/system_clock.h"
 #include "engine/keyspace/keyspace.h"
 #include "engine/memory/memory.h"
+#include "src/backup/backups.h"
 #include "src/commands/info_section.h"
 #include "src/peers/ring_node.h"
 #include "src/server/server.h"
@@ -118,6 +119,18 @@ void add_file_loading(const StartupLoad::Progress& progress, Section& s) {
         share == 0 ? 1 : static_cast<int64_t>(static_cast<double>(taken_s) * (1 - share) / share));
 }
 
+void add_backups(Backups::Status status, Section& s) {
+  // In the order of Backups::Role.
+  constexpr std::string_view kRoles[] = {"off", "standby", "recorder", "failing"};
+  s.add("backup_role", kRoles[static_cast<size_t>(status.role)]);
+  if (status.role == Backups::Role::kOff) return;
+  s.add("backup_restorable_time", status.last_second);
+  s.add("backup_is_failing", status.error.empty() ? 0 : 1);
+  std::ranges::replace_if(
+      status.error, [](char ch) { return ch == '\r' || ch == '\n'; }, ' ');
+  if (!status.error.empty()) s.add("backup_error", status.error);
+}
+
 }  // namespace
 
 Snapshots::State state_of_backups(Server& server) {
@@ -173,6 +186,7 @@ void add_persistence(Server& server, std::string* text) {
   s.add("aof_rewrites", rewrites.count);
   s.add("aof_last_write_status", log.failing_since_ms != 0 ? "err" : "ok");
   s.add("aof_last_cow_size", int64_t{0});
+  add_backups(server.backups().status(), s);
   if (storage != nullptr) add_storage(*storage, log, s);
   if (server.disks().spill() != nullptr) {
     s.add("storage_is_stalled", server.disks().is_stalled() ? 1 : 0);

@@ -151,6 +151,7 @@ void Migration::with_key(std::string_view name, Session& session, Body&& body) {
   if (recorder != nullptr) now_ms = recorder->now_ms(now_ms);
   SlotIndex slot = c_.keyspace.hash(name).slot();
   c_.executor.run_under_locks({slot}, false, now_ms, [&] {
+    recorder = c_.executor.recorder();  // A tap may have come or gone before the lock.
     ByteBuffer unread;
     Reply reply(&unread);
     Context context{c_.executor, c_.keyspace, c_.limits, session, reply};

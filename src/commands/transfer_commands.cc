@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Commands for moving data from Redis and back to it (src/transfer): REPLICAOF, what redis-cli
-// --rdb sends, and TRANSFER, which imports and exports themselves use.
+// --rdb and followers send, and TRANSFER, which imports and exports themselves use.
 #include <utility>
 #include <vector>
 
@@ -9,6 +9,8 @@
 #include "engine/types/dump.h"
 #include "engine/types/hash/hash.h"
 #include "protocol/words.h"
+#include "src/backup/backups.h"
+#include "src/backup/replica_feeds.h"
 #include "src/commands/all_commands.h"
 #include "src/commands/later_reply.h"
 #include "src/commands/sentinel_guard.h"
@@ -47,16 +49,20 @@ void replconf(Context& c) {
   if (c.args.size() % 2 == 0) return c.error(errors::kSyntax);
   for (size_t i = 1; i < c.args.size(); i += 2) {
     const std::string_view option = c.args[i];
-    if (is_word(option, "ACK")) return;
-    if (is_word(option, "listening-port")) {
-      // The link stays: a source in FAILOVER gives up only when its PSYNC is refused.
-      client_of(c).is_redis_replica = true;
-      return c.error(kNoReplicasOfRedis);
+    const std::string_view value = c.args[i + 1];
+    if (is_word(option, "ACK")) {
+      return server_of(c).followers().acknowledge(c.session.id, parse_int64(value).value_or(0));
     }
-    if (is_word(option, "rdb-filter-only") && is_word(c.args[i + 1], "functions")) {
+    if (is_word(option, "capa") && is_word(value, "dyno")) {
+      return c.error(std::string(kNoReplicasOfDyno) + " of Dyno: redis-cli --rdb fetches its data");
+    }
+    if (is_word(option, "version")) server_of(c).followers().note_version(c.session.id, value);
+    client_of(c).is_redis_replica |= is_word(option, "listening-port");
+    if (is_word(option, "rdb-filter-only") && is_word(value, "functions")) {
       client_of(c).wants_only_functions = true;
     } else if (!is_word(option, "capa") && !is_word(option, "rdb-only") &&
-               !is_word(option, "version")) {
+               !is_word(option, "version") && !is_word(option, "listening-port") &&
+               !is_word(option, "ip-address")) {
       return c.error("ERR Unrecognized REPLCONF option: " + std::string(dyno::echo(option)));
     }
   }
@@ -67,13 +73,32 @@ void sync_command(Context& c) {
   Transfers& transfers = server_of(c).transfers();
   Client& client = client_of(c);
   // It would take one snapshot for a live copy.
-  if (client.is_redis_replica) return c.error(kNoReplicasOfRedis);
+  if (client.is_redis_replica) return c.error("ERR a replica must use PSYNC");
   std::string error = transfers.refusal_to_save();
   if (error.empty()) error = transfers.downloads().begin(client.id, client.wants_only_functions);
   if (!error.empty()) return c.error(error);
   client.is_transfer = true;
   // No later request of the client may put its reply into the file.
   static_cast<void>(reply_later(c));
+}
+
+void psync_command(Context& c) {
+  Server& server = server_of(c);
+  Client& client = client_of(c);
+  const std::optional<int64_t> offset = parse_int64(c.args[2]);
+  if (!offset) return c.error(errors::kNotInteger);
+  // A source in FAILOVER gives up when it is refused.
+  if (c.args.size() > 3) return c.error("ERR Dyno takes no part in FAILOVER: use REPLICAOF NO ONE");
+  if (client.is_transfer) return c.error("ERR the connection is used for a transfer already");
+  // The two could feed each other for ever.
+  const std::string error =
+      !server.config().import.source.empty()
+          ? "the node is importing"
+          : server.followers().begin(client.id, client.facts.address, c.args[1], *offset);
+  if (!error.empty()) return c.error("NOMASTERLINK " + error);
+  client.is_transfer = client.no_evict = true;
+  // It goes on sending, and no reply may get between the commands that it is sent.
+  client.reply_mode = ReplyMode::kOff;
 }
 
 void transfer_begin(Context& c) {
@@ -104,6 +129,12 @@ void transfer_dump(Context& c) {
   c.reply.array(2);
   c.reply.integer(key.deadline());
   c.reply.bulk(*payload);
+}
+
+void transfer_feed(Context& c) {
+  Server& server = server_of(c);
+  if (is_word(c.args[3], "BACKUP")) return server.backups().answer(c.reply);
+  server.transfers().context().sources->answer(c.args.subspan(3), server.ring(), c.reply);
 }
 
 // True if any field had a held deadline.
@@ -152,7 +183,11 @@ const CommandSpec kRows[] = {
     {"SLAVEOF", 3, kPower | kStale, {}, kGroup, "1.0.0", "O(1); NO ONE is O(N) in the keys",
      kFollows, "<host port | NO ONE>", replicaof},
     {"REPLCONF", -1, kPower | kLoading | kStale, {}, kGroup, "3.0.0", "O(1)",
-     "Takes the options that redis-cli --rdb sends before SYNC.", "[option value ...]", replconf},
+     "Takes the options of SYNC and PSYNC, and a follower's offset.", "[option value ...]",
+     replconf},
+    {"PSYNC", -3, kPower | kNoMulti, {}, kGroup, "2.8.0", "O(N) with N the size of the data",
+     "Sends a follower the data of the node or ring, and then every write.", "id offset",
+     psync_command},
     {"SYNC", 1, kPower | kNoMulti, {}, kGroup, "1.0.0", "O(N) with N the size of the data",
      "Sends the data of the node or ring as an RDB file, and closes the connection.", "",
      sync_command},
@@ -164,6 +199,10 @@ const CommandSpec kRows[] = {
     {"TRANSFER|DUMP", 3, kReadonly, {2, 2, 1}, CommandGroup::kGeneric, "7.2.0",
      "O(N) with N the number of elements", "Returns the expiry time of a key with its DUMP.", "key",
      transfer_dump},
+    {"TRANSFER|FEED", -4, kPower | kNoMulti | kStale, {}, kGroup, "7.2.0",
+     "O(N) with N the size of the changes",
+     "Fetches the keys and writes of one node, for a backup or a follower.",
+     "node verb [argument ...]", transfer_feed},
     {"TRANSFER|RELEASE", 3, kWrite, {2, 2, 1}, CommandGroup::kGeneric, "7.2.0",
      "O(N) with N the number of fields",
      "Lets a key and its fields expire again, which an import has suspended.", "key",

@@ -495,7 +495,7 @@ std::vector<ConfigView> config_views() {
 }
 
 std::string_view config_section_doc(std::string_view section) {
-  static constexpr std::array<std::pair<std::string_view, std::string_view>, 15> kDocs = {{
+  static constexpr std::array<std::pair<std::string_view, std::string_view>, 17> kDocs = {{
       {"client", "Connections from clients."},
       {"sentinel", "How the node answers clients of Redis Sentinel."},
       {"peer", "Connections from the other nodes of the ring."},
@@ -505,6 +505,8 @@ std::string_view config_section_doc(std::string_view section) {
       {"storage", "Persistence, and more data than memory."},
       {"rdb", "RDB files, as Redis reads and writes them."},
       {"import", "Moving in from a running Redis or Valkey."},
+      {"backup", "Backups that run by themselves, and restore any second."},
+      {"followers", "Redis or Valkey servers that follow this node by REPLICAOF."},
       {"server", "The process."},
       {"memory", "The memory limit and eviction."},
       {"encoding", "When small collections change to their large form."},

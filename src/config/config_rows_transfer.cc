@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The settings of RDB files, and of the import from a running Redis.
+// The settings of RDB files, of backups, and of a running Redis that is a source or a follower.
 #include <array>
 
 #include "src/config/config_shapes.h"
@@ -137,11 +137,55 @@ void add_import_rows(std::vector<ConfigRow>& rows, Config::Import& import) {
                "error."}});
 }
 
+void add_backup_rows(std::vector<ConfigRow>& rows, Config& config) {
+  // In the order of Config::Followers::Modules.
+  static constexpr std::array<std::string_view, 3> kModules = {"refuse", "send", "omit"};
+  rows.insert(
+      rows.end(),
+      {{.name = "backup.path",
+        .alias = "backup-path",
+        .shape = {.kind = ConfigKind::kText},
+        .fallback = "",
+        .text = &config.backup.path,
+        .doc = "Existing directory for the backups of this ring, and of no other. One of the nodes "
+               "that have the setting writes there. Empty: none."},
+       {.name = "backup.interval",
+        .alias = "backup-interval",
+        .shape = duration(ConfigUnit::kSeconds, 1, kInt32Max),
+        .fallback = "86400",
+        .change = ConfigChange::kLive,
+        .number = bind(config.backup.interval_s),
+        .doc = "Time between full backups. A restore replays the writes since the last one."},
+       {.name = "backup.keep",
+        .alias = "backup-keep",
+        .shape = duration(ConfigUnit::kSeconds, 1, kInt32Max),
+        .fallback = "604800",
+        .number = bind(config.backup.keep_s),
+        .doc = "How far back a restore can go. No client can shorten it."},
+       {.name = "followers.modules",
+        .alias = "followers-modules",
+        .shape = one_of(kModules),
+        .fallback = "refuse",
+        .change = ConfigChange::kLive,
+        .number = bind(config.followers.modules),
+        .doc = "If the data has JSON documents or Bloom filters: refuse followers, send the keys "
+               "since followers have those modules, or omit the keys."},
+       {.name = "followers.buffer",
+        .alias = "followers-buffer",
+        .shape = bytes(kMegabyte),
+        .fallback = "256mb",
+        .change = ConfigChange::kLive,
+        .number = bind(config.followers.buffer_bytes),
+        .doc = "A follower that is behind by more, or by more than both 16 MiB and an eighth of "
+               "memory.maxmemory, is dropped, and needs a new copy."}});
+}
+
 }  // namespace
 
 void add_transfer_rows(std::vector<ConfigRow>& rows, Config& config) {
   add_rdb_rows(rows, config.rdb);
   add_import_rows(rows, config.import);
+  add_backup_rows(rows, config);
 }
 
 }  // namespace dyno

@@ -21,7 +21,8 @@ bool has_few_racks(const Config&, const SetupFacts& facts) {
 
 bool has_no_backup(const Config& config, const SetupFacts& facts) {
   constexpr int64_t kRecentMs = int64_t{48} * 3600 * 1000;
-  return config.rdb.save.empty() && unix_time_ms() - facts.backup_ms > kRecentMs;
+  return config.rdb.save.empty() && config.backup.path.empty() &&
+         unix_time_ms() - facts.backup_ms > kRecentMs;
 }
 
 bool has_unsafe_level(const Config& config, const SetupFacts& facts) {
@@ -53,7 +54,7 @@ constexpr SetupFinding kSetupFindings[] = {
      }},
     {"review:backup",
      "No backup in the last two days, and none is planned: replicas do not undo a wrong FLUSHALL. "
-     "Run BGSAVE or redis-cli --rdb daily, or set rdb.save.",
+     "Set backup.path, or run redis-cli --rdb daily.",
      has_no_backup},
     {"review:level",
      "An unsafe level: a failure can lose acknowledged writes, or show old values. Set "

@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "engine/base/system_clock.h"
+#include "engine/execution/effect_tap.h"
 #include "engine/keyspace/cold_keys.h"
 #include "engine/paging/pager.h"
 #include "engine/replica/key_export.h"
@@ -15,11 +16,11 @@
 namespace dyno {
 
 void Adoption::begin() {
-  if (replica_.executor().recorder() != nullptr) return;
+  if (EffectTap::stamper_of(replica_.executor()) != nullptr) return;
   is_pending_.store(true);
   replica_.keyspace().lock_all();
   replica_.begin_adoption(unix_time_ms());
-  replica_.executor().set_recorder(&origin_);
+  EffectTap::set_stamper(replica_.executor(), &origin_);
   replica_.keyspace().unlock_all();
 }
 

@@ -16,6 +16,7 @@
 #include "src/os/event_loop.h"
 #include "src/peers/request_text.h"
 #include "src/peers/ring_node.h"
+#include "src/peers/running_part.h"
 #include "src/peers/written_frames.h"
 #include "src/storage/disk_tier.h"
 #include "src/storage/spill.h"
@@ -287,6 +288,7 @@ void RemoteRuns::try_current(bool is_late) {
     job.bars_all = facts->scripts_reach_keys;
     made.receipt.begin(job.run.tenures, job.run.ticket);
     if (job.order) job.order->begin(&made.receipt);
+    const RunningPart part(job.order ? &job.order->order().id : nullptr, made.receipt);
     const WrittenFrames::InTenures scope(
         &node_.logs().messages(), job.run.tenures ? &made.receipt : nullptr,
         job.run.keeps_frames && made.receipt.participant() == nullptr);

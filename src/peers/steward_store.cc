@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "engine/base/system_clock.h"
+#include "engine/execution/effect_tap.h"
 #include "engine/maintenance/evictor.h"
 #include "src/storage/disk_tier.h"
 #include "src/storage/memory_budget.h"
@@ -27,8 +28,8 @@ StewardStore::StewardStore(const RingContext& context, const RingMembership& mem
   // With one rack nothing is replicated, so writes are stamped and recorded only if they go to
   // disk. A durable node that founds a ring does that already.
   const bool is_durable = context.config.storage.mode == StorageMode::kDurable;
-  if ((has_replicas_ || is_durable) && context.executor.recorder() == nullptr) {
-    context.executor.set_recorder(&origin);
+  if ((has_replicas_ || is_durable) && EffectTap::stamper_of(context.executor) == nullptr) {
+    EffectTap::set_stamper(context.executor, &origin);
   }
 }
 

@@ -585,6 +585,19 @@ std::string ClusterWideCommands::missed_error(std::string_view what, NodeSpan no
   return text + "\r\n";
 }
 
+Take ClusterWideCommands::take_feed(Client& client, Args args) {
+  const uint64_t node = parse_uint64(args[2]).value_or(kNoNode);
+  if (node == ring_.self()) return Take::kHere;
+  if (node >= planner_.topology().nodes().size()) {
+    return replies_.refuse(client, "ERR expected the number of a node");
+  }
+  RoutedRequest request = planner_.request_for(static_cast<NodeIndex>(node), client, args, false);
+  request.blocks_us = 0;
+  request.kind = RoutedRequest::Kind::kInquiry;
+  in_flight_.forward(client.id, replies_.add_place(client, false, {}), std::move(request));
+  return Take::kTaken;
+}
+
 Take ClusterWideCommands::take_levels(Client& client, Args args) {
   if (args.size() > 4) return replies_.refuse(client, errors::kSyntax);
   const auto join = [this](const auto& replies, const auto& left_out) {

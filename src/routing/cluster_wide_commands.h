@@ -67,6 +67,8 @@ class ClusterWideCommands {
   [[nodiscard]] Take take_levels(Client& client, Args args);
   // INFO: with ring.scope = "ring", its section Keyspace adds up a rack.
   [[nodiscard]] Take take_info(Client& client, Args args);
+  // TRANSFER FEED runs at the node that it names.
+  [[nodiscard]] Take take_feed(Client& client, Args args);
   // For HSCAN and its kin: the node that gave the cursor, if it can go on with it; else kNoNode.
   [[nodiscard]] NodeIndex scanning_node(const Client& client, Args args) const;
   // REQUIRES: there is such a node.

@@ -146,6 +146,8 @@ Take RingGate::take_special(Client& client, Special special, const KeyedCommand&
       return wide_.take_levels(client, args);
     case Special::kInfo:
       return wide_.take_info(client, args);
+    case Special::kFeed:
+      return wide_.take_feed(client, args);
     case Special::kSwap:
       return replies_.refuse(client, "ERR SWAPDB is not possible on a ring");
     default:

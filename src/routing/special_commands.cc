@@ -40,6 +40,7 @@ SpecialCommands::SpecialCommands(const CommandTable& commands)
       {"CLIENT|TRACKING", Special::kClients},
       {"RING|CONSISTENCY", Special::kLevels},
       {"INFO", Special::kInfo},
+      {"TRANSFER|FEED", Special::kFeed},
   };
   for (const auto& [name, special] : kSpecials) {
     const CommandSpec* spec = commands.find_name(name);

@@ -30,6 +30,7 @@ enum class Special : uint8_t {
   kClients,
   kLevels,
   kInfo,
+  kFeed,
 };
 
 class SpecialCommands {

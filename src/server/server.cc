@@ -13,6 +13,8 @@
 #include "protocol/number.h"
 #include "src/acl/command_audit.h"
 #include "src/acl/secrets.h"
+#include "src/backup/backups.h"
+#include "src/backup/replica_feeds.h"
 #include "src/network/loop_drivers.h"
 #include "src/peers/ring_node.h"
 #include "src/search/index_keeper.h"
@@ -26,6 +28,14 @@
 
 namespace dyno {
 namespace {
+
+std::string lines_of_users(const Acl& acl) {
+  std::string lines;
+  for (const Acl::UserPtr& user : acl.users()) {
+    lines += "user " + user->name() + " " + user->rules()->describe() + "\n";
+  }
+  return lines;
+}
 
 // The node was told to end while its disk lacked writes, or had a damaged file.
 constexpr int kExitNotSaved = 3;
@@ -155,6 +165,10 @@ int Server::run(ServerCompanion& companion) {
       std::make_unique<Transfers>(TransferContext{config_, log_, executor_, threads_, clients_,
                                                   pause_, replica_mode_, refusals_, ring()},
                                   config_table_);
+  backups_ = std::make_unique<Backups>(
+      transfers_->context(), [this] { return lines_of_users(acl_); },
+      [this] { return transfers_->refusal_to_save(); });
+  followers_ = std::make_unique<ReplicaFeeds>(transfers_->context());
   if (!error) error = transfers_->startup_load().prepare();
   transfers_->follower().remember();
   // Opening a large directory takes long, and meanwhile the process should be seen to live.
@@ -300,7 +314,10 @@ int Server::serve(ServerCompanion& companion) {
     if (ring_ != nullptr) wake_ring();
     if (shared_ != nullptr) await_catalog();
     // The data on disk may have turned out to be damaged; fail() has then set the exit code.
-    if (exit_code_.load() == 0) transfers_->start();
+    if (exit_code_.load() == 0) {
+      transfers_->start();
+      backups_->start();
+    }
     companion.end_loading();
     // Another thread may have found the damage meanwhile.
     if (exit_code_.load() == 0) {
@@ -317,6 +334,8 @@ int Server::serve(ServerCompanion& companion) {
       systemd_.extend_timeout(kStopPatience + std::chrono::seconds(config_.ring.shutdown_wait_s));
       stay = save_at_end() ? stay_for_replicas() : Stay::kAborted;
     }
+    followers_->stop();
+    backups_->stop();
     transfers_->stop();
     systemd_.stop();
     listener_.yield_interrupt();

@@ -45,8 +45,10 @@
 
 namespace dyno {
 
+class Backups;
 class FounderRecall;
 class IndexKeeper;
+class ReplicaFeeds;
 class ResumeWatch;
 class RingNode;
 class SharedState;
@@ -111,6 +113,8 @@ class Server final : public CommandObserver {
   [[nodiscard]] std::string recall(std::string_view contact, std::string_view peer_address);
   [[nodiscard]] const DiskTier& disks() const { return disks_; }
   [[nodiscard]] Transfers& transfers() { return *transfers_; }
+  [[nodiscard]] Backups& backups() { return *backups_; }
+  [[nodiscard]] ReplicaFeeds& followers() { return *followers_; }
   [[nodiscard]] const ReplicaMode& replica_mode() const { return replica_mode_; }
   [[nodiscard]] NetworkThreads& threads() { return threads_; }
   [[nodiscard]] RecentRates& rates() { return housekeeping_.rates(); }
@@ -198,6 +202,8 @@ class Server final : public CommandObserver {
   Systemd systemd_;
   std::unique_ptr<SharedState> shared_;  // Null unless ring.scope is "ring".
   std::unique_ptr<Transfers> transfers_;
+  std::unique_ptr<Backups> backups_;
+  std::unique_ptr<ReplicaFeeds> followers_;
   std::unique_ptr<ResumeWatch> resume_watch_;  // Null without a ring, as is the next.
   std::unique_ptr<FounderRecall> founder_recall_;
   // Set while clients have to wait. For the main thread.

@@ -11,6 +11,7 @@
 #include "engine/base/system_clock.h"
 #include "engine/disk/cold_value.h"
 #include "engine/disk/state_loader.h"
+#include "engine/execution/effect_tap.h"
 #include "engine/execution/live_key.h"
 #include "src/storage/storage.h"
 
@@ -62,7 +63,7 @@ bool ScratchValues::mark(Key& key, Leaving* value) {
   }
   const DiskForm form = disk_form(key.entry(), &value->memory_bytes);
   if (form == DiskForm::kNone || form == DiskForm::kPages) return false;
-  const bool has_stamps = context_.executor.recorder() != nullptr;
+  const bool has_stamps = EffectTap::stamper_of(context_.executor) != nullptr;
   if (has_stamps && !may_be_cold(context_.ring->replica(), key.entry())) return false;
   value->mark.clear();
   if (key.entry()->has_copy()) return true;

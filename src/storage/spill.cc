@@ -8,6 +8,7 @@
 #include "engine/base/system_clock.h"
 #include "engine/disk/state_loader.h"
 #include "engine/execution/blocking.h"
+#include "engine/execution/effect_tap.h"
 #include "engine/execution/live_key.h"
 #include "engine/keyspace/reclaimer.h"
 #include "engine/memory/memory.h"
@@ -77,7 +78,7 @@ Spill::Spill(const StorageContext& context, ValueStore& values, Storage* storage
       gate_(context.keyspace, *this) {}
 
 Replica* Spill::recording_replica() const {
-  if (context_.executor.recorder() == nullptr) return nullptr;
+  if (EffectTap::stamper_of(context_.executor) == nullptr) return nullptr;
   return replica_ != nullptr ? replica_ : &context_.ring->replica();
 }
 

@@ -13,9 +13,8 @@
 
 namespace dyno {
 
-// What Dyno answers to a replica, and so how an import knows that its source is Dyno.
-inline constexpr std::string_view kNoReplicasOfRedis =
-    "ERR Dyno cannot have replicas of Redis: redis-cli --rdb fetches its data";
+// How Dyno's answer to the greeting of an import begins, and so how that knows its source is Dyno.
+inline constexpr std::string_view kNoReplicasOfDyno = "ERR Dyno cannot have replicas";
 
 struct ImportStatus {
   enum class Phase : uint8_t {

@@ -1,5 +1,7 @@
 # Sources of src/transfer/.
 dyno_server_sources += files(
+  'change_fold.cc',
+  'client_pipe.cc',
   'command_reader.cc',
   'command_translator.cc',
   'cross_owner.cc',
@@ -12,6 +14,7 @@ dyno_server_sources += files(
   'known_rdb.cc',
   'ledger_files.cc',
   'live_import.cc',
+  'node_feed.cc',
   'node_requests.cc',
   'omissions.cc',
   'parallel_load.cc',
@@ -22,6 +25,7 @@ dyno_server_sources += files(
   'rdb_export.cc',
   'rdb_reader.cc',
   'rdb_saver.cc',
+  'rdb_writer.cc',
   'server_link.cc',
   'source_claim.cc',
   'source_scan.cc',

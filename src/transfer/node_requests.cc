@@ -16,6 +16,19 @@ std::optional<NodeFacts> begin_transfer(ServerLink& node) {
   return NodeFacts{number(0) != 0, number(1), number(2), number(3) != 0, number(4) != 0};
 }
 
+// A whole-keyspace read at a quorum level does that.
+bool catch_up_rack(ServerLink& node) {
+  if (!node.must({"CLIENT", "CONSISTENCY", "READ", "dc_quorum"})) return false;
+  const std::optional<std::string_view> reply = node.call({"DBSIZE"});
+  if (reply && is_error_reply(*reply)) {
+    return node.fail(
+        "the file could lack writes of other racks; ask a node that reaches most of them, or "
+        "take a RING SNAPSHOT of this one: " +
+        reply_line(*reply));
+  }
+  return node.must({"CLIENT", "CONSISTENCY", "READ", "dc_one"}).has_value();
+}
+
 std::optional<DumpedKey> dumped_key_of(std::string_view reply) {
   const auto parts = elements_of_reply(reply);
   if (!parts || parts->size() != 2) return std::nullopt;

@@ -23,6 +23,10 @@ struct NodeFacts {
 };
 [[nodiscard]] std::optional<NodeFacts> begin_transfer(ServerLink& node);
 
+// Waits until the node's rack has the writes that other racks have acknowledged. False after a
+// failure of the link.
+[[nodiscard]] bool catch_up_rack(ServerLink& node);
+
 // The reply to TRANSFER DUMP; nothing for a missing key.
 struct DumpedKey {
   int64_t deadline_ms = -1;  // It may be held.

@@ -84,6 +84,22 @@ void FileSink::overwrite(uint64_t offset, std::string_view bytes) {
   if (flush()) write_at(offset, bytes);
 }
 
+bool FileSink::read_at(uint64_t offset, size_t size, std::string* bytes) {
+  bytes->resize(size);
+  for (size_t done = 0; flush() && done < size;) {
+    const ssize_t got =
+        ::pread(fd_, bytes->data() + done, size - done, static_cast<off_t>(offset + done));
+    if (got > 0) done += static_cast<size_t>(got);
+    if (got == 0 || (got < 0 && errno != EINTR)) fail(got == 0 ? EIO : errno);
+  }
+  return error_.empty();
+}
+
+bool FileSink::sync() {
+  if (flush() && ::fdatasync(fd_) != 0) fail(errno);
+  return error_.empty();
+}
+
 bool FileSink::replace(const std::filesystem::path& path) {
   if (!flush()) return false;
   if (::fsync(fd_) != 0 || ::rename(path_.c_str(), path.c_str()) != 0) return fail(errno), false;

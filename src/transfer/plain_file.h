@@ -56,6 +56,10 @@ class FileSink {
   void overwrite(uint64_t offset, std::string_view bytes);
   // Syncs the file, and gives it this name in place of its own.
   [[nodiscard]] bool replace(const std::filesystem::path& path);
+  // Of what has been appended.
+  [[nodiscard]] bool read_at(uint64_t offset, size_t size, std::string* bytes);
+  // Waits until the disk has all.
+  [[nodiscard]] bool sync();
   // What has been appended so far.
   [[nodiscard]] FileSource read() {
     static_cast<void>(flush());

@@ -38,9 +38,6 @@ class RdbDownloads {
   };
 
   void serve(uint64_t client, bool only_functions);
-  [[nodiscard]] bool send_file(uint64_t client, FileSource& file);
-  // Waits until the client has room for the bytes. False if it has left.
-  [[nodiscard]] bool send(uint64_t client, std::string_view bytes, bool is_last = false);
 
   const TransferContext& context_;
   std::atomic<bool> is_stopping_{false};

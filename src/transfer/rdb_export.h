@@ -1,24 +1,17 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Writes the data of a node, or of its whole ring, as an RDB file (rdb_reader.h). It is a client
-// that scans one rack, so each key has its value of some moment between beginning and end. Only a
-// window of values is in memory.
+// Writes the data of a node, or of its whole ring, as an RDB file of one instant (node_feed.h).
+// While the ring has nodes of a release without feeds, it is a client that scans one rack instead.
 #pragma once
 
 #include <cstdint>
 #include <string>
 
-#include "src/config/config.h"
-#include "src/transfer/omissions.h"
 #include "src/transfer/plain_file.h"
 #include "src/transfer/server_link.h"
+#include "src/transfer/transfer_context.h"
 
 namespace dyno {
-
-struct RdbExportOptions {
-  RdbFormat format = RdbFormat::kAuto;
-  bool only_functions = false;
-};
 
 struct RdbExportResult {
   std::string error;  // Empty: the file is complete.
@@ -26,7 +19,7 @@ struct RdbExportResult {
 };
 
 // REQUIRES: the file is empty.
-[[nodiscard]] RdbExportResult export_rdb(ServerLink& node, FileSink& file,
-                                         const RdbExportOptions& options, const Warn& warn);
+[[nodiscard]] RdbExportResult export_rdb(const TransferContext& context, FileSink& file,
+                                         bool only_functions, const ServerLink::GoesOn& goes_on);
 
 }  // namespace dyno

@@ -174,7 +174,7 @@ std::string RdbSaver::run_job(Writers writers) {
   ClientPause& pause = context_.pause;
   // A CLIENT PAUSE of all commands would hold back the export too.
   if (writers == Writers::kEnd) pause.end();
-  const bool pauses = writers != Writers::kGoOn && context_.ring == nullptr && !pause.is_on();
+  const bool pauses = writers == Writers::kEnd && context_.ring == nullptr && !pause.is_on();
   if (pauses) pause.begin(INT64_MAX, /*all=*/false);
   std::string error = write_file();
   if (error.empty() && writers == Writers::kEnd) has_ended_.store(true);
@@ -203,10 +203,8 @@ std::string RdbSaver::write_file() {
   const std::filesystem::path fresh =
       path.parent_path() / ("temp-" + std::to_string(::getpid()) + ".rdb");
   FileSink file(fresh, FileSink::Open::kEmptied);
-  ServerLink node([this] { return !is_cancelled_.load(); });
-  node.adopt(context_.connect());
-  RdbExportResult result = export_rdb(node, file, {.format = context_.config.rdb.format.load()},
-                                      [this](const std::string& text) { context_.warn(text); });
+  RdbExportResult result = export_rdb(context_, file, /*only_functions=*/false,
+                                      [this] { return !is_cancelled_.load(); });
   // A new snapshot of the source may have begun meanwhile.
   if (result.error.empty()) result.error = refusal_();
   if (result.error.empty() && may_be_only_copy(path)) {

@@ -24,8 +24,8 @@ class RdbSaver {
  public:
   enum class Writers : uint8_t {
     kGoOn,
-    kWait,  // On a single node, so that the file shows one moment.
-    kEnd,   // Likewise, and after a success they never go on: the process is about to end.
+    kWait,  // Only the one that has asked, which learns of a failure.
+    kEnd,   // On a single node all wait, and after a success for good: the process is about to end.
   };
 
   // `refusal` says why the data is not worth saving, if so.

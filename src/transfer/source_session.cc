@@ -85,13 +85,16 @@ bool SourceSession::greet(ServerLink& link) const {
 bool SourceSession::ask_for_data() {
   const std::string port = std::to_string(parts_.context.config.client.port.load());
   if (!link_.must({"PING"}) || !survey_.ask(link_)) return false;
-  const std::optional<std::string_view> greeted = link_.call({"REPLCONF", "listening-port", port});
-  if (!greeted) return false;
-  // It may be this node, or one of its ring, and a copy begins by dropping the data.
-  if (greeted->substr(1).starts_with(kNoReplicasOfRedis)) return link_.fail(reply_line(*greeted));
+  const auto greets = [this](std::initializer_list<std::string_view> words) {
+    const std::optional<std::string_view> reply = link_.call(words);
+    // It may be this node, or one of its ring, and a copy begins by dropping the data.
+    return reply &&
+           (!reply->substr(1).starts_with(kNoReplicasOfDyno) || link_.fail(reply_line(*reply)));
+  };
   // Valkey picks its RDB format by the version, which Redis refuses.
-  if (!link_.call({"REPLCONF", "capa", "eof", "capa", "psync2"}) ||
-      !link_.call({"REPLCONF", "version", "9.1.0"})) {
+  if (!greets({"REPLCONF", "listening-port", port}) ||
+      !greets({"REPLCONF", "capa", "eof", "capa", "psync2", "capa", "dyno"}) ||
+      !greets({"REPLCONF", "version", "9.1.0"})) {
     return false;
   }
   const bool is_new = history_.empty();

@@ -16,6 +16,7 @@
 
 namespace dyno {
 
+class FeedSources;
 class NetworkThreads;
 class RingNode;
 
@@ -34,6 +35,7 @@ struct TransferContext {
   ReplicaMode& mode;
   WriteRefusals& refusals;
   LatePointer<RingNode> ring = {};  // Null on a single node.
+  FeedSources* sources = nullptr;
 };
 
 // Gets the error, which is empty after a success. Called on another thread.

@@ -1,10 +1,17 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "src/transfer/transfers.h"
 
+#include "src/transfer/node_requests.h"
+
 namespace dyno {
 
 Transfers::Transfers(const TransferContext& context, ConfigTable& config_table)
-    : context_(context) {
+    : context_(context), sources_(context.executor, [this](const ServerLink::GoesOn& goes_on) {
+        ServerLink node(goes_on);
+        node.adopt(context_.connect());
+        return begin_transfer(node) && catch_up_rack(node) ? "" : node.error();
+      }) {
+  context_.sources = &sources_;
   config_table.after_change("import.source", [this] {
     if (follower_.status().is_partial) saver_.keep_old_file();
     saver_.follow_rules();
@@ -26,6 +33,7 @@ void Transfers::stop() {
   follower_.stop();
   saver_.stop();
   downloads_.stop();
+  sources_.stop();
 }
 
 std::string Transfers::refusal_to_save() const {

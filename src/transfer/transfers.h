@@ -6,6 +6,7 @@
 
 #include <string>
 
+#include "src/feed/feed_sources.h"
 #include "src/transfer/follower.h"
 #include "src/transfer/rdb_downloads.h"
 #include "src/transfer/rdb_saver.h"
@@ -32,6 +33,7 @@ class Transfers {
   // Whether a shutdown must write the RDB file first, unless it is told otherwise.
   [[nodiscard]] bool saves_at_end() const;
 
+  [[nodiscard]] const TransferContext& context() const { return context_; }
   [[nodiscard]] StartupLoad& startup_load() { return startup_load_; }
   [[nodiscard]] Follower& follower() { return follower_; }
   [[nodiscard]] RdbSaver& saver() { return saver_; }
@@ -39,6 +41,7 @@ class Transfers {
 
  private:
   TransferContext context_;
+  FeedSources sources_;
   StartupLoad startup_load_{context_};
   Follower follower_{context_};
   RdbSaver saver_{context_, [this] { return refusal_to_save(); }};

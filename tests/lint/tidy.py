@@ -55,7 +55,7 @@ ORDER = """
     ring/core ring/replication ring/membership ring/repair ring/consensus ring/change
     ring/transactions ring/coordinator ring
     src/os src/config src/stats src/clients src/acl src/storage src/peers src/routing src/search
-    src/network src/transfer src/server src/commands src/admin src
+    src/network src/feed src/transfer src/backup src/server src/commands src/admin src
     bench/load bench/report bench
 """.split()
 PLUG_IN = "engine/types/*"

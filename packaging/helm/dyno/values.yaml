@@ -51,6 +51,11 @@ persistence:
   # Empty: the cluster's default.
   storageClass: ""
 
+backup:
+  # A ReadWriteMany claim that all pods mount as backup.path. It is not the chart's, so it outlives
+  # the release. Empty: no backups.
+  existingClaim: ""
+
 # Whether pods of different racks must be on different machines (required), or should be (preferred).
 # With the latter, one machine may have all copies of a key.
 antiAffinity: required

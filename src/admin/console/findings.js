@@ -40,6 +40,7 @@ function node_troubles(ring, node) {
   if (figures.disk_free < figures.disk) {
     add('care', `has only ${bytes(figures.disk_free)} free on its disk.`);
   }
+  if (figures.backup_is_failing) add('bad', 'cannot write backups: see backup_error in its INFO.');
   if (figures.disk_is_stalled) add('bad', 'waits for its disk for seconds.');
   if (figures.disk_is_damaged) add('bad', 'has a damaged file on its disk: see its log.');
   if (figures.disk_is_stuck) add('bad', 'has no free memory, and no value can move to disk.');

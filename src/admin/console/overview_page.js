@@ -7,6 +7,7 @@ function ring_headline(ring) {
     node.missing === 'older' ? 'older' : node.version).filter(Boolean));
   const levels = ring.read_level === ring.write_level ? `level ${ring.read_level}`
     : `reads at ${ring.read_level}, writes at ${ring.write_level}`;
+  const restorable_s = Math.max(0, ...ring.reporting.map(node => node.figures.restorable_s ?? 0));
   return headline(
     normal < all ? `${normal} of ${counted(all, 'node')} ${normal === 1 ? 'is' : 'are'} normal`
       : all === 1 ? 'The node is normal' : `All ${all} nodes are normal`,
@@ -14,6 +15,7 @@ function ring_headline(ring) {
       role === 'spare' ? counted(nodes.length, role) : `${nodes.length} ${role}`),
     counted(new Set(ring.nodes.map(node => node.dc)).size, 'datacenter'),
     counted(ring.racks.length, 'rack'), levels,
+    restorable_s > 0 && `restorable up to ${date_and_clock(1000 * restorable_s)}`,
     versions.size > 0 && `version ${[...versions].sort().join(' and ')}`);
 }
 

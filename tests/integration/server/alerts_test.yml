@@ -116,3 +116,17 @@ tests:
       - expr: count by (alertname, job) (ALERTS{alertstate="firing"})
         eval_time: 20m
         exp_samples: [{labels: '{alertname="DynoBackupOld",job="half"}', value: 1}]
+
+  - name: one node that records is enough, and a directory that fails is told
+    interval: 1m
+    input_series:
+      - {series: 'dyno_backup_restorable_timestamp_seconds{job="live",instance="a"}', values: 0+60x30}
+      - {series: 'dyno_backup_restorable_timestamp_seconds{job="live",instance="b"}', values: 0x30}
+      - {series: 'dyno_backup_restorable_timestamp_seconds{job="full",instance="a"}', values: 0x30}
+      - {series: 'dyno_backup_is_failing{job="full",instance="a"}', values: 1x30}
+    promql_expr_test:
+      - expr: count by (alertname, job) (ALERTS{alertstate="firing"})
+        eval_time: 25m
+        exp_samples:
+          - {labels: '{alertname="DynoBackupBehind",job="full"}', value: 1}
+          - {labels: '{alertname="DynoBackupFailing",job="full"}', value: 1}

@@ -126,6 +126,7 @@ class MetricsTest(unittest.TestCase):
     def test_the_documents_name_metrics_that_exist(self):
         with tempfile.TemporaryDirectory() as path:
             options = ["--storage-mode=durable", "--storage-path=" + path]
+            options.append("--backup-path=" + os.path.join(path, "missing"))
             with Ring(racks=1, options=options) as ring, ring.client(ring.nodes[0]) as client:
                 client.must("SET", "key", 1)
                 names = Page(ring.nodes[0]).names

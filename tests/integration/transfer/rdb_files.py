@@ -270,8 +270,9 @@ class SaveTest(FileTest):
             self.assertNotEqual(download(node, self.dump).returncode, 0)
 
     def test_redis_cannot_take_a_snapshot_for_a_live_copy(self):
-        with Dyno() as node:
-            self.assertRegex(node.call("REPLCONF", "listening-port", 1), b"cannot have replicas")
+        with Dyno() as node, node.client() as client:
+            client.must("REPLCONF", "listening-port", 1)
+            self.assertRegex(client.call("SYNC"), b"must use PSYNC")
 
 
 class ImportTest(FileTest):

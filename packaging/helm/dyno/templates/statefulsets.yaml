@@ -1,5 +1,6 @@
 {{- include "dyno.check" . }}
 {{- $name := include "dyno.name" . }}
+{{- $backups := (.Values.backup | default dict).existingClaim }}
 {{- range $rack := .Values.racks }}
 {{- with $ }}
 ---
@@ -90,6 +91,7 @@ spec:
             {{- $ring := dict "ring.cluster" .Values.cluster "ring.dc" .Values.datacenter "ring.rack" $rack.name }}
             {{- $_ := set $ring "ring.seeds" (include "dyno.seeds" .) }}
             {{- $_ := set $ring "ring.shutdown_wait" (printf "%ds" (int .Values.shutdownWaitSeconds)) }}
+            {{- if $backups }}{{ $_ := set $ring "backup.path" "/var/backups/dyno" }}{{ end }}
             {{- range $setting, $value := merge $ring (.Values.settings | default dict) }}
             - name: DYNO_{{ replace "." "_" $setting | upper }}
               {{- if kindIs "slice" $value }}
@@ -128,9 +130,16 @@ spec:
               drop: [ALL]
           volumeMounts:
             - {name: data, mountPath: /var/lib/dyno}
+            {{- if $backups }}
+            - {name: backups, mountPath: /var/backups/dyno}
+            {{- end }}
             {{- with .Values.extraVolumeMounts }}{{ toYaml . | nindent 12 }}{{ end }}
-      {{- with .Values.extraVolumes }}
-      volumes: {{- toYaml . | nindent 8 }}
+      {{- if or $backups .Values.extraVolumes }}
+      volumes:
+        {{- with $backups }}
+        - {name: backups, persistentVolumeClaim: {claimName: {{ quote . }}}}
+        {{- end }}
+        {{- with .Values.extraVolumes }}{{ toYaml . | nindent 8 }}{{ end }}
       {{- end }}
   volumeClaimTemplates:
     - metadata:

@@ -1,0 +1,77 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Keeps chains (chain.h) in backup.path. Of the nodes of a datacenter that have that setting, one
+// is the *recorder*: it stays so while it lives and can write, and then the first of the others
+// takes over. Two at a time do no harm. Thread-safe.
+#pragma once
+
+#include <atomic>
+#include <condition_variable>
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <mutex>
+#include <optional>
+#include <string>
+#include <thread>
+
+#include "src/backup/chain_writer.h"
+
+namespace dyno {
+
+class Backups {
+ public:
+  // The numbers are part of the protocol: TRANSFER FEED node BACKUP.
+  enum class Role : uint8_t { kOff = 0, kStandby = 1, kRecorder = 2, kFailing = 3 };
+  struct Status {
+    Role role = Role::kOff;
+    int64_t last_second = 0;  // The newest that can be restored, whoever has written it; 0: none.
+    std::string error = {};
+  };
+
+  // `refusal` says why the data is not worth saving, if so.
+  Backups(const TransferContext& context, ChainWriter::Users users,
+          std::function<std::string()> refusal);
+  ~Backups() { stop(); }
+
+  // When the node serves.
+  void start();
+  void stop();
+
+  [[nodiscard]] Status status() const;
+  void answer(Reply& reply) const;
+
+ private:
+  void run();
+  [[nodiscard]] std::optional<Status> ask(NodeIndex node);
+  // Whether this node is to write chains.
+  [[nodiscard]] bool is_chosen();
+  void record();
+  void note_end(const ChainWriter::End& end);
+  void remove_expired() const;
+  void note_second(int64_t second);
+  void set(Role role, const std::string& error);
+
+  const TransferContext& context_;
+  const ChainWriter::Users users_;
+  const std::function<std::string()> refusal_;
+  const std::filesystem::path directory_;
+  std::atomic<bool> is_stopping_{false};
+
+  // For the thread.
+  FeedLink link_;
+  NodeIndex recorder_ = kNoNode;  // If it is another node.
+  std::unique_ptr<ChainWriter> current_;
+  std::unique_ptr<ChainWriter> next_;  // It takes over once it can be restored.
+  int64_t began_us_ = 0;               // The current one.
+  int64_t next_attempt_us_ = 0;
+  int64_t next_removal_us_ = 0;
+  int failures_ = 0;  // In a row.
+
+  mutable std::mutex mutex_;
+  std::condition_variable wake_;
+  Status status_;  // Guarded by mutex_.
+  std::thread thread_;
+};
+
+}  // namespace dyno

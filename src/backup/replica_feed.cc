@@ -1,0 +1,201 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "src/backup/replica_feed.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "engine/base/system_clock.h"
+#include "src/feed/capture.h"
+#include "src/os/named_thread.h"
+#include "src/stats/audit_log.h"
+
+namespace dyno {
+namespace {
+
+using FollowerModules = Config::Followers::Modules;
+
+constexpr size_t kKeptPieceBytes = size_t{256} << 10;
+constexpr int64_t kFollowerSignUs = 1'000'000;
+constexpr int64_t kFollowerAwayUs = 60'000'000;
+constexpr char kFollowerIsGone[] = "the follower has gone";
+
+}  // namespace
+
+ReplicaFeed::ReplicaFeed(const TransferContext& context, uint64_t client, std::string address,
+                         RdbFormat format)
+    : context_(context),
+      format_(format),
+      modules_(context.config.followers.modules.load()),
+      stream_(format),
+      pipe_(std::in_place, context.clients, client, is_stopping_),
+      kept_(1),
+      status_{.client = client, .address = std::move(address)} {
+  thread_ = try_thread("follower", [this] {
+    run();
+    is_over_.store(true);
+  });
+}
+
+ReplicaFeed::~ReplicaFeed() {
+  stop();
+  if (thread_.joinable()) thread_.join();
+}
+
+ReplicaFeed::Status ReplicaFeed::status() const {
+  const std::lock_guard lock(mutex_);
+  return status_;
+}
+
+bool ReplicaFeed::resume(uint64_t client, int64_t offset) {
+  const std::lock_guard lock(mutex_);
+  if (has_ended_ || !status_.has_file || resumes_at_ || offset <= first_kept_ ||
+      offset - 1 > status_.offset) {
+    return false;
+  }
+  resumes_at_ = status_.acknowledged = offset - 1;
+  status_.client = client;
+  return true;
+}
+
+void ReplicaFeed::acknowledge(uint64_t client, int64_t offset) {
+  const std::lock_guard lock(mutex_);
+  if (client == status_.client) status_.acknowledged = std::min(offset, status_.offset);
+}
+
+std::string* ReplicaFeed::tail() {
+  if (kept_.back().size() >= kKeptPieceBytes) {
+    last_piece_at_ += std::ssize(kept_.back());
+    kept_.emplace_back();
+  }
+  return &kept_.back();
+}
+
+std::string ReplicaFeed::judge_module() {
+  if (modules_ != FollowerModules::kRefuse) return "";
+  const std::lock_guard lock(mutex_);
+  status_.lacks_modules = true;
+  return kFollowerLacksModules;
+}
+
+std::string ReplicaFeed::add(std::string_view changes) {
+  if (find_change(changes, std::mem_fn(&FeedChange::is_of_module))) {
+    if (std::string refusal = judge_module(); !refusal.empty()) return refusal;
+  }
+  // What was sent is of use only to a follower that comes back.
+  const int64_t limit = buffer_limit(context_.config.followers.buffer_bytes.load(),
+                                     context_.executor.limits().maxmemory_bytes);
+  while (kept_.size() > 1 && last_piece_at_ - first_kept_ > limit) {
+    const std::lock_guard lock(mutex_);
+    if (first_kept_ + std::ssize(kept_.front()) > resumes_at_.value_or(sent_)) {
+      return "it is behind by more than followers.buffer";
+    }
+    first_kept_ += std::ssize(kept_.front());
+    kept_.pop_front();
+  }
+  stream_.add(changes, modules_ == FollowerModules::kOmit, tail());
+  return "";
+}
+
+void ReplicaFeed::run() {
+  const std::string address = status().address;
+  NodeFeed feed(context_, [this, next_sign_us = monotonic_us() + kFollowerSignUs]() mutable {
+    if (is_stopping_.load()) return false;
+    if (monotonic_us() < next_sign_us || status().has_file) return true;
+    next_sign_us = monotonic_us() + kFollowerSignUs;
+    return is_sending_file_ || pipe_->offer("\n") != ClientPipe::Offer::kGone;
+  });
+  const Feed::Sink sink = [this](int64_t, std::string_view changes) { return add(changes); };
+  std::string why = send_instant(feed, sink);
+  AuditLog(context_.log).write_end(AuditTopic::kExport, "RDB file for a follower", address, why);
+  if (why.empty()) {
+    context_.log.write(LogLevel::kNotice, "a follower has got the data",
+                       {{"follower", address}, {"keys", std::to_string(feed.key_count())}});
+    why = send_changes(feed, sink);
+  }
+  {
+    const std::lock_guard lock(mutex_);
+    has_ended_ = true;
+    if (resumes_at_) ClientPipe(context_.clients, status_.client, is_stopping_).close();
+    status_.client = 0;
+  }
+  kept_.clear();
+  if (!is_stopping_.load()) {
+    context_.log.write(LogLevel::kWarning, "a follower is dropped, and needs a new copy",
+                       {{"follower", address}, {"reason", why}});
+  }
+  // On this error a replica tries again, and does not fall back to SYNC.
+  const bool is_told = !is_sending_file_ && pipe_->send("-NOMASTERLINK " + why + "\r\n", true);
+  if (!is_told && pipe_) pipe_->close();
+}
+
+std::string ReplicaFeed::send_instant(NodeFeed& feed, const Feed::Sink& sink) {
+  const std::filesystem::path folder = spool_folder(context_.config);
+  FileSink spool(folder, FileSink::Open::kUnnamed);
+  std::string why = feed.write_instant(spool, {.format = format_,
+                                               .spool = folder,
+                                               .judge_module = [this] { return judge_module(); },
+                                               .omits_modules = modules_ == FollowerModules::kOmit,
+                                               .later = sink});
+  if (!why.empty()) return why;
+  is_sending_file_ = true;
+  FileSource file = spool.read();
+  const auto goes_on = [&] { return feed.keep_up(sink); };
+  if (!pipe_->send("+FULLRESYNC " + id_ + " 0\r\n") || !pipe_->send_file(file, false, goes_on)) {
+    return feed.feed().error().empty() ? kFollowerIsGone : feed.feed().error();
+  }
+  const std::lock_guard lock(mutex_);
+  status_.has_file = true;
+  return "";
+}
+
+void ReplicaFeed::look_at_follower() {
+  std::unique_lock lock(mutex_);
+  status_.offset = last_piece_at_ + std::ssize(kept_.back());
+  const std::optional<int64_t> resumes_at = std::exchange(resumes_at_, std::nullopt);
+  if (resumes_at) sent_ = *resumes_at;
+  if (!resumes_at && pipe_ && !pipe_->is_open()) {
+    pipe_.reset();
+    status_.client = 0;
+  }
+  while (kept_.size() > 1 &&
+         first_kept_ + std::ssize(kept_.front()) <= std::min(status_.acknowledged, sent_)) {
+    first_kept_ += std::ssize(kept_.front());
+    kept_.pop_front();
+  }
+  if (!resumes_at) return;
+  const uint64_t client = status_.client;
+  lock.unlock();
+  if (pipe_) pipe_->close();
+  pipe_.emplace(context_.clients, client, is_stopping_);
+  if (!pipe_->send("+CONTINUE " + id_ + "\r\n")) pipe_->close();
+}
+
+std::string ReplicaFeed::send_changes(NodeFeed& feed, const Feed::Sink& sink) {
+  int64_t seen_us = monotonic_us();
+  int64_t next_sign_us = 0;
+  for (;;) {
+    if (std::string why = feed.follow(sink); !why.empty()) return why;
+    if (const auto libraries = feed.changed_libraries()) stream_.add_libraries(*libraries, tail());
+    const int64_t now_us = monotonic_us();
+    if (now_us >= next_sign_us) {
+      next_sign_us = now_us + kFollowerSignUs;
+      tail()->append("*1\r\n$4\r\nPING\r\n");
+    }
+    look_at_follower();
+    if (pipe_) seen_us = now_us;
+    if (now_us - seen_us > kFollowerAwayUs) return kFollowerIsGone;
+    int64_t piece_at = first_kept_;
+    for (auto piece = kept_.begin(); pipe_ && piece != kept_.end(); ++piece) {
+      const int64_t end = piece_at + std::ssize(*piece);
+      if (sent_ < end) {
+        const std::string_view bytes =
+            std::string_view(*piece).substr(static_cast<size_t>(sent_ - piece_at));
+        if (pipe_->offer(bytes) != ClientPipe::Offer::kTaken) break;
+        sent_ = end;
+      }
+      piece_at = end;
+    }
+  }
+}
+
+}  // namespace dyno

@@ -1,0 +1,202 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "src/backup/restore_point.h"
+
+#include <algorithm>
+#include <ctime>
+
+#include "engine/types/crc64.h"
+#include "engine/types/dump.h"
+#include "engine/types/rdb_save.h"
+#include "protocol/number.h"
+#include "src/transfer/command_reader.h"
+#include "src/transfer/rdb_reader.h"
+#include "src/transfer/server_link.h"
+
+namespace dyno {
+namespace {
+
+std::optional<int64_t> parse_restore_time(std::string_view time) {
+  constexpr int64_t kLastSecond = int64_t{1} << 40;
+  if (const std::optional<int64_t> number = parse_int64(time)) {
+    return *number >= 0 && *number < kLastSecond ? number : std::nullopt;
+  }
+  const std::string text(time);
+  std::tm parts{};
+  if (::strptime(text.c_str(), "%Y-%m-%dT%H:%M:%SZ", &parts) == nullptr) return std::nullopt;
+  const int64_t second = ::timegm(&parts);
+  return utc_text(second) == text ? std::optional(second) : std::nullopt;
+}
+
+// The first bytes of the file must be those that the mark names.
+std::string check_marked(const std::filesystem::path& path, const ChainMark& mark,
+                         std::string* bytes) {
+  FileSource file(path, mark.size);
+  uint64_t checksum = 0;
+  for (; file.fill(); file.consume(file.unread().size())) {
+    checksum = crc64(file.unread(), checksum);
+    if (bytes != nullptr) *bytes += file.unread();
+  }
+  if (!file.error().empty()) return path.string() + ": " + file.error();
+  if (file.size() < mark.size) return path.string() + ": it is truncated";
+  return checksum == mark.checksum ? "" : path.string() + ": it is damaged: wrong checksum";
+}
+
+std::string read_library_codes(std::string_view payload, std::vector<std::string>* codes) {
+  codes->clear();
+  for (std::string_view rest = checked_object(payload).value_or("?"); !rest.empty();) {
+    rest.remove_prefix(1);
+    std::optional<std::string> code = take_rdb_string(&rest, UINT32_MAX);
+    if (!code) return "the payload of FUNCTION RESTORE is damaged";
+    codes->push_back(std::move(*code));
+  }
+  return "";
+}
+
+}  // namespace
+
+RestorePoint::RestorePoint(const Chain& chain, ChainMark end, int64_t until_ms)
+    : folder_(chain.folder), base_(chain.base), end_(end), until_ms_(until_ms) {
+  // A flush drops the indexes, so nothing that was seen later may count.
+  for (const ChainMark& mark : chain.marks) {
+    if (mark.unix_ms >= until_ms && mark.unix_ms != base_.unix_ms) continue;
+    if (mark.kind == ChainMark::Kind::kUsers) users_ = mark;
+    if (mark.kind == ChainMark::Kind::kIndexes) indexes_ = mark;
+  }
+}
+
+std::string RestorePoint::text() const {
+  if (end_.kind == ChainMark::Kind::kSecond) return "the end of " + utc_text(until_ms_ / 1000 - 1);
+  return "the moment before the flush of " + utc_text(until_ms_ / 1000);
+}
+
+std::string RestorePoint::read(const Wanted& wanted, ChangeFold& fold, Extras* extras,
+                               const ChangeFold::Progress& progress) const {
+  std::string error = check_marked(folder_ / Chain::kCommandsFile, end_, nullptr);
+  if (error.empty() && users_) {
+    error = check_marked(folder_ / users_->file(), *users_, &extras->users);
+  }
+  if (error.empty() && indexes_) {
+    error = check_marked(folder_ / indexes_->file(), *indexes_, &extras->indexes);
+  }
+  if (!error.empty()) return error;
+  std::string object;
+  error = read_chain_base(folder_, base_.size, [&](const RdbRecord& record, uint64_t offset) {
+    if (!progress(offset)) return std::string(kInterrupted);
+    if (record.kind == RdbRecord::Kind::kLibrary) extras->libraries.emplace_back(record.body);
+    if (record.kind == RdbRecord::Kind::kForeignKey) {
+      return describe_key(record.db, record.name) + " is of a type that this release lacks";
+    }
+    if (record.kind != RdbRecord::Kind::kKey || !wanted(record.name)) return std::string();
+    object.assign(1, static_cast<char>(record.type)).append(record.body);
+    return fold.add({.kind = FeedChange::Kind::kValue,
+                     .db = static_cast<int>(record.db),
+                     .key = record.name,
+                     .body = FeedValue{record.deadline_ms, kRdbVersion, object}.bytes()});
+  });
+  return error.empty() ? read_commands(wanted, fold, extras, progress) : error;
+}
+
+// They are those of CommandStream, so each names one key, if any.
+std::string RestorePoint::read_commands(const Wanted& wanted, ChangeFold& fold, Extras* extras,
+                                        const ChangeFold::Progress& progress) const {
+  const std::filesystem::path path = folder_ / Chain::kCommandsFile;
+  FileSource file(path, end_.size);
+  CommandReader reader(file);
+  int db = 0;
+  std::string body;
+  const auto add = [&](Words words) -> std::string {
+    const std::string_view name = words[0];
+    if (name == "MULTI" || name == "EXEC") return "";
+    if (name == "FLUSHALL" || name == "FLUSHDB") {
+      return fold.add({.kind = FeedChange::Kind::kFlush, .db = name == "FLUSHDB" ? db : -1});
+    }
+    const size_t key_at = name == "XGROUP" || name == "FUNCTION" ? 2 : 1;
+    if (words.size() <= key_at) return "expected a command with a key";
+    if (name == "FUNCTION") return read_library_codes(words[2], &extras->libraries);
+    if (name == "SELECT") db = static_cast<int>(parse_int64(words[1]).value_or(0));
+    if (name == "SELECT" || !wanted(words[key_at])) return "";
+    body.clear();
+    append_words(&body, words);
+    return fold.add(
+        {.kind = FeedChange::Kind::kCommands, .db = db, .key = words[key_at], .body = body});
+  };
+  while (reader.error().empty() && file.fill()) {
+    for (Words words = reader.next(); !words.empty(); words = reader.next()) {
+      if (std::string error = add(words); !error.empty()) return error;
+    }
+    if (!progress(base_.size + file.offset())) return kInterrupted;
+  }
+  const std::string error = file.error().empty() ? reader.error() : file.error();
+  return error.empty() ? "" : path.string() + ": " + error;
+}
+
+std::string BackupListing::read(const std::filesystem::path& directory) {
+  std::string error;
+  for (const std::filesystem::path& folder : Chain::folders_in(directory, &error)) {
+    if (std::optional<Chain> chain = Chain::read(folder)) chains_.push_back(std::move(*chain));
+  }
+  return error.empty() && chains_.empty() ? directory.string() + " has no backups" : error;
+}
+
+std::string BackupListing::text() const {
+  std::string lines;
+  for (const Chain& chain : chains_) {
+    if (chain.has_seconds()) {
+      lines += utc_text(chain.first_second()) + " to " + utc_text(chain.last_second()) + "  " +
+               std::to_string(chain.base.detail) + " keys at first  " +
+               chain.folder.filename().string() + "\n";
+    }
+    for (const ChainMark& mark : chain.marks) {
+      if (mark.kind != ChainMark::Kind::kFlush) continue;
+      lines += "  " + utc_text(mark.unix_ms / 1000) +
+               (mark.detail < 0 ? " FLUSHALL" : " FLUSHDB " + std::to_string(mark.detail)) + "\n";
+    }
+    if (!chain.damage.empty()) lines += "  " + chain.damage + "\n";
+  }
+  return lines;
+}
+
+std::optional<RestorePoint> BackupListing::end_of(int64_t second) const {
+  const int64_t until_ms = (second + 1) * 1000;
+  for (auto chain = chains_.rbegin(); chain != chains_.rend(); ++chain) {
+    if (second < chain->first_second()) continue;
+    for (const ChainMark& mark : chain->marks) {
+      if (mark.kind == ChainMark::Kind::kSecond && mark.unix_ms >= until_ms) {
+        return RestorePoint(*chain, mark, until_ms);
+      }
+    }
+  }
+  return std::nullopt;
+}
+
+std::optional<RestorePoint> BackupListing::before_last_flush() const {
+  std::optional<RestorePoint> last;
+  int64_t last_ms = 0;
+  for (const Chain& chain : chains_) {
+    for (const ChainMark& mark : chain.marks) {
+      if (mark.kind != ChainMark::Kind::kFlush || mark.unix_ms < last_ms) continue;
+      last_ms = mark.unix_ms;
+      last.emplace(chain, mark, last_ms);
+    }
+  }
+  return last;
+}
+
+std::optional<RestorePoint> BackupListing::find(std::string_view time, std::string* error) const {
+  std::optional<RestorePoint> point;
+  if (time == "before-flush") {
+    point = before_last_flush();
+    if (!point) *error = "the backups have no flush";
+  } else if (time == "latest") {
+    point = end_of(std::ranges::max_element(chains_, {}, &Chain::last_second)->last_second());
+    if (!point) *error = "the backups have no whole second yet";
+  } else if (const std::optional<int64_t> second = parse_restore_time(time)) {
+    point = end_of(*second);
+    if (!point) *error = utc_text(*second) + " is not covered";
+  } else {
+    *error = "expected a time such as 2026-03-31T14:05:00Z, Unix seconds, latest or before-flush";
+  }
+  return point;
+}
+
+}  // namespace dyno

@@ -1,0 +1,67 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// What a directory of chains (chain.h) can restore, and the reading of one such point.
+#pragma once
+
+#include <cstdint>
+#include <filesystem>
+#include <functional>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "src/backup/chain.h"
+#include "src/transfer/change_fold.h"
+
+namespace dyno {
+
+class RestorePoint {
+ public:
+  struct Extras {
+    std::vector<std::string> libraries;  // Their code.
+    std::string indexes;                 // What FT._DUMP gives.
+    std::string users;                   // The lines of ACL LIST.
+  };
+  using Wanted = std::function<bool(std::string_view key)>;
+
+  // `end` is a mark of the chain. The point has what came before `until_ms`.
+  RestorePoint(const Chain& chain, ChainMark end, int64_t until_ms);
+
+  // For people.
+  [[nodiscard]] std::string text() const;
+  [[nodiscard]] uint64_t size() const { return base_.size + end_.size; }
+  // Reads and checks all its files. Returns the error.
+  [[nodiscard]] std::string read(const Wanted& wanted, ChangeFold& fold, Extras* extras,
+                                 const ChangeFold::Progress& progress) const;
+
+ private:
+  [[nodiscard]] std::string read_commands(const Wanted& wanted, ChangeFold& fold, Extras* extras,
+                                          const ChangeFold::Progress& progress) const;
+
+  std::filesystem::path folder_;
+  ChainMark base_;
+  ChainMark end_;
+  std::optional<ChainMark> users_;
+  std::optional<ChainMark> indexes_;
+  int64_t until_ms_;
+};
+
+class BackupListing {
+ public:
+  // Returns the error.
+  [[nodiscard]] std::string read(const std::filesystem::path& directory);
+
+  // A line for each chain, and for each flush and damage in it.
+  [[nodiscard]] std::string text() const;
+  // `time` is as --time takes it. Nothing, with `error` set, if it is malformed or not covered.
+  [[nodiscard]] std::optional<RestorePoint> find(std::string_view time, std::string* error) const;
+
+ private:
+  [[nodiscard]] std::optional<RestorePoint> end_of(int64_t second) const;
+  [[nodiscard]] std::optional<RestorePoint> before_last_flush() const;
+
+  std::vector<Chain> chains_;  // Oldest first.
+};
+
+}  // namespace dyno

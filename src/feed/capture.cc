@@ -1,0 +1,268 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "src/feed/capture.h"
+
+#include <algorithm>
+
+#include "engine/base/held_deadline.h"
+#include "engine/base/system_clock.h"
+#include "engine/execution/live_key.h"
+#include "engine/paging/pager.h"
+#include "engine/types/data_type.h"
+#include "engine/types/rdb_save.h"
+
+namespace dyno {
+namespace {
+
+// So much is read under one lock of a slot.
+constexpr size_t kScanStepBytes = size_t{128} << 10;
+constexpr int64_t kCapturedBytesMax = int64_t{256} << 20;
+
+}  // namespace
+
+int64_t buffer_limit(int64_t bytes, int64_t maxmemory_bytes) {
+  constexpr int64_t kAlwaysBytes = int64_t{16} << 20;
+  return maxmemory_bytes == 0 ? bytes
+                              : std::min(bytes, std::max(maxmemory_bytes / 8, kAlwaysBytes));
+}
+
+Capture::Capture(Executor& executor, RangeSet ranges, const Drafts* drafts)
+    : executor_(executor),
+      keyspace_(executor.keyspace()),
+      ranges_(std::move(ranges)),
+      drafts_(drafts) {
+  for (uint32_t slot = 0; slot < kSlotCount; ++slot) {
+    const TokenRange tokens = tokens_of(slot);
+    if (intersect(ranges_, {&tokens, 1})) to_scan_.push_back(static_cast<SlotIndex>(slot));
+  }
+}
+
+bool Capture::covers(Token token) const {
+  const auto found = std::ranges::lower_bound(ranges_, token, {}, &TokenRange::last);
+  return found != ranges_.end() && found->first <= token;
+}
+
+std::string Capture::failure() const {
+  const std::lock_guard lock(mutex_);
+  return failure_;
+}
+
+void Capture::fail(const std::string& why) {
+  const std::lock_guard lock(mutex_);
+  if (!has_failed_.exchange(true)) failure_ = why;
+  batch_ = {};
+}
+
+void Capture::push(FeedUnit unit, Batch::Undecided undecided) {
+  if (unit.changes.empty()) return;
+  if (std::cmp_greater(bytes(),
+                       buffer_limit(kCapturedBytesMax, executor_.limits().maxmemory_bytes))) {
+    return fail("the writes come faster than they are fetched");
+  }
+  const std::lock_guard lock(mutex_);
+  if (has_failed_.load()) return;
+  undecided.offset = batch_.units.size();
+  if (!undecided.drafts.empty()) batch_.undecided.push_back(std::move(undecided));
+  unit.time_us = monotonic_us();
+  unit.append_to(&batch_.units);
+  bytes_.store(batch_.units.size(), std::memory_order_relaxed);
+}
+
+void Capture::push(std::string_view changes) {
+  push({.changes = changes}, {});
+}
+
+void Capture::add(const WrittenUnit& unit) {
+  using Kind = FeedChange::Kind;
+  if (has_failed_.load(std::memory_order_relaxed)) return;
+  static thread_local std::string changes;
+  Batch::Undecided undecided{.drafts = unit.drafts};
+  for (const int db : unit.flushes) FeedChange{.kind = Kind::kFlush, .db = db}.append_to(&changes);
+  for (WrittenKey& key : unit.keys) {
+    const SlotIndex slot = slot_of(key.token);
+    if (!slots_[slot].is_scanned || !covers(key.token)) continue;
+    const bool was_owed = slots_[slot].owed != nullptr && forgive(slot, {key.db, key.name});
+    if (was_owed && !unit.drafts.empty()) undecided.paid.emplace_back(key.db, key.name);
+    if (was_owed || key.commands.needs_value()) {
+      add_value(key.db, key.name, &changes);
+    } else if (const std::string_view body = key.commands.finish(); !body.empty()) {
+      FeedChange{Kind::kCommands, key.commands.is_of_module(), keyspace_.client_db(key.db),
+                 key.name, body}
+          .append_to(&changes);
+    }
+  }
+  push({.part_of = unit.part_of, .changes = changes}, std::move(undecided));
+  changes.capacity() > kScanStepBytes ? std::string().swap(changes) : changes.clear();
+}
+
+void Capture::add_break(std::string_view why) {
+  std::string changes;
+  FeedChange{.kind = FeedChange::Kind::kBreak, .body = why}.append_to(&changes);
+  push(changes);
+}
+
+void Capture::note_stale(int db, std::string_view name, Token token) {
+  if (!slots_[slot_of(token)].is_scanned || !covers(token) || has_failed_.load()) return;
+  owe(slot_of(token), {db, std::string(name)}, Debt::kStale);
+  const std::lock_guard lock(mutex_);
+  stale_slots_.insert(slot_of(token));
+}
+
+void Capture::owe(SlotIndex slot, Name name, Debt debt) {
+  auto& owed = slots_[slot].owed;
+  if (owed == nullptr) owed = std::make_unique<std::map<Name, Debt>>();
+  Debt& known = owed->emplace(std::move(name), debt).first->second;
+  known = std::min(known, debt);
+}
+
+bool Capture::forgive(SlotIndex slot, const Name& name) {
+  auto& owed = slots_[slot].owed;
+  if (owed == nullptr || owed->erase(name) == 0) return false;
+  if (owed->empty()) owed.reset();
+  return true;
+}
+
+std::string Capture::bring_to_memory(int db, std::string_view name) {
+  const KeyHash hash = keyspace_.hash(name);
+  if (keyspace_.is_all_cold(hash, db, name)) {
+    std::string why = keyspace_.cold_keys()->read_now(hash.slot(), db, name);
+    if (!why.empty()) return why;
+  }
+  Entry* paged = keyspace_.find_paged(hash, db, name);
+  if (paged == nullptr) return "";
+  Reach reach(paged);
+  reach.add_all();
+  const std::string_view refusal = keyspace_.pager()->refusal(reach);
+  return refusal.empty() ? keyspace_.pager()->read_now(reach) : std::string(refusal);
+}
+
+void Capture::add_value(int db, std::string_view name, std::string* changes) {
+  FeedChange change{.db = keyspace_.client_db(db), .key = name};
+  if (keyspace_.has_chilled()) {
+    if (const std::string why = bring_to_memory(db, name); !why.empty()) {
+      return fail("a key of database " + std::to_string(change.db) + kUnreadableKey + why);
+    }
+  }
+  // What has expired is told until it is removed, since later changes may count on it.
+  LiveKey live(executor_, db, name, /*now_ms=*/0);
+  Key& key = live.key();
+  std::string object;
+  const uint16_t version = key.exists() ? save_rdb_value(key, &object) : uint16_t{0};
+  if (version == 0) return change.append_to(changes);
+  object = FeedValue{released_deadline(key.deadline()), version, object}.bytes();
+  change.kind = FeedChange::Kind::kValue;
+  change.is_of_module = !data_type(key.type()).module.name.empty();
+  change.body = object;
+  change.append_to(changes);
+}
+
+SlotLock::Guard Capture::lock_settled(SlotIndex slot) {
+  constexpr int64_t kPatienceUs = 2000;
+  SlotLock::Guard lock = keyspace_.slot(slot).lock.guard_within(kPatienceUs);
+  if (!lock || drafts_ == nullptr) return lock;
+  const TokenRange tokens = tokens_of(slot);
+  for (const SharedDraft& draft : drafts_->all()) {
+    if (draft->touches({&tokens, 1})) return {};
+  }
+  return lock;
+}
+
+bool Capture::scan_slot(SlotIndex slot) {
+  SlotState& state = slots_[slot];
+  std::string changes;
+  if (!std::exchange(state.is_scanned, true)) {
+    const EntryTable& table = keyspace_.slot(slot).table;
+    table.for_each([&](uint64_t* word) {
+      const Entry* entry = EntryTable::node(*word);
+      if (ranges_.front() != kAllTokens && !covers(keyspace_.hash(entry->key()).token)) return true;
+      if ((EntryTable::flags(*word) & kWordCold) != 0 || changes.size() >= kScanStepBytes) {
+        owe(slot, {entry->db(), std::string(entry->key())}, Debt::kUnscanned);
+      } else {
+        add_value(entry->db(), entry->key(), &changes);
+      }
+      return true;
+    });
+  }
+  for (bool has_read = false;
+       state.owed != nullptr && !has_read && changes.size() < kScanStepBytes;) {
+    const Name name = state.owed->begin()->first;
+    has_read = keyspace_.is_cold(keyspace_.hash(name.second), name.first, name.second);
+    add_value(name.first, name.second, &changes);
+    forgive(slot, name);
+  }
+  push(changes);
+  return state.owed == nullptr;
+}
+
+bool Capture::scan() {
+  if (ColdKeys* cold = keyspace_.cold_keys(); cold != nullptr && !to_scan_.empty()) {
+    if (!cold->lost().empty()) fail("damaged keys have yet to be copied from the other racks");
+    if (cold->is_far_over()) return false;
+  }
+  for (size_t tried = 0; tried < to_scan_.size(); ++tried, ++scan_at_) {
+    scan_at_ %= to_scan_.size();
+    const SlotLock::Guard lock = lock_settled(to_scan_[scan_at_]);
+    if (!lock) {
+      // A script may hold all slots.
+      if (drafts_ == nullptr || drafts_->empty() || tried > kSlotCount / 256)
+        return ++scan_at_, false;
+      continue;
+    }
+    if (scan_slot(to_scan_[scan_at_])) {
+      to_scan_[scan_at_] = to_scan_.back();
+      to_scan_.pop_back();
+    }
+    return true;
+  }
+  return false;
+}
+
+void Capture::refresh() {
+  std::unique_lock listed(mutex_);
+  const std::set<SlotIndex> stale = std::exchange(stale_slots_, {});
+  listed.unlock();
+  for (const SlotIndex slot : stale) {
+    const SlotLock::Guard lock = lock_settled(slot);
+    if (!lock) {
+      const std::lock_guard again(mutex_);
+      stale_slots_.insert(slot);
+      continue;
+    }
+    if (slots_[slot].owed == nullptr) continue;
+    std::vector<Name> names;
+    for (const auto& [name, debt] : *slots_[slot].owed) {
+      if (debt == Debt::kStale) names.push_back(name);
+    }
+    std::string changes;
+    for (const Name& name : names) {
+      add_value(name.first, name.second, &changes);
+      forgive(slot, name);
+    }
+    push(changes);
+  }
+}
+
+Capture::Batch Capture::take() {
+  const std::lock_guard lock(mutex_);
+  bytes_.store(0, std::memory_order_relaxed);
+  batch_.is_scanned = to_scan_.empty();
+  return std::exchange(batch_, {});
+}
+
+void Capture::settle(Batch* batch) {
+  const auto is_aborted = [](const SharedDraft& draft) {
+    return draft->state() == Draft::State::kAborted;
+  };
+  for (Batch::Undecided& each : std::exchange(batch->undecided, {})) {
+    if (std::ranges::none_of(each.drafts, is_aborted)) continue;
+    batch->units[each.offset] |= FeedUnit::kIsAborted;
+    for (Name& name : each.paid) {
+      const SlotIndex slot = keyspace_.hash(name.second).slot();
+      const std::lock_guard lock(keyspace_.slot(slot).lock);
+      owe(slot, std::move(name), Debt::kUnscanned);
+      to_scan_.push_back(slot);
+      batch->is_scanned = false;
+    }
+  }
+}
+
+}  // namespace dyno

@@ -1,0 +1,127 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// What one feed has got of this node's keys, and has yet to get. A key's first change is its value,
+// and its later ones build on that. So nothing is told of a slot before it is scanned, and a key
+// that is *owed* is told as a value, whatever happens to it.
+//
+// Thread-safe. What is known of a slot is guarded by the slot's lock.
+#pragma once
+
+#include <atomic>
+#include <cstdint>
+#include <map>
+#include <memory>
+#include <mutex>
+#include <set>
+#include <span>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "engine/execution/executor.h"
+#include "ring/consensus/draft.h"
+#include "ring/core/range_set.h"
+#include "src/feed/change.h"
+#include "src/feed/key_commands.h"
+
+namespace dyno {
+
+// A key that a command has changed.
+struct WrittenKey {
+  int db = 0;  // Physical.
+  std::string name;
+  Token token = 0;
+  KeyCommands commands;
+};
+
+// All that one command, script or transaction has changed at this node.
+struct WrittenUnit {
+  std::span<const int> flushes;  // They come first. As clients number databases; -1: all.
+  std::span<WrittenKey> keys;
+  std::optional<TransactionId> part_of = {};
+  std::vector<SharedDraft> drafts = {};
+};
+
+// In the failure of a capture that another would meet too.
+inline constexpr char kUnreadableKey[] = " cannot be read: ";
+
+// How much may wait in memory for a feed: it counts towards maxmemory.
+[[nodiscard]] int64_t buffer_limit(int64_t bytes, int64_t maxmemory_bytes);
+
+class Capture {
+ public:
+  using Name = std::pair<int, std::string>;  // The database is physical.
+  struct Batch {
+    // A unit that is void if one of the drafts is aborted.
+    struct Undecided {
+      size_t offset = 0;
+      std::vector<SharedDraft> drafts;
+      std::vector<Name> paid;  // It has the values of these owed keys.
+    };
+
+    std::string units;
+    std::vector<Undecided> undecided;
+    bool is_scanned = false;  // With these units, all keys are told.
+  };
+
+  // `drafts` is null on a single node.
+  Capture(Executor& executor, RangeSet ranges, const Drafts* drafts);
+
+  // For writers, which hold the slots.
+  void add(const WrittenUnit& unit);
+  // The key has changed without an effect, as by a merge.
+  void note_stale(int db, std::string_view name, Token token);
+  void add_break(std::string_view why);
+
+  // For one thread, which holds no slot.
+  // Tells some keys that were not told yet. False if there are none, or all are locked.
+  bool scan();
+  // Tells the stale keys, except for those that are locked.
+  void refresh();
+  [[nodiscard]] Batch take();
+  // Marks the units of aborted transactions. REQUIRES: all are decided.
+  void settle(Batch* batch);
+
+  [[nodiscard]] size_t bytes() const { return bytes_.load(std::memory_order_relaxed); }
+  // Not empty: changes were lost.
+  [[nodiscard]] std::string failure() const;
+  void fail(const std::string& why);
+
+ private:
+  enum class Debt : uint8_t { kUnscanned, kStale };
+  struct SlotState {
+    bool is_scanned = false;
+    std::unique_ptr<std::map<Name, Debt>> owed;
+  };
+
+  [[nodiscard]] bool covers(Token token) const;
+  // False if a command has the slot for long, or its keys have writes that may be undone.
+  [[nodiscard]] SlotLock::Guard lock_settled(SlotIndex slot);
+  // False: the slot has more.
+  [[nodiscard]] bool scan_slot(SlotIndex slot);
+  void owe(SlotIndex slot, Name name, Debt debt);
+  // Whether the key was owed.
+  bool forgive(SlotIndex slot, const Name& name);
+  void add_value(int db, std::string_view name, std::string* changes);
+  [[nodiscard]] std::string bring_to_memory(int db, std::string_view name);
+  void push(FeedUnit unit, Batch::Undecided undecided);
+  void push(std::string_view changes);
+
+  Executor& executor_;
+  Keyspace& keyspace_;
+  const RangeSet ranges_;
+  const Drafts* const drafts_;
+  std::vector<SlotState> slots_ = std::vector<SlotState>(kSlotCount);
+  std::vector<SlotIndex> to_scan_;  // For the one thread, as is the next.
+  size_t scan_at_ = 0;
+  std::atomic<size_t> bytes_{0};
+  std::atomic<bool> has_failed_{false};
+
+  mutable std::mutex mutex_;  // Guards what follows. After the locks of slots.
+  Batch batch_;
+  std::set<SlotIndex> stale_slots_;
+  std::string failure_;
+};
+
+}  // namespace dyno

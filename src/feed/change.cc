@@ -1,0 +1,98 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "src/feed/change.h"
+
+#include <cstring>
+
+namespace dyno {
+namespace {
+
+template <class... Numbers>
+void put_feed_numbers(std::string* out, Numbers... numbers) {
+  char bytes[(sizeof(numbers) + ...)];
+  char* at = bytes;
+  ((std::memcpy(at, &numbers, sizeof(numbers)), at += sizeof(numbers)), ...);
+  out->append(bytes, sizeof(bytes));
+}
+
+template <class... Numbers>
+bool take_feed_numbers(std::string_view* in, Numbers*... numbers) {
+  if (in->size() < (sizeof(*numbers) + ...)) return false;
+  ((std::memcpy(numbers, in->data(), sizeof(*numbers)), in->remove_prefix(sizeof(*numbers))), ...);
+  return true;
+}
+
+bool take_feed_bytes(std::string_view* in, uint64_t size, std::string_view* bytes) {
+  if (in->size() < size) return false;
+  *bytes = in->substr(0, size);
+  in->remove_prefix(size);
+  return true;
+}
+
+}  // namespace
+
+void FeedChange::append_to(std::string* changes) const {
+  put_feed_numbers(changes, kind, is_of_module, static_cast<int16_t>(db),
+                   static_cast<uint32_t>(key.size()), uint64_t{body.size()});
+  changes->append(key).append(body);
+}
+
+std::optional<FeedChange> FeedChange::take(std::string_view* changes) {
+  FeedChange change;
+  std::string_view rest = *changes;
+  uint8_t of_module = 0;
+  int16_t number = 0;
+  uint32_t key_size = 0;
+  uint64_t body_size = 0;
+  if (!take_feed_numbers(&rest, &change.kind, &of_module, &number, &key_size, &body_size) ||
+      !take_feed_bytes(&rest, key_size, &change.key) ||
+      !take_feed_bytes(&rest, body_size, &change.body) || change.kind < Kind::kCommands ||
+      change.kind > Kind::kBreak ||
+      (change.kind == Kind::kValue && body_size <= FeedValue::kHeadBytes)) {
+    return std::nullopt;
+  }
+  change.is_of_module = of_module != 0;
+  change.db = number;
+  *changes = rest;
+  return change;
+}
+
+std::string FeedValue::bytes() const {
+  std::string body;
+  body.reserve(kHeadBytes + object.size());
+  put_feed_numbers(&body, deadline_ms, version);
+  body += object;
+  return body;
+}
+
+FeedValue FeedValue::of(std::string_view body) {
+  FeedValue value;
+  if (take_feed_numbers(&body, &value.deadline_ms, &value.version)) value.object = body;
+  return value;
+}
+
+void FeedUnit::append_to(std::string* units) const {
+  put_feed_numbers(units, part_of ? kIsPart : '\0', time_us);
+  if (part_of) put_feed_numbers(units, part_of->process, part_of->number);
+  put_feed_numbers(units, uint64_t{changes.size()});
+  units->append(changes);
+}
+
+std::optional<FeedUnit> FeedUnit::take(std::string_view* units) {
+  FeedUnit unit;
+  std::string_view rest = *units;
+  char flags = 0;
+  uint64_t size = 0;
+  if (!take_feed_numbers(&rest, &flags, &unit.time_us)) return std::nullopt;
+  if ((flags & kIsPart) != 0) {
+    TransactionId& id = unit.part_of.emplace();
+    if (!take_feed_numbers(&rest, &id.process, &id.number)) return std::nullopt;
+  }
+  if (!take_feed_numbers(&rest, &size) || !take_feed_bytes(&rest, size, &unit.changes)) {
+    return std::nullopt;
+  }
+  unit.is_aborted = (flags & kIsAborted) != 0;
+  *units = rest;
+  return unit;
+}
+
+}  // namespace dyno

@@ -1,0 +1,68 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// What a feed consists of (docs/internals/feeds.md). A change concerns one key, or is a flush. A
+// unit has the changes of one command, script or transaction at one node. Nodes exchange these
+// bytes; numbers are little-endian.
+//
+//   unit   := flags:u8 time:i64 [process:u64 number:u64] size:u64 change*     the ID if kIsPart
+//   change := kind:u8 of_module:u8 db:i16 key_size:u32 body_size:u64 key body
+//   value  := deadline:i64 version:u16 object              the object of engine/types/rdb_load.h
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include "protocol/log_messages.h"
+
+namespace dyno {
+
+struct FeedChange {
+  enum class Kind : uint8_t {
+    kCommands = 1,  // `body` has ordinary commands on the key.
+    kValue = 2,     // The key is replaced by `body`.
+    kGone = 3,
+    kFlush = 4,  // Of `db`, or with -1 of all.
+    kBreak = 5,  // Something has happened that no change can tell: `body` says what.
+  };
+
+  void append_to(std::string* changes) const;
+  // Removes the first change. Nothing at the end, or if it is malformed.
+  [[nodiscard]] static std::optional<FeedChange> take(std::string_view* changes);
+
+  Kind kind = Kind::kGone;
+  bool is_of_module = false;  // Redis needs a module for the key.
+  int db = 0;                 // As clients number it.
+  std::string_view key = {};
+  std::string_view body = {};
+};
+
+struct FeedValue {
+  static constexpr size_t kHeadBytes = 10;
+
+  [[nodiscard]] std::string bytes() const;
+  // REQUIRES: the body of a kValue.
+  [[nodiscard]] static FeedValue of(std::string_view body);
+
+  int64_t deadline_ms = -1;
+  uint16_t version = 0;
+  std::string_view object;
+};
+
+struct FeedUnit {
+  // The first byte.
+  static constexpr char kIsPart = 1;
+  static constexpr char kIsAborted = 2;
+
+  void append_to(std::string* units) const;
+  // As FeedChange::take().
+  [[nodiscard]] static std::optional<FeedUnit> take(std::string_view* units);
+
+  int64_t time_us = 0;                        // On its node's monotonic clock.
+  std::optional<TransactionId> part_of = {};  // Other nodes may have further parts.
+  std::string_view changes = {};
+  bool is_aborted = false;
+};
+
+}  // namespace dyno

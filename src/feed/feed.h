@@ -1,0 +1,98 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The keys of this node, or of its datacenter, and then all their changes, in one order
+// (docs/internals/feeds.md). Applied to nothing, the changes so far give the data of one instant,
+// from the moment when the feed is *whole*. It ends when one of its sources changes.
+//
+// Used by one thread. After a failure, all calls fail.
+#pragma once
+
+#include <cstdint>
+#include <deque>
+#include <functional>
+#include <optional>
+#include <span>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "src/feed/feed_plan.h"
+#include "src/feed/unit_order.h"
+
+namespace dyno {
+
+class Feed {
+ public:
+  struct Host {
+    std::function<FeedPlan()> plan;
+    // The reply of a node to TRANSFER FEED with these further words, valid until the next call.
+    std::function<std::string_view(NodeIndex, std::span<const std::string_view>)> ask;
+    std::function<bool()> goes_on;
+  };
+  // Gets changes that are atomic, and their Unix time, which never goes back. Returns an error.
+  using Sink = std::function<std::string(int64_t unix_ms, std::string_view changes)>;
+  // It has ended just before a flush, which the sources run each by itself.
+  struct Flush {
+    int db = -1;
+    int64_t unix_ms = 0;
+  };
+
+  explicit Feed(Host host);
+  ~Feed();
+  Feed(const Feed&) = delete;
+  Feed& operator=(const Feed&) = delete;
+
+  // Fetches a round.
+  [[nodiscard]] bool step(const Sink& sink);
+  // When the next step is worth its messages, on the monotonic clock.
+  [[nodiscard]] int64_t due_us() const { return due_us_; }
+
+  [[nodiscard]] bool is_whole() const { return whole_at_ != 0 && order_->passed() >= whole_at_; }
+  // The sink has had all changes before this Unix time, and gets no more of those.
+  [[nodiscard]] int64_t complete_ms() const { return complete_ms_; }
+  // The time of the last changes, or complete_ms() if that is later.
+  [[nodiscard]] int64_t latest_ms() const { return latest_ms_; }
+  [[nodiscard]] const std::string& error() const { return error_; }
+  [[nodiscard]] bool has_sink_failed() const { return has_sink_failed_; }
+  [[nodiscard]] const std::optional<Flush>& flush() const { return flush_; }
+
+ private:
+  // How far this node's monotonic clock is ahead of a source's, by the fastest recent exchange.
+  struct Clock {
+    void note(int64_t asked_us, int64_t its_us, int64_t answered_us);
+
+    int64_t offset_us = 0;
+    int64_t round_trip_us = INT32_MAX;
+    int64_t noted_us = 0;
+  };
+  struct Fetch {
+    std::string units;
+    FeedState state = FeedState::kNotYet;
+  };
+
+  [[nodiscard]] bool open();
+  [[nodiscard]] bool fetch(size_t source, Fetch* fetched);
+  [[nodiscard]] bool fetch_round(bool* is_scanned, size_t* bytes);
+  [[nodiscard]] bool pass(int64_t unix_ms, std::string_view changes, const Sink& sink);
+  bool fail(const std::string& why);
+
+  const Host host_;
+  const std::string id_;
+  FeedPlan plan_;
+  std::vector<Clock> clocks_;
+  std::optional<UnitOrder> order_;
+  uint64_t round_ = 0;
+  uint64_t whole_at_ = 0;
+  std::deque<int64_t> began_ms_;  // Of the last rounds, which have not passed.
+  int64_t complete_ms_ = 0;
+  int64_t latest_ms_ = 0;
+  int64_t due_us_ = 0;
+  std::optional<Flush> flush_;
+  std::string error_;
+  bool has_sink_failed_ = false;
+};
+
+// 40 hexadecimal digits.
+[[nodiscard]] std::string draw_feed_id();
+
+}  // namespace dyno

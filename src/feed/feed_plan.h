@@ -1,0 +1,44 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Which nodes a feed takes the keys of this datacenter from: those that run their writes.
+#pragma once
+
+#include <string>
+#include <vector>
+
+#include "ring/core/range_set.h"
+#include "ring/core/view.h"
+
+namespace dyno {
+
+class RingNode;
+
+struct FeedPlan {
+  struct Source {
+    NodeIndex node = kNoNode;  // kNoNode: a single node.
+    RangeSet ranges;
+    bool leads = false;  // Its writes count once its logs have committed them.
+
+    friend bool operator==(const Source&, const Source&) = default;
+  };
+
+  // `ring` is null on a single node.
+  [[nodiscard]] static FeedPlan of(const RingNode* ring);
+  // Whether the datacenter has nodes of a release that is no source.
+  [[nodiscard]] static bool has_older_nodes(const RingNode* ring);
+
+  friend bool operator==(const FeedPlan&, const FeedPlan&) = default;
+
+  std::vector<Source> sources;  // None while some keys have no such node.
+};
+
+// The words of TRANSFER FEED, by which a feed talks to its sources. NEXT is answered with the
+// source's monotonic time, a FeedState, and further bytes of the round's units.
+//
+//   node OPEN id leads (first last)+
+//   node NEXT id round offset
+//   node CLOSE id
+//   node BACKUP             see src/backup/backups.h
+enum class FeedState : uint8_t { kNotYet = 0, kMore = 1, kEnd = 2, kEndScanned = 3 };
+
+}  // namespace dyno

@@ -1,0 +1,37 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Tells those who listen in on writes that this thread's commands are one part of a transaction
+// over several owners.
+#pragma once
+
+#include "protocol/log_messages.h"
+#include "ring/consensus/receipt.h"
+
+namespace dyno {
+
+class RunningPart {
+ public:
+  // `id` is null for commands of no such transaction.
+  RunningPart(const TransactionId* id, const Receipt& receipt) : receipt_(receipt) {
+    if (id == nullptr) return;
+    id_ = *id;
+    running = this;
+  }
+  ~RunningPart() { running = nullptr; }
+  RunningPart(const RunningPart&) = delete;
+  RunningPart& operator=(const RunningPart&) = delete;
+
+  // Null if there is none.
+  [[nodiscard]] static const RunningPart* current() { return running; }
+  [[nodiscard]] TransactionId id() const { return id_; }
+  // Its writes are in a draft, and may yet be undone.
+  [[nodiscard]] bool is_withheld() const { return receipt_.participant() != nullptr; }
+
+ private:
+  static constinit inline thread_local const RunningPart* running = nullptr;
+
+  TransactionId id_;
+  const Receipt& receipt_;
+};
+
+}  // namespace dyno

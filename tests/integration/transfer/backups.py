@@ -1,0 +1,257 @@
+#!/usr/bin/env python3
+# SPDX-License-Identifier: Apache-2.0
+"""RDB files of one instant, and the backups of backup.path with their restores."""
+
+import calendar
+import glob
+import os
+import re
+import shutil
+import tempfile
+import time
+import unittest
+
+import local_ring
+import moved_data
+from followed_data import (RING, Transfers, await_backup, must_restore, open_accounts,
+                           require_one_instant, restorable, restore, run_program)
+from local_ring import DiskRing, Ring
+from moved_data import (LIBRARY, Dyno, Redis, RingNode, WritingLoad, all_data, await_true, download,
+                        fill, require_same)
+from tally import heavy
+
+
+def flip_byte(path, offset):
+    with open(path, "r+b") as file:
+        file.seek(offset)
+        byte = file.read(1)
+        file.seek(offset)
+        file.write(bytes([byte[0] ^ 1]))
+
+
+def recorders(ring):
+    roles = [RingNode(node).info()["backup_role"] for node in ring.nodes]
+    return [number for number, role in enumerate(roles) if role == "recorder"]
+
+
+class FolderTest(unittest.TestCase):
+    def setUp(self):
+        self.folder = tempfile.mkdtemp(prefix="dyno-test-")
+        self.addCleanup(shutil.rmtree, self.folder)
+        self.backups = os.path.join(self.folder, "backups")
+        os.mkdir(self.backups)
+        self.setting = "--backup-path=" + self.backups
+
+    def chains(self):
+        return sorted(map(os.path.dirname, glob.glob(self.backups + "/*/index")))
+
+    def listing(self):
+        done = run_program("--list-backups", self.backups)
+        self.assertEqual(done.returncode, 0, done.stderr)
+        return done.stdout
+
+    def seconds(self):
+        found = set()
+        for span in re.findall(r"(?m)^(\S+) to (\S+)", self.listing()):
+            first, last = (calendar.timegm(time.strptime(t, "%Y-%m-%dT%H:%M:%SZ")) for t in span)
+            found.update(range(first, last + 1))
+        return sorted(found)
+
+    def require_file_of_one_instant(self, server=None):
+        if server:
+            done = download(server, os.path.join(self.folder, "dump.rdb"))
+            self.assertEqual(done.returncode, 0, done.stderr)
+        with Redis(folder=self.folder) as redis:
+            require_one_instant(redis)
+        os.remove(os.path.join(self.folder, "dump.rdb"))
+
+
+class InstantTest(FolderTest):
+    def test_a_single_node(self):
+        with Dyno("--dbfilename=dump.rdb", folder=self.folder) as node:
+            open_accounts(node, ballast=20000)
+            with Transfers(node.port, node.port):
+                self.require_file_of_one_instant(node)
+                node.must("BGSAVE")
+                await_true(node.info, lambda: node.info()["rdb_bgsave_in_progress"] == "0")
+                self.require_file_of_one_instant()
+
+    def check_ring(self, ring, times=2, scripts=False):
+        nodes = [RingNode(node) for node in ring.nodes]
+        open_accounts(nodes[0])
+        with Transfers(*(node.port for node in nodes[:3]), scripts=scripts):
+            for number in range(times):
+                self.require_file_of_one_instant(nodes[-1 - number % len(nodes)])
+
+    def test_transfers_across_the_leaders_of_a_ring(self):
+        with Ring(nodes=2, base=RING) as ring:
+            self.check_ring(ring, scripts=True)
+
+    @heavy
+    def test_rings_without_logs(self):
+        for racks in 1, 2:
+            with self.subTest(racks=racks), Ring(racks=racks, nodes=3, base=RING) as ring:
+                self.check_ring(ring, times=6)
+
+    @heavy
+    def test_values_on_disk_and_in_one_slot(self):
+        for mode in "durable", "spill":
+            with self.subTest(mode), Dyno("--storage-mode=" + mode, "--maxmemory=24mb") as node:
+                open_accounts(node)
+                with node.client() as client:
+                    value = os.urandom(4000)
+                    client.pipeline([["SET", "{one}%d" % n, value] for n in range(12000)])
+                    client.pipeline([["RPUSH", "long", os.urandom(1000)] for _ in range(4000)])
+                await_true(node.info, lambda: int(node.info()["storage_cold_keys"]) > 1000)
+                with Transfers(node.port):
+                    self.assertEqual(download(node, self.folder + "/dump.rdb").returncode, 0)
+                with Redis(folder=self.folder) as redis:
+                    require_one_instant(redis)
+                    self.assertEqual(redis.must("DBSIZE"), node.must("DBSIZE"))
+                    self.assertEqual(redis.must("LLEN", "long"), 4000)
+
+
+class ChainTest(FolderTest):
+    def test_a_node_is_restored_as_it_was(self):
+        with Dyno(self.setting) as node, Dyno() as target:
+            fill(node)
+            first = await_backup(node)
+            at_first = all_data(node)
+            fill(node, seed=5)
+            node.must("FUNCTION", "LOAD", LIBRARY % ("later", "later", 1))
+            node.must("ACL", "SETUSER", "ann", "on", ">secret", "~a*", "+get", "(~b* +set)")
+            for line in ('JSON.SET doc $ {"a":[1]}', "JSON.ARRAPPEND doc $.a 2", "BF.ADD seen x",
+                         "BF.MADD seen y z", "FT.CREATE named PREFIX 1 u: SCHEMA name TEXT"):
+                node.must(*line.split())
+            await_backup(node)
+            await_true("the index is noted", lambda: glob.glob(self.backups + "/*/indexes.*.resp"))
+            second = await_backup(node)
+            node.must("FLUSHALL")
+            await_backup(node)
+            self.assertRegex(self.listing(), r"Z to .*\n  \S+Z FLUSHALL\n")
+
+            must_restore(self.backups, first, target)
+            require_same(all_data(target), at_first)
+            self.assertIn("has keys", restore(self.backups, second, target).stderr)
+            target.must("FLUSHALL")
+            must_restore(self.backups, "before-flush", target, "--users")
+            self.assertEqual(target.must("ACL", "LIST"), node.must("ACL", "LIST"))
+            self.assertEqual(target.must("JSON.GET", "doc"), b'{"a":[1,2]}')
+            self.assertEqual(target.must("BF.MEXISTS", "seen", "x", "z", "w"), [1, 1, 0])
+            self.assertEqual(target.must("FT._LIST"), [b"named"])
+            self.assertEqual(target.must("FCALL", "later", 0), 1)
+
+            node.must("MSET", "doc", "wrong", "other", "stays")
+            must_restore(self.backups, second, node, "--match", "do*")
+            self.assertEqual(sorted(node.must("KEYS", "*")), [b"doc", b"other"])
+            self.assertEqual(node.must("JSON.GET", "doc"), b'{"a":[1,2]}')
+
+    def test_damage_and_other_times_are_refused(self):
+        with Dyno(self.setting) as node, Dyno() as target:
+            await_backup(node)
+            fill(node, 200)
+            second = await_backup(node)
+            self.assertEqual(node.stop(), 0)
+            covered = self.listing().split()[0]
+            for when, error in ((second + 60, "is not covered"), ("2020-01-01T00:00:00Z", "is not"),
+                                ("2020-02-30T00:00:00Z", "expected a time"),
+                                ("before-flush", "no flush")):
+                done = restore(self.backups, when, target)
+                self.assertEqual(done.returncode, 1)
+                self.assertRegex(done.stderr, "%s.*\nNothing was restored.*\n%s" % (error, covered))
+            (chain,) = self.chains()
+            for name in "*.rdb", "*.incr.aof", "index", "users.*":
+                (path,) = glob.glob(os.path.join(chain, name))
+                flip_byte(path, 30)
+                self.assertRegex(restore(self.backups, second, target).stderr,
+                                 "(?s)(?=.*%s)(?=.*Nothing was restored)" % re.escape(path))
+                flip_byte(path, 30)
+            self.assertEqual(target.must("DBSIZE"), 0)
+            must_restore(self.backups, "latest", target)
+            self.assertGreater(target.must("DBSIZE"), 0)
+
+    @heavy
+    def test_a_missing_directory_harms_nothing(self):
+        with Dyno(self.setting) as node:
+            node.must("SET", "k", 1)
+            before = await_backup(node)
+            os.rename(self.backups, self.backups + ".away")
+            await_true(node.info, lambda: node.info()["backup_is_failing"] == "1")
+            self.assertIn(self.backups, node.info()["backup_error"])
+            node.must("SET", "k", 2)
+            os.rename(self.backups + ".away", self.backups)
+            await_true(node.info, lambda: restorable(node) > before + 1)
+            await_backup(node)
+            await_true(node.info, lambda: node.info()["backup_is_failing"] == "0")
+            for second, value in (before, b"1"), (restorable(node), b"2"):
+                with Dyno() as target:
+                    must_restore(self.backups, second, target)
+                    self.assertEqual(target.must("GET", "k"), value)
+
+    @heavy
+    def test_chains_follow_each_other_and_expire(self):
+        with Dyno(self.setting, "--backup-interval=2", "--backup-keep=5") as node:
+            with WritingLoad(node):
+                await_backup(node)
+                (first,) = self.chains()
+                await_true("the first goes", lambda: not os.path.exists(first))
+            node.stop()
+            seconds = self.seconds()
+            self.assertEqual(seconds, list(range(seconds[0], seconds[-1] + 1)))
+            self.assertGreaterEqual(len(seconds), 4)
+
+    @heavy
+    def test_redis_loads_a_chain(self):
+        with Dyno(self.setting) as node, Redis() as probe:
+            if not probe.knows("HSETEX") or moved_data.portable_format() != "auto":
+                self.skipTest("it needs Redis 8")
+            with WritingLoad(node) as load:
+                await_backup(node)
+                load.await_rounds(100)
+            await_backup(node)
+            shutil.copytree(self.chains()[-1], os.path.join(self.folder, "appendonlydir"))
+            with Redis("--appendonly", "yes", folder=self.folder) as redis:
+                require_same(all_data(redis), all_data(node))
+
+    def test_a_flushed_ring_gets_every_acknowledged_write_back(self):
+        with Ring(nodes=2, base=RING, options=[self.setting]) as ring:
+            node = RingNode(ring.nodes[-1])
+            await_backup(node)
+            fill(node, 400)
+            expected = all_data(node)
+            second = await_backup(node)
+            node.must("FLUSHALL")
+            await_true(self.listing, lambda: "FLUSHALL" in self.listing())
+            must_restore(self.backups, second, node)
+            require_same(all_data(node), expected)
+            await_true("one node records", lambda: len(recorders(ring)) == 1)
+
+    @heavy
+    def test_every_second_is_one_instant_while_nodes_die(self):
+        with DiskRing(nodes=2, base=RING, options=[self.setting]) as ring:
+            nodes = [RingNode(node) for node in ring.nodes]
+            open_accounts(nodes[0])
+            first = await_backup(nodes[0])
+            with Transfers(*(node.port for node in nodes), scripts=True) as load:
+                for turn in range(4):
+                    victim = recorders(ring)[0] if turn % 2 == 0 else 1
+                    ring.kill(ring.nodes[victim])
+                    survivor = nodes[victim - 2]
+                    self.require_file_of_one_instant(survivor)
+                    load.await_more(200)
+                    await_backup(survivor)
+                    ring.start(ring.nodes[victim])
+                    ring.await_normal(ring.nodes)
+                    await_backup(survivor)
+        seconds = [second for second in self.seconds() if second >= first]
+        self.assertGreater(len(self.chains()), 3)
+        for second in seconds:
+            done = run_program("--restore", self.backups, "--time", second, "--to",
+                               self.folder + "/dump.rdb")
+            self.assertEqual(done.returncode, 0, done.stderr)
+            self.require_file_of_one_instant()
+        print("%d seconds of %d were restored" % (len(seconds), seconds[-1] - first + 1))
+
+
+if __name__ == "__main__":
+    local_ring.main()
