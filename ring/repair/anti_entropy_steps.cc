@@ -277,6 +277,12 @@ void AntiEntropy::handle_list(Now now, NodeIndex from, uint64_t id, const ListAn
   if (round == nullptr) return;
   Place place = std::move(round->differ.front());
   round->differ.pop_front();
+  // A long command has taken the slot since the question: it is listed again.
+  if (store_.must_await(place.slot)) {
+    round->differ.push_back(std::move(place));
+    if (round->questions.empty()) pace(now, from, *round, kNever);
+    return;
+  }
   const bool is_sound = !note_damage(from, *round, place.slot, answer.extensions) &&
                         (peers_[from].features & kTellsDamage) != 0;
   NextPage next;

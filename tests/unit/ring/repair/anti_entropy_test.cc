@@ -23,6 +23,20 @@ Topology two_racks(const std::string& other_dc) {
   return topology;
 }
 
+// A long command may have all its slots.
+struct BusyStore : RegisterStore {
+  using RegisterStore::RegisterStore;
+
+  bool must_await(SlotIndex /*slot*/) override { return is_busy; }
+  void list_same(SlotIndex slot, TokenRange range, bool is_first_page,
+                 std::span<const ListedKey> others, std::vector<KeyDigest>* keys) override {
+    CHECK(!is_busy);
+    RegisterStore::list_same(slot, range, is_first_page, others, keys);
+  }
+
+  bool is_busy = false;
+};
+
 struct Example {
   // With a rate, the peer is in another data center.
   explicit Example(int64_t wan_rate = 0)
@@ -46,7 +60,7 @@ struct Example {
 
   Topology topology;
   NodeIndex self = 0;
-  RegisterStore store{1};
+  BusyStore store{1};
   Outbox outbox;
   AntiEntropyOptions options;
   AntiEntropy machine{topology, self, options, store, outbox};
@@ -162,6 +176,26 @@ TEST_CASE("Many slots that differ are pulled together, with and without sums of 
     CHECK(example.machine.counts().keys_pulled == 300);
     CHECK(example.exchanges < 70);
   }
+}
+
+TEST_CASE("A list that arrives while a long command has its slot is asked for again") {
+  FarExample far;
+  far.peer.registers["a"] = {256, "1"};
+  far.machine.link_up(far.now, 1, kSumsRanges);
+  far.machine.demand(1);
+  while (far.longest_list == 0) {
+    far.exchange();
+    const std::string& asked = far.outbox.to_nodes[1];
+    std::string_view rest = asked;
+    PeerMessage message;
+    far.store.is_busy |= PeerDecoder().next(&rest, &message) == PeerDecoder::Result::kMessage &&
+                         message.kind == MessageKind::kList;
+  }
+  far.exchange();
+  CHECK((far.store.registers.empty() && !far.machine.is_quiet()));
+  far.store.is_busy = false;
+  while (!far.machine.is_quiet() && far.exchanges < 1000) far.exchange();
+  CHECK(far.store.registers.size() == 1);
 }
 
 TEST_CASE("Little data in many slots takes few exchanges") {
