@@ -23,7 +23,7 @@ struct HeldWrites {
   friend bool operator==(const HeldWrites&, const HeldWrites&) = default;
 };
 
-// All that the sender holds for replicas that are late. See src/peers/ring_backlog.h.
+// All that the sender holds for replicas that are late. See src/peers/members/ring_backlog.h.
 struct BacklogNews {
   std::vector<HeldWrites> held;
   void visit(auto& codec) { codec(held); }
@@ -59,7 +59,7 @@ struct ReportedEvent {
   void visit(auto& codec) { codec(at_ms, node, kind, detail); }
 };
 
-// See src/peers/ring_tasks.h.
+// See src/peers/members/ring_tasks.h.
 struct ReportedTask {
   std::string_view what;
   std::string_view phase;

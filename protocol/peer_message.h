@@ -75,7 +75,7 @@ enum class MessageKind : uint8_t {
   kReads = 35,
   kCatalog = 60,  // See catalog_messages.h.
 
-  // Links deal with these themselves: see src/peers/link_proof.h.
+  // Links deal with these themselves: see src/peers/links/link_proof.h.
   kChallenge = 70,
   kProof = 71,
   // See figure_messages.h.

@@ -12,7 +12,7 @@
 #include "src/backup/restore_point.h"
 #include "src/client_program.h"
 #include "src/commands/all_commands.h"
-#include "src/peers/request_text.h"
+#include "src/peers/serving/request_text.h"
 #include "src/transfer/importer.h"
 #include "src/transfer/index_records.h"
 #include "src/transfer/rdb_convert.h"

@@ -9,8 +9,8 @@
 
 #include "engine/base/system_clock.h"
 #include "src/os/named_thread.h"
-#include "src/peers/request_text.h"
 #include "src/peers/ring_node.h"
+#include "src/peers/serving/request_text.h"
 
 namespace dyno {
 

@@ -5,7 +5,7 @@
 #include <utility>
 
 #include "engine/types/dump.h"
-#include "src/peers/request_text.h"
+#include "src/peers/serving/request_text.h"
 #include "src/transfer/rdb_writer.h"
 #include "src/transfer/server_link.h"
 

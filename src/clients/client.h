@@ -257,7 +257,7 @@ class Client : public LoopMember, public Session {
   bool pops_on_ring = false;   // It is the former, which may have taken an element already.
   std::optional<Unblocking> unblocking;     // How CLIENT UNBLOCK wants that command to end.
   std::optional<CatchUp> catch_up;          // For its next request, which was parked meanwhile.
-  std::shared_ptr<GatheredParts> gathered;  // Likewise: see src/routing/ring_searches.h.
+  std::shared_ptr<GatheredParts> gathered;  // Likewise: see src/routing/scatter/ring_searches.h.
   LedCommand led;
   std::optional<Level> read_level;
   std::optional<Level> write_level;

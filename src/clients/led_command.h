@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // A client's command that runs inline on this node as the leader of its keys, from its routing to
-// its end (src/routing/held_replies.h).
+// its end (src/routing/requests/held_replies.h).
 #pragma once
 
 #include <vector>

@@ -9,7 +9,7 @@
 //
 // A client never keeps an outdated copy for good: it hears of a change after the reply that the
 // change made outdated. It may hear of changes that do not concern it: when the table is full, when
-// it does not read its messages, and on a ring (src/peers/change_feeds.h).
+// it does not read its messages, and on a ring (src/peers/news/change_feeds.h).
 // With REDIRECT the message takes another connection. On a ring, where replies take a while, it
 // leaves only when those that the client was owed have left.
 //

@@ -9,7 +9,7 @@
 #include "protocol/number.h"
 #include "src/commands/all_commands.h"
 #include "src/commands/own_host.h"
-#include "src/peers/cluster_map.h"
+#include "src/peers/members/cluster_map.h"
 #include "src/peers/ring_node.h"
 #include "src/server/server.h"
 

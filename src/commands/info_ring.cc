@@ -8,9 +8,9 @@
 #include "engine/base/system_clock.h"
 #include "engine/types/data_type.h"
 #include "src/commands/info_section.h"
-#include "src/peers/catalog_keeper.h"
+#include "src/peers/members/catalog_keeper.h"
 #include "src/peers/ring_node.h"
-#include "src/routing/scatter_gather.h"
+#include "src/routing/scatter/scatter_gather.h"
 
 namespace dyno {
 namespace {

@@ -31,8 +31,8 @@
 #include "src/commands/all_commands.h"
 #include "src/commands/migration_target.h"
 #include "src/network/loop_drivers.h"
-#include "src/peers/request_text.h"
 #include "src/peers/ring_node.h"
+#include "src/peers/serving/request_text.h"
 #include "src/server/server.h"
 
 namespace dyno {

@@ -8,7 +8,7 @@
 #include <utility>
 
 #include "engine/base/system_clock.h"
-#include "src/peers/request_text.h"
+#include "src/peers/serving/request_text.h"
 
 namespace dyno {
 namespace {

@@ -5,7 +5,7 @@
 #include <map>
 #include <utility>
 
-#include "src/peers/running_part.h"
+#include "src/peers/serving/running_part.h"
 
 namespace dyno {
 

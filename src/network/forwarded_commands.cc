@@ -7,7 +7,7 @@
 #include "protocol/words.h"
 #include "src/acl/command_audit.h"
 #include "src/clients/monitors.h"
-#include "src/peers/request_text.h"
+#include "src/peers/serving/request_text.h"
 #include "src/stats/command_stats.h"
 #include "src/stats/slow_log.h"
 

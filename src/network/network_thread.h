@@ -37,7 +37,7 @@
 #include "src/network/forwarded_commands.h"
 #include "src/network/network_context.h"
 #include "src/os/event_loop.h"
-#include "src/peers/lane_host.h"
+#include "src/peers/host/lane_host.h"
 
 namespace dyno {
 

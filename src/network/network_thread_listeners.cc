@@ -10,8 +10,8 @@
 #include "src/clients/client.h"
 #include "src/clients/sentinel_port.h"
 #include "src/network/network_thread.h"
-#include "src/peers/client_news.h"
 #include "src/peers/lane_driver.h"
+#include "src/peers/news/client_news.h"
 
 namespace dyno {
 namespace {

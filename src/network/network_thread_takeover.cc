@@ -6,7 +6,7 @@
 
 #include "src/clients/client.h"
 #include "src/peers/lane_driver.h"
-#include "src/peers/written_frames.h"
+#include "src/peers/store/written_frames.h"
 #include "src/storage/write_log.h"
 
 namespace dyno {

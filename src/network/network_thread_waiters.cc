@@ -9,7 +9,7 @@
 #include "engine/execution/command_names.h"
 #include "src/clients/client.h"
 #include "src/peers/lane_driver.h"
-#include "src/peers/request_text.h"
+#include "src/peers/serving/request_text.h"
 #include "src/routing/ring_gate.h"
 #include "src/stats/audit_log.h"
 

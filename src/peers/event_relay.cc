@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "src/peers/event_relay.h"
 
-#include "src/peers/catalog_keeper.h"
+#include "src/peers/members/catalog_keeper.h"
 #include "src/peers/publication_funnel.h"
 #include "src/peers/ring_node.h"
 

@@ -13,7 +13,7 @@
 #include <vector>
 
 #include "ring/core/outbox.h"
-#include "src/peers/ring_backlog.h"
+#include "src/peers/members/ring_backlog.h"
 
 namespace dyno {
 

@@ -11,9 +11,9 @@
 #include <utility>
 
 #include "engine/base/system_clock.h"
-#include "src/peers/addressed_proof.h"
 #include "src/peers/lane_driver.h"
-#include "src/peers/member_names.h"
+#include "src/peers/links/addressed_proof.h"
+#include "src/peers/links/member_names.h"
 #include "src/peers/ring_node.h"
 
 namespace dyno {

@@ -12,9 +12,9 @@
 #include "engine/execution/permissions.h"
 #include "protocol/check.h"
 #include "protocol/number.h"
-#include "src/peers/request_text.h"
-#include "src/routing/cross_owner.h"
-#include "src/routing/stream_read.h"
+#include "src/peers/serving/request_text.h"
+#include "src/routing/requests/stream_read.h"
+#include "src/routing/transactions/cross_owner.h"
 
 namespace dyno {
 namespace {

@@ -29,8 +29,8 @@
 #include <unordered_map>
 #include <vector>
 
-#include "src/routing/alarms.h"
-#include "src/routing/in_flight_requests.h"
+#include "src/routing/requests/alarms.h"
+#include "src/routing/requests/in_flight_requests.h"
 
 namespace dyno {
 

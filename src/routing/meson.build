@@ -1,34 +1,10 @@
 dyno_routing_sources = files(
   'blocking_pops.cc',
-  'client_replies.cc',
-  'client_writers.cc',
-  'cluster_wide_commands.cc',
-  'composed_commands.cc',
-  'copied_keys.cc',
-  'cross_owner.cc',
-  'held_replies.cc',
-  'in_flight_requests.cc',
-  'keyspace_info.cc',
-  'lane_transactions.cc',
-  'locked_steps.cc',
-  'merged_replies.cc',
   'moved_requests.cc',
-  'prepared_commands.cc',
-  'replica_waits.cc',
-  'request_batcher.cc',
   'request_router.cc',
-  'ring_cursor.cc',
   'ring_gate.cc',
-  'ring_searches.cc',
-  'route_planner.cc',
-  'routed_request.cc',
-  'scatter_gather.cc',
-  'special_commands.cc',
-  'split_command.cc',
-  'step_program.cc',
-  'step_workers.cc',
-  'stream_read.cc',
-  'transaction_router.cc',
-  'whole_database_steps.cc',
 )
+subdir('requests')
+subdir('scatter')
+subdir('transactions')
 dyno_server_sources += dyno_routing_sources

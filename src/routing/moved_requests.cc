@@ -6,10 +6,10 @@
 #include <utility>
 
 #include "protocol/check.h"
-#include "src/peers/request_text.h"
-#include "src/routing/cross_owner.h"
-#include "src/routing/scatter_gather.h"
-#include "src/routing/split_command.h"
+#include "src/peers/serving/request_text.h"
+#include "src/routing/scatter/scatter_gather.h"
+#include "src/routing/scatter/split_command.h"
+#include "src/routing/transactions/cross_owner.h"
 
 namespace dyno {
 namespace {

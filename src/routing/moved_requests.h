@@ -12,7 +12,7 @@
 #include <vector>
 
 #include "engine/execution/executor.h"
-#include "src/routing/in_flight_requests.h"
+#include "src/routing/requests/in_flight_requests.h"
 
 namespace dyno {
 

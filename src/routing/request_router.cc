@@ -6,8 +6,8 @@
 
 #include "engine/execution/permissions.h"
 #include "protocol/words.h"
-#include "src/routing/cross_owner.h"
-#include "src/routing/stream_read.h"
+#include "src/routing/requests/stream_read.h"
+#include "src/routing/transactions/cross_owner.h"
 
 namespace dyno {
 namespace {

@@ -16,9 +16,9 @@
 #include <vector>
 
 #include "src/routing/blocking_pops.h"
-#include "src/routing/in_flight_requests.h"
-#include "src/routing/request_batcher.h"
-#include "src/routing/scatter_gather.h"
+#include "src/routing/requests/in_flight_requests.h"
+#include "src/routing/requests/request_batcher.h"
+#include "src/routing/scatter/scatter_gather.h"
 
 namespace dyno {
 

@@ -8,10 +8,10 @@
 #include "engine/execution/permissions.h"
 #include "engine/replica/replica.h"
 #include "engine/search/search_module.h"
-#include "src/peers/change_feeds.h"
-#include "src/peers/cluster_map.h"
-#include "src/routing/cross_owner.h"
-#include "src/routing/ring_searches.h"
+#include "src/peers/members/cluster_map.h"
+#include "src/peers/news/change_feeds.h"
+#include "src/routing/scatter/ring_searches.h"
+#include "src/routing/transactions/cross_owner.h"
 
 namespace dyno {
 

@@ -30,12 +30,12 @@
 #include <string_view>
 #include <vector>
 
-#include "src/peers/lane_host.h"
-#include "src/routing/cluster_wide_commands.h"
-#include "src/routing/held_replies.h"
+#include "src/peers/host/lane_host.h"
 #include "src/routing/moved_requests.h"
 #include "src/routing/request_router.h"
-#include "src/routing/transaction_router.h"
+#include "src/routing/requests/held_replies.h"
+#include "src/routing/scatter/cluster_wide_commands.h"
+#include "src/routing/transactions/transaction_router.h"
 
 namespace dyno {
 

@@ -16,9 +16,9 @@
 
 #include "engine/search/indexes.h"
 #include "src/os/late_pointer.h"
-#include "src/peers/catalog_keeper.h"
-#include "src/peers/ring_tasks.h"
-#include "src/routing/ring_searches.h"
+#include "src/peers/members/catalog_keeper.h"
+#include "src/peers/members/ring_tasks.h"
+#include "src/routing/scatter/ring_searches.h"
 #include "src/search/index_worker.h"
 #include "src/storage/disk_tier.h"
 

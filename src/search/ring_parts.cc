@@ -4,7 +4,7 @@
 #include <algorithm>
 
 #include "ring/consensus/receipt.h"
-#include "src/peers/written_frames.h"
+#include "src/peers/store/written_frames.h"
 
 namespace dyno {
 

@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Whether this node may make a part of a search for the ring (src/routing/ring_searches.h).
+// Whether this node may make a part of a search for the ring (src/routing/scatter/ring_searches.h).
 #pragma once
 
 #include <string_view>
 
 #include "engine/search/part.h"
-#include "src/peers/ring_state.h"
+#include "src/peers/host/ring_state.h"
 
 namespace dyno {
 

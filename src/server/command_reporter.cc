@@ -5,7 +5,7 @@
 
 #include "engine/base/system_clock.h"
 #include "src/clients/client.h"
-#include "src/peers/request_text.h"
+#include "src/peers/serving/request_text.h"
 
 namespace dyno {
 

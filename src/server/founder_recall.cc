@@ -14,8 +14,8 @@
 #include "src/config/listen_address.h"
 #include "src/config/peer_secrets.h"
 #include "src/os/named_thread.h"
-#include "src/peers/request_text.h"
 #include "src/peers/ring_node.h"
+#include "src/peers/serving/request_text.h"
 #include "src/transfer/server_link.h"
 
 namespace dyno {

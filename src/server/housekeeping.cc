@@ -10,7 +10,7 @@
 #include "src/network/network_threads.h"
 #include "src/os/process_memory.h"
 #include "src/peers/ring_node.h"
-#include "src/peers/written_frames.h"
+#include "src/peers/store/written_frames.h"
 #include "src/server/sentinel.h"
 #include "src/storage/disk_tier.h"
 #include "src/storage/storage.h"

@@ -39,7 +39,7 @@ class Housekeeping final : public Chores {
   void join_ring(RingNode& ring) { ring_.set(&ring); }
 
   // As Evictor::make_room(), but a node of a ring evicts only while it may write, and puts that off
-  // during a backlog (src/peers/backlog.h). A durable node puts it off while it mends its files, or
+  // during a backlog (src/peers/store/backlog.h). A durable node puts it off while it mends its files, or
   // its log is full.
   [[nodiscard]] bool make_room();
   [[nodiscard]] bool evict_on() override;

@@ -19,7 +19,7 @@
 #include "src/config/ring_settings.h"
 #include "src/network/listener.h"
 #include "src/os/systemd.h"
-#include "src/peers/join_request.h"
+#include "src/peers/members/join_request.h"
 #include "src/server/data_directory.h"
 #include "src/server/founder_recall.h"
 #include "src/stats/log.h"

@@ -15,7 +15,7 @@
 #include <vector>
 
 #include "src/os/late_pointer.h"
-#include "src/peers/cluster_map.h"
+#include "src/peers/members/cluster_map.h"
 
 namespace dyno {
 

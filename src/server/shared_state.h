@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // With ring.scope = "ring": turns changes of users, libraries, scripts and settings into entries of
-// the catalog (src/peers/catalog_keeper.h), and entries of other nodes into changes.
+// the catalog (src/peers/members/catalog_keeper.h), and entries of other nodes into changes.
 //
 //   kind      name                 value                         a floor comes from
 //   user      its name             its rules, as in ACL LIST     ACL LOAD
@@ -23,7 +23,7 @@
 #include "src/acl/acl.h"
 #include "src/clients/client_registry.h"
 #include "src/config/config.h"
-#include "src/peers/catalog_keeper.h"
+#include "src/peers/members/catalog_keeper.h"
 #include "src/server/user_file_edits.h"
 
 namespace dyno {

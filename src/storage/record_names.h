@@ -16,7 +16,7 @@ namespace dyno::record_names {
 inline constexpr std::string_view kIdentity = "identity";
 // The libraries, as FUNCTION DUMP gives them.
 inline constexpr std::string_view kFunctions = "functions";
-// See src/peers/catalog_keeper.h: the entries of scripts, and all others.
+// See src/peers/members/catalog_keeper.h: the entries of scripts, and all others.
 inline constexpr std::string_view kScripts = "scripts";
 inline constexpr std::string_view kCatalog = "catalog";
 // See src/search/index_keeper.h.

@@ -197,7 +197,7 @@ bool Spill::awaits_room() const {
 
 void Spill::wait_for_room(int64_t* patience_ms) {
   for (; *patience_ms > 0 && awaits_room(); --*patience_ms) {
-    // Only network threads can send an eviction to the replicas (src/peers/written_frames.h).
+    // Only network threads can send an eviction to the replicas (src/peers/store/written_frames.h).
     (void)make_room(/*may_evict=*/context_.ring == nullptr);
     std::this_thread::sleep_for(std::chrono::milliseconds(1));
   }

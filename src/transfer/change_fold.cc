@@ -6,7 +6,7 @@
 
 #include "engine/base/system_clock.h"
 #include "engine/types/dump.h"
-#include "src/peers/request_text.h"
+#include "src/peers/serving/request_text.h"
 #include "src/transfer/rdb_reader.h"
 #include "src/transfer/server_link.h"
 

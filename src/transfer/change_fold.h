@@ -15,7 +15,7 @@
 #include <vector>
 
 #include "src/feed/change.h"
-#include "src/routing/copied_keys.h"
+#include "src/routing/scatter/copied_keys.h"
 #include "src/transfer/command_translator.h"
 #include "src/transfer/plain_file.h"
 

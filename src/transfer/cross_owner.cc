@@ -8,7 +8,7 @@
 #include "protocol/words.h"
 #include "src/acl/key_specs.h"
 #include "src/acl/secrets.h"
-#include "src/peers/request_text.h"
+#include "src/peers/serving/request_text.h"
 #include "src/transfer/node_requests.h"
 
 namespace dyno {

@@ -12,7 +12,7 @@
 #include "engine/types/rdb_save.h"
 #include "protocol/words.h"
 #include "src/acl/key_specs.h"
-#include "src/peers/request_text.h"
+#include "src/peers/serving/request_text.h"
 #include "src/transfer/cross_owner.h"
 #include "src/transfer/index_records.h"
 #include "src/transfer/rdb_convert.h"

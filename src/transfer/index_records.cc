@@ -7,7 +7,7 @@
 #include "protocol/number.h"
 #include "protocol/quote.h"
 #include "protocol/words.h"
-#include "src/peers/request_text.h"
+#include "src/peers/serving/request_text.h"
 
 namespace dyno {
 namespace {

@@ -3,7 +3,7 @@
 
 #include <utility>
 
-#include "src/peers/request_text.h"
+#include "src/peers/serving/request_text.h"
 
 namespace dyno {
 

@@ -9,7 +9,7 @@
 
 #include "engine/commands/function_dump.h"
 #include "engine/types/dump.h"
-#include "src/peers/request_text.h"
+#include "src/peers/serving/request_text.h"
 #include "src/transfer/index_records.h"
 #include "src/transfer/node_feed.h"
 #include "src/transfer/node_requests.h"

@@ -16,7 +16,7 @@
 #include "engine/base/system_clock.h"
 #include "protocol/number.h"
 #include "protocol/quote.h"
-#include "src/peers/request_text.h"
+#include "src/peers/serving/request_text.h"
 
 namespace dyno {
 namespace {

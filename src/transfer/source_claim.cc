@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "src/transfer/source_claim.h"
 
-#include "src/peers/request_text.h"
+#include "src/peers/serving/request_text.h"
 #include "src/transfer/node_requests.h"
 
 namespace dyno {

@@ -8,7 +8,7 @@
 #include "engine/base/system_clock.h"
 #include "engine/types/crc64.h"
 #include "engine/types/rdb_save.h"
-#include "src/peers/request_text.h"
+#include "src/peers/serving/request_text.h"
 #include "src/transfer/node_requests.h"
 
 namespace dyno {

@@ -6,7 +6,7 @@
 #include "engine/maintenance/evictor.h"
 #include "protocol/contains.h"
 #include "protocol/number.h"
-#include "src/peers/request_text.h"
+#include "src/peers/serving/request_text.h"
 
 namespace dyno {
 namespace {

@@ -6,7 +6,7 @@
 
 #include "engine/base/system_clock.h"
 #include "protocol/resp_request.h"
-#include "src/peers/request_text.h"
+#include "src/peers/serving/request_text.h"
 #include "src/transfer/node_requests.h"
 #include "src/transfer/rdb_reader.h"
 

@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """Takes the place of a node of a ring, and sends well-formed messages that no node would send.
 
-protocol/*_messages.h and src/peers/link_proof.h have the formats.
+protocol/*_messages.h and src/peers/links/link_proof.h have the formats.
 """
 
 import ctypes

@@ -5,12 +5,12 @@
 #include <utility>
 
 #include "ring/transactions/transaction.h"
-#include "src/peers/request_text.h"
+#include "src/peers/serving/request_text.h"
 #include "tests/simulator/world.h"
 
 namespace dyno::simulator {
 
-// Runs one transaction, as src/routing/cross_owner.h would.
+// Runs one transaction, as src/routing/transactions/cross_owner.h would.
 class Appends::Client {
  public:
   using Access = ListHistory::Access;

@@ -7,7 +7,7 @@
 #include <algorithm>
 #include <sstream>
 
-#include "src/peers/request_text.h"
+#include "src/peers/serving/request_text.h"
 #include "tests/simulator/world.h"
 #include "tests/small_world/oracle.h"
 #include "tests/support/replica_storm.h"

@@ -2,11 +2,11 @@
 //
 // Faults that aim at leaders, and what those write and answer. A write enters the ledger when it is
 // committed, so the checks find any other that is still there at the end. Replies are held as
-// src/routing/held_replies.h does. A checker judges the history of the scene `leaders`.
+// src/routing/requests/held_replies.h does. A checker judges the history of the scene `leaders`.
 #include <algorithm>
 
 #include "engine/replica/delta/delta.h"
-#include "src/peers/request_text.h"
+#include "src/peers/serving/request_text.h"
 #include "tests/linearizability/checker.h"
 #include "tests/linearizability/model.h"
 #include "tests/simulator/world.h"

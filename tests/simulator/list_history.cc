@@ -4,7 +4,7 @@
 #include <algorithm>
 
 #include "protocol/number.h"
-#include "src/peers/request_text.h"
+#include "src/peers/serving/request_text.h"
 #include "tests/simulator/world.h"
 
 namespace dyno::simulator {

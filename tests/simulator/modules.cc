@@ -5,7 +5,7 @@
 #include <set>
 
 #include "protocol/number.h"
-#include "src/peers/request_text.h"
+#include "src/peers/serving/request_text.h"
 #include "tests/simulator/world.h"
 
 namespace dyno::simulator {

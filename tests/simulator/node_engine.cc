@@ -8,7 +8,7 @@
 #include "protocol/check.h"
 #include "protocol/resp_request.h"
 #include "ring/core/planted_fault.h"
-#include "src/peers/logged_flush.h"
+#include "src/peers/store/logged_flush.h"
 
 namespace dyno::simulator {
 namespace {

@@ -19,7 +19,7 @@
 #include "ring/consensus/entry_writer.h"
 #include "ring/core/slot_set.h"
 #include "ring/replication/joined_frames.h"
-#include "src/peers/ring_store.h"
+#include "src/peers/store/ring_store.h"
 #include "tests/simulator/disk.h"
 #include "tests/simulator/ledger.h"
 #include "tests/support/cold_values.h"

@@ -6,7 +6,7 @@
 // a client reads must have been replaced.
 #include <algorithm>
 
-#include "src/peers/request_text.h"
+#include "src/peers/serving/request_text.h"
 #include "tests/simulator/world.h"
 
 namespace dyno::simulator {

@@ -6,8 +6,8 @@
 #include <functional>
 #include <utility>
 
-#include "src/peers/request_text.h"
-#include "src/routing/split_command.h"
+#include "src/peers/serving/request_text.h"
+#include "src/routing/scatter/split_command.h"
 #include "tests/simulator/routed_node.h"
 #include "tests/simulator/world.h"
 

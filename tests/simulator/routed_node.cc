@@ -7,7 +7,7 @@
 #include <utility>
 
 #include "protocol/check.h"
-#include "src/peers/request_text.h"
+#include "src/peers/serving/request_text.h"
 #include "src/routing/ring_gate.h"
 #include "tests/simulator/world.h"
 

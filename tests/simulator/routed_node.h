@@ -2,7 +2,7 @@
 //
 // The production routing (src/routing/ring_gate.h) in one simulated process, with a gate on each
 // lane. This stands for what is around it: the network threads, which pass it the requests of
-// connections, and src/peers/remote_runs.h, which runs what it sends to owners.
+// connections, and src/peers/serving/remote_runs.h, which runs what it sends to owners.
 //
 // No request may need a worker thread, as scripts on several owners do, nor block.
 #pragma once
@@ -15,10 +15,10 @@
 #include <vector>
 
 #include "ring/transactions/order_run.h"
-#include "src/peers/held_watches.h"
-#include "src/peers/node_locks.h"
-#include "src/peers/ring_state.h"
-#include "src/peers/session_facts.h"
+#include "src/peers/host/ring_state.h"
+#include "src/peers/serving/held_watches.h"
+#include "src/peers/serving/node_locks.h"
+#include "src/peers/serving/session_facts.h"
 #include "src/stats/log.h"
 
 namespace dyno::simulator {

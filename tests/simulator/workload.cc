@@ -9,7 +9,7 @@
 
 #include "engine/base/errors.h"
 #include "engine/replica/origin.h"
-#include "src/peers/request_text.h"
+#include "src/peers/serving/request_text.h"
 #include "tests/simulator/modules.h"
 #include "tests/simulator/world.h"
 

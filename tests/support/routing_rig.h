@@ -18,8 +18,8 @@
 
 #include "engine/base/system_clock.h"
 #include "engine/replica/replica.h"
-#include "src/peers/request_text.h"
-#include "src/routing/in_flight_requests.h"
+#include "src/peers/serving/request_text.h"
+#include "src/routing/requests/in_flight_requests.h"
 #include "tests/support/engine_client.h"
 #include "tests/support/engine_families.h"
 #include "tests/support/small_ring.h"

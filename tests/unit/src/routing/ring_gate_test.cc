@@ -9,7 +9,7 @@
 #include <vector>
 
 #include "protocol/link_messages.h"
-#include "src/peers/node_locks.h"
+#include "src/peers/serving/node_locks.h"
 #include "src/stats/log.h"
 #include "tests/support/routing_rig.h"
 

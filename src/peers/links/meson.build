@@ -1,0 +1,6 @@
+dyno_server_sources += files(
+  'link_authentication.cc',
+  'link_encryption.cc',
+  'link_proof.cc',
+  'peer_link.cc',
+)

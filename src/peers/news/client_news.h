@@ -1,0 +1,54 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// What a node tells the others for the sake of their clients and its own: the messages of
+// protocol/client_messages.h. Its parts live on the thread of lane 0.
+#pragma once
+
+#include <functional>
+#include <vector>
+
+#include "ring/core/outbox.h"
+#include "src/peers/news/change_feeds.h"
+#include "src/peers/news/change_relay.h"
+#include "src/peers/news/listener_census.h"
+#include "src/peers/news/redirect_receiver.h"
+#include "src/peers/news/redirect_sender.h"
+
+namespace dyno {
+
+class RingNode;
+
+class ClientNews {
+ public:
+  explicit ClientNews(RingNode& ring)
+      : ring_(ring), census_(ring), relay_(ring), feeds_(ring), sender_(ring), receiver_(ring) {}
+
+  // Any thread, like the next two.
+  [[nodiscard]] ChangeFeeds& feeds() { return feeds_; }
+  void received(Outbox::Figures message);
+  // Calls `then`, on the thread of lane 0, when the nodes of the data center count this node's
+  // subscribers, and tell it of changed keys if it has use for that; or after half a second.
+  void await(std::function<void()> then);
+
+  // Lane 0's thread, regularly.
+  void look();
+
+ private:
+  struct Waiting {
+    uint64_t number = 0;  // See ListenerCensus::flush().
+    int64_t end_us = 0;
+    std::function<void()> then;
+  };
+
+  void release();
+
+  RingNode& ring_;
+  ListenerCensus census_;
+  ChangeRelay relay_;
+  ChangeFeeds feeds_;
+  RedirectSender sender_;
+  RedirectReceiver receiver_;
+  std::vector<Waiting> waiting_;
+};
+
+}  // namespace dyno

@@ -1,0 +1,10 @@
+dyno_server_sources += files(
+  'held_watches.cc',
+  'kept_places.cc',
+  'node_locks.cc',
+  'remote_runs.cc',
+  'remote_runs_locks.cc',
+  'remote_runs_waits.cc',
+  'request_text.cc',
+  'session_facts.cc',
+)

@@ -1,0 +1,32 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "src/peers/store/logged_flush.h"
+
+#include <vector>
+
+#include "engine/replica/delta/flush_map.h"
+#include "protocol/check.h"
+#include "ring/core/range_set.h"
+
+namespace dyno {
+
+bool log_flush(EntryWriter& entries, Stamp stamp, std::string_view frame) {
+  Receipt* receipt = entries.receipt();
+  if (receipt == nullptr) return false;
+  std::vector<Delta> deltas;
+  const bool is_read = read_frame(frame, &deltas).empty();
+  DYNO_CHECK(is_read && !deltas.empty());
+  const RangeSet all = flush_of(deltas.front()).ranges;
+  RangeSet unlogged = all;
+  for (const SharedTenure& tenure : receipt->tenures()->all) {
+    const RangeSet part = intersected(unlogged, tenure->group().ranges);
+    if (part.empty()) continue;
+    FrameWriter clipped;
+    for (const Delta& delta : deltas) write_flush({delta.db, delta.stamp, part}, &clipped);
+    entries.add_flush(*tenure, stamp, clipped.finish());
+    unlogged = without(unlogged, part);
+  }
+  if (!unlogged.empty()) receipt->note_lasting_effect();
+  return unlogged.empty();
+}
+
+}  // namespace dyno

@@ -1,0 +1,16 @@
+dyno_server_sources += files(
+  'adoption.cc',
+  'collector.cc',
+  'conflict_log.cc',
+  'feature_support.cc',
+  'foreign_keys.cc',
+  'key_indexes.cc',
+  'log_record_disk.cc',
+  'logged_flush.cc',
+  'own_keys.cc',
+  'ring_store.cc',
+  'ring_store_entries.cc',
+  'ring_store_repair.cc',
+  'steward_store.cc',
+  'written_frames.cc',
+)

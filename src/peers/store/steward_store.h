@@ -1,0 +1,53 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The store of the steward: a RingStore that also does what concerns the process as a whole.
+#pragma once
+
+#include <string>
+#include <vector>
+
+#include "engine/replica/origin.h"
+#include "ring/core/view.h"
+#include "src/config/member_record.h"
+#include "src/config/ring_membership.h"
+#include "src/peers/host/ring_context.h"
+#include "src/peers/store/adoption.h"
+#include "src/peers/store/ring_store.h"
+
+namespace dyno {
+
+class StewardStore final : public RingStore {
+ public:
+  // Gives the executor its recorder, unless the writes of this node go nowhere.
+  StewardStore(const RingContext& context, const RingMembership& membership, Replica& replica,
+               Origin& origin);
+
+  void follow(const SharedTopology& topology) override;
+  void adapt(bool gains) override;
+  [[nodiscard]] bool keep_document(const RingDocument& document) override;
+  Stamp keep_known(Stamp known, Stamp horizon) override;
+  [[nodiscard]] bool drop_foreign() override;
+  [[nodiscard]] bool stamp_all() override { return adoption_.advance(); }
+  [[nodiscard]] MemoryUse memory_use() const override;
+
+  // Stores where the nodes that are up are reached, if that is news.
+  void keep_addresses(const View& view);
+  [[nodiscard]] Adoption& adoption() { return adoption_; }
+
+ private:
+  // Both are false after a failure.
+  [[nodiscard]] bool note(const std::string& failure);
+  [[nodiscard]] bool write_record() { return note(write_member_record(path_, record_)); }
+
+  const RingContext& context_;
+  const std::string path_;
+  MemberRecord record_;
+  std::string failure_;  // As logged.
+  Adoption adoption_;
+  bool has_replicas_;
+  bool is_involved_;
+  bool has_erased_ = false;  // Keys, since drop_foreign() was last done.
+  RangeSet kept_complete_;   // Those that the disk has been told of last.
+};
+
+}  // namespace dyno

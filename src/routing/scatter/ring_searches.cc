@@ -1,0 +1,222 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "src/routing/scatter/ring_searches.h"
+
+#include <algorithm>
+#include <map>
+#include <utility>
+
+#include "engine/search/arguments.h"
+#include "engine/search/part.h"
+#include "engine/search/request.h"
+#include "protocol/contains.h"
+#include "protocol/peer_codec.h"
+#include "protocol/words.h"
+#include "ring/consensus/leaders.h"
+#include "src/peers/serving/request_text.h"
+#include "src/routing/requests/alarms.h"
+#include "src/routing/requests/merged_replies.h"
+
+namespace dyno {
+
+struct RingSearches::Search {
+  uint64_t client = 0;
+  ReplyPlace barrier;
+  std::vector<std::string> args;
+  std::shared_ptr<const search::Request> request;
+  std::shared_ptr<GatheredParts> gathered;
+  search::PartOrder order = {};
+  std::map<NodeIndex, std::vector<search::PartOrder::Range>> ranges = {};
+  std::vector<NodeIndex> away = {};  // They have declined.
+  int64_t gives_up_us = kNever;
+  std::vector<std::string> keys = {};  // That are still to be deleted.
+  bool has_more_keys = false;
+};
+
+Take RingSearches::take(Client& client, const CommandSpec& spec, Args args) {
+  GatheredParts* gathered = client.gathered.get();
+  if (gathered != nullptr && gathered->places == client.pending.added() &&
+      !std::exchange(gathered->is_offered, true)) {
+    return Take::kHere;
+  }
+  client.gathered.reset();
+  std::shared_ptr<const search::Request> request = parts_.host.request_of(client, spec, args);
+  if (request == nullptr) return Take::kHere;
+  const auto search = std::make_shared<Search>(Search{client.id,
+                                                      parts_.replies.add_barrier(client),
+                                                      {args.begin(), args.end()},
+                                                      std::move(request),
+                                                      std::make_shared<GatheredParts>()});
+  search->order.index = search->request->definition->name;
+  search->order.digest = search->gathered->digest = search->request->definition->digest;
+  search->order.has_others = true;
+  begin(search);
+  return park(client);
+}
+
+Take RingSearches::take_before_flush(Client& client, Args args) {
+  const bool is_valid =
+      args.size() == 1 ||
+      (args.size() == 2 && (is_word(args[1], "SYNC") || is_word(args[1], "ASYNC")));
+  const bool has_first = client.db == 0 || is_word(args[0], "FLUSHALL");
+  if (!is_valid || !has_first || !parts_.host.has_indexes()) return Take::kHere;
+  const Level level = parts_.planner.level_of(client, /*write=*/true);
+  if (!parts_.planner.refusal_for_all(level).empty()) return Take::kHere;
+  // The place is this thread's, and must end here.
+  const std::weak_ptr barrier = parts_.replies.add_barrier(client);
+  parts_.host.drop_all([this, barrier, id = client.id] {
+    parts_.home.post([this, barrier, id] {
+      if (const ReplyPlace place = barrier.lock()) parts_.replies.settle(id, place, {});
+    });
+  });
+  return park(client);
+}
+
+bool RingSearches::plan(Search& search, Level level) const {
+  const RoutePlanner& planner = parts_.planner;
+  RangeSet left = {kAllTokens};
+  search.ranges.clear();
+  const auto give = [&](NodeIndex node, const RangeSet& ranges) {
+    if (node == kNoNode || !planner.may_ask(node, /*write=*/false, search.away)) return;
+    for (const TokenRange range : intersected(left, ranges)) search.ranges[node].push_back({range});
+    left = without(left, ranges);
+  };
+  if (!planner.rule(level).has_one_runner()) {
+    for (const NodeIndex node : planner.own_rack())
+      give(node, planner.topology().node(node).ranges);
+    for (const NodeIndex node : planner.near_nodes()) {
+      if (!left.empty()) give(node, planner.topology().node(node).ranges);
+    }
+  } else if (const auto leaders = parts_.ring.view()->leaders) {
+    for (const Group& group : leaders->groups->all()) {
+      if (group.dc != planner.near_dc()) continue;
+      give(planner.reader_of(group.ranges.front().first, level), group.ranges);
+    }
+  }
+  for (auto& [node, ranges] : search.ranges) std::ranges::sort(ranges, {}, &TokenRange::first);
+  return left.empty();
+}
+
+void RingSearches::begin(const SharedSearch& search) {
+  using Round = search::PartOrder::Round;
+  const Client* client = parts_.replies.find_client(search->client);
+  if (client == nullptr) return end(search, "");
+  const Level level = parts_.planner.level_of(*client, /*write=*/false);
+  const LevelRule& rule = parts_.planner.rule(level);
+  if (rule.awaits_other_dcs) {
+    return end(search, resp_error(search::absence_of("reads at DC_EACH_SAFE_QUORUM")));
+  }
+  if (const std::string refusal = parts_.planner.refusal_for_all(level); !refusal.empty()) {
+    return end(search, refusal);
+  }
+  search::PartOrder& order = search->order;
+  order.has_others &= !rule.has_one_runner();
+  if (!plan(*search, level)) {
+    search->away.clear();
+    order.has_others = false;
+    if (!plan(*search, level)) {
+      return begin_again(search, resp_error("CLUSTERDOWN some keys have no node that serves them"));
+    }
+  }
+  order.is_of_primary = rule.place == LevelRule::Place::kPrimary;
+  order.statistics = {};
+  order.round = search->ranges.size() == 1            ? Round::kAlone
+                : search->request->needs_statistics() ? Round::kStatistics
+                                                      : Round::kRows;
+  ask(search, *client);
+}
+
+void RingSearches::ask(const SharedSearch& search, const Client& client) {
+  const Level level = parts_.planner.level_of(client, /*write=*/false);
+  std::vector<RoutedRequest> requests;
+  for (const auto& [node, ranges] : search->ranges) {
+    search->order.ranges = ranges;
+    const std::string order = body_of(search->order);
+    std::vector<std::string_view> words = {"FT._PART", order};
+    words.insert(words.end(), search->args.begin(), search->args.end());
+    RoutedRequest& request =
+        requests.emplace_back(parts_.planner.request_for_keys_of(node, client, words, false));
+    // Its key only leads to the node, which itself checks that it leads the ranges.
+    request.kind = RoutedRequest::Kind::kInquiry;
+    request.facts.scripts_reach_keys = false;  // Else other requests would wait for it.
+    if (parts_.planner.rule(level).has_leader()) request.level = level;
+  }
+  parts_.in_flight.ask_all(client.id, std::move(requests),
+                           [this, search](const auto& replies) { receive(search, replies); });
+}
+
+void RingSearches::receive(const SharedSearch& search, const std::vector<std::string>& replies) {
+  using Round = search::PartOrder::Round;
+  const Client* client = parts_.replies.find_client(search->client);
+  if (client == nullptr) return end(search, "");
+  auto asked = search->ranges.begin();
+  for (const std::string& reply : replies) {
+    const NodeIndex node = asked++->first;
+    if (!is_error_reply(reply)) continue;
+    if (!says_away(reply) && !reply.starts_with("-TRYAGAIN")) return end(search, reply);
+    search->away.push_back(node);
+    return begin_again(search, reply);
+  }
+  search::PartOrder& order = search->order;
+  if (order.round != Round::kStatistics && search->request->kind != search::Request::Kind::kKeys) {
+    search->gathered->replies = replies;
+    return end(search, "");
+  }
+  for (const std::string& reply : replies) {
+    search::Part part;
+    if (!read_body(bulk_of_reply(reply).value_or(""), &part)) return end(search, kNotUnderstood);
+    order.statistics.documents += part.statistics.documents;
+    order.statistics.length += part.statistics.length;
+    std::ranges::move(part.statistics.terms, std::back_inserter(order.statistics.terms));
+    search->has_more_keys |= part.total > part.rows.size();
+    for (search::Row& row : part.rows) search->keys.push_back(std::move(row.key));
+  }
+  if (order.round != Round::kStatistics) return delete_keys(search);
+  order.round = Round::kRows;
+  // The request names the layout in which it is sent, which may be another by now.
+  if (!plan(*search, parts_.planner.level_of(*client, /*write=*/false))) {
+    return begin_again(search, kMovedError);
+  }
+  ask(search, *client);
+}
+
+void RingSearches::begin_again(const SharedSearch& search, std::string_view reply) {
+  constexpr int64_t kPauseUs = 10 * kMicrosPerMs;
+  const int64_t now_us = monotonic_us();
+  const int64_t patience_us = 2 * parts_.config.ring.timeout_ms.load() * kMicrosPerMs;
+  search->gives_up_us = std::min(search->gives_up_us, now_us + patience_us);
+  if (now_us >= search->gives_up_us) return end(search, reply);
+  parts_.alarms.set(now_us + kPauseUs, [this, search] { begin(search); });
+}
+
+void RingSearches::delete_keys(const SharedSearch& search) {
+  constexpr size_t kAtOnce = 256;
+  const Client* client = parts_.replies.find_client(search->client);
+  if (client == nullptr || search->keys.empty()) {
+    return std::exchange(search->has_more_keys, false) ? begin(search) : end(search, "");
+  }
+  std::vector<RoutedRequest> requests;
+  for (; !search->keys.empty() && requests.size() < kAtOnce; search->keys.pop_back()) {
+    const std::string& key = search->keys.back();
+    RoutedRequest& request =
+        requests.emplace_back(RoutedRequest{.keys = {{0, key, parts_.planner.token_of(key)}},
+                                            .facts = parts_.planner.facts_of(*client),
+                                            .level = parts_.planner.level_of(*client, true),
+                                            .write = true});
+    append_request(&request.command, {"UNLINK", key});
+  }
+  parts_.in_flight.ask_all(client->id, std::move(requests), [this, search](const auto& replies) {
+    const auto failed = std::ranges::find_if(replies, is_error_reply);
+    failed == replies.end() ? delete_keys(search) : end(search, *failed);
+  });
+}
+
+void RingSearches::end(const SharedSearch& search, std::string_view reply) {
+  if (!reply.empty()) search->gathered->error = reply.substr(1, reply.size() - 3);
+  if (Client* client = parts_.replies.find_client(search->client)) {
+    search->gathered->places = client->pending.added();
+    client->gathered = search->gathered;
+  }
+  parts_.replies.settle(search->client, search->barrier, {});
+}
+
+}  // namespace dyno

@@ -1,0 +1,63 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "src/routing/transactions/whole_database_steps.h"
+
+#include "src/peers/serving/request_text.h"
+#include "src/routing/requests/merged_replies.h"
+#include "src/routing/scatter/ring_cursor.h"
+#include "src/routing/scatter/split_command.h"
+
+namespace dyno {
+namespace {
+
+// `reply` is an array of names, or an error.
+std::string own_names(LockedSteps& steps, NodeIndex node, const std::string& reply) {
+  std::optional<StepWords> names = elements_of_reply(reply);
+  if (!names) return reply;
+  steps.keep_keys_of(node, &*names);
+  std::string array = "*" + std::to_string(names->size()) + "\r\n";
+  for (const std::string_view name : *names) array += name;
+  return array;
+}
+
+// All nodes go on from the same cursor, so that it stays good when they change.
+std::string scan_nodes(LockedSteps& steps, const LockedSteps::Nodes& nodes,
+                       const StepWords& words) {
+  std::vector<std::string> pages;
+  for (const Owner& owner : nodes.owners) {
+    std::string page = steps.run_at(owner, words, /*writes=*/false);
+    const std::vector<std::string> pair = replies_of_exec(page);
+    if (pair.size() != 2) return page;
+    if (nodes.overlap) page = "*2\r\n" + pair[0] + own_names(steps, owner.node, pair[1]);
+    pages.push_back(std::move(page));
+  }
+  return joined_page(pages, kSlotCursorEnd, steps.executor().keyspace(), steps.session().db);
+}
+
+}  // namespace
+
+std::string run_on_whole_database(LockedSteps& steps, Special special, Args args) {
+  const bool writes = special == Special::kFlush;
+  const LockedSteps::Nodes nodes = steps.lock_nodes(writes);
+  if (nodes.owners.empty()) return steps.failure();
+  // A later write at one of them could get an earlier stamp than the flush at another.
+  if (writes && nodes.overlap) {
+    return "-ERR a script or a transaction cannot flush while several racks run its writes\r\n";
+  }
+  const StepWords words(args.begin(), args.end());
+  if (special == Special::kScan) return scan_nodes(steps, nodes, words);
+  const bool counts_names = special == Special::kCount && nodes.overlap;
+  std::vector<std::string> replies;
+  for (const Owner& owner : nodes.owners) {
+    std::string reply = steps.run_at(owner, counts_names ? StepWords{"KEYS", "*"} : words, writes);
+    if (nodes.overlap && special != Special::kRandom) reply = own_names(steps, owner.node, reply);
+    if (counts_names && reply.starts_with('*')) reply = ":" + reply.substr(1, reply.find('\n'));
+    replies.push_back(std::move(reply));
+  }
+  return merged_reply(special == Special::kCount    ? Merging::kSum
+                      : special == Special::kNames  ? Merging::kConcatenate
+                      : special == Special::kRandom ? Merging::kFirstFound
+                                                    : Merging::kAllOk,
+                      replies);
+}
+
+}  // namespace dyno
