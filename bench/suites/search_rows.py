@@ -3,14 +3,15 @@
 
 search, KIND       CPU for a query with about ten matches, among a tenth of --keys and among all.
 search DIM, ...    A tenth of --keys clustered vectors: CPU for an insert, and for the ten nearest
-                   with the least EF_RUNTIME that reaches a recall. The peer is a vector set, if
-                   --redis has them, and hnswlib inside this process, if Python has it and numpy.
+                   at a recall, interpolated between the breadths (EF_RUNTIME) on either side; and a
+                   plot of all breadths. The peer is a vector set, if --redis has them, and hnswlib
+                   inside this process, if Python has it. They need numpy.
 """
 
 import argparse
 import contextlib
-import functools
 import importlib
+import math
 import random
 import re
 import time
@@ -19,12 +20,44 @@ from typing import Any, Callable, Iterable, Iterator
 from contestant import Contestant, start_node, start_redis
 from stream_rows import exchange, request
 
-QUERIES = 500
+QUERIES, ROUNDS = 500, 5
 RECALLS = 0.95, 0.99
-BREADTHS = 10, 14, 20, 28, 40, 56, 80, 112, 160, 224, 320, 640
+RECALL_MAX = 0.998
+BREADTHS = 10, 14, 20, 28, 40, 56, 80, 112, 160, 224, 320
 
 # For a breadth: the numbers of the neighbours of all queries, and the seconds of CPU.
 Search = Callable[[int], tuple[list[int], float]]
+# For each breadth: the recall, and the microseconds of CPU for a query.
+Curve = list[tuple[float, float]]
+
+
+def time_at(curve: Curve, goal: float) -> float | None:
+    for (before, less), (recall, us) in zip(curve[:1] + curve, curve):
+        if recall >= goal:
+            share = 1 if before >= goal else (goal - before) / (recall - before)
+            return less + share * (us - less)
+    return None
+
+
+def plot(name: str, curves: dict[str, Curve]) -> str:
+    """Each side's points are its first letter. Both axes are logarithmic."""
+    height, per_nine = 16, 28
+    rates = [1e6 / us for curve in curves.values() for _, us in curve]
+    most, step = max(rates), math.log(1.01 * max(rates) / min(rates)) / (height - 1)
+
+    def column(recall: float) -> int:
+        return round(per_nine * math.log10(0.5 / min(max(1 - recall, 0.001), 0.5)))
+
+    rows = [[" "] * (column(1) + 1) for _ in range(height)]
+    for side, curve in reversed(curves.items()):
+        for recall, us in curve:
+            rows[round(math.log(most * us / 1e6) / step)][column(recall)] = side[0]
+    axis = ""
+    for recall in 0.5, 0.8, 0.9, 0.95, 0.99, 0.999:
+        axis = axis.ljust(10 + column(recall)) + str(recall)
+    lines = [f"{most / math.exp(n * step):8.0f} |{''.join(row)}" for n, row in enumerate(rows)]
+    legend = ", ".join(f"{side[0]}: {side}" for side in curves)
+    return "\n".join([f"{name}: queries a second of CPU against recall ({legend})", *lines, axis])
 
 
 def command(text: str, *more: bytes) -> bytes:
@@ -67,7 +100,7 @@ class SearchRows:
                 numbers = ((key, key // 10) for key in range(count))
                 form = "HSET k%d t %d all a n %d w common,w%d"
                 timed(server, (command(form % (key, n, n, n)) for key, n in numbers))
-                exchange(server, command("FT.SEARCH i * TIMEOUT 0"))
+                exchange(server, command("FT.SEARCH i * NOCONTENT TIMEOUT 0"))
                 for kind, query in kinds.items():
                     texts = [query % random.randrange(count // 10) for _ in range(10 * QUERIES)]
                     seconds = timed(server, (command("FT.SEARCH i", t.encode()) for t in texts))[1]
@@ -78,8 +111,8 @@ class SearchRows:
     @contextlib.contextmanager
     def dyno(self, vectors: Any, queries: Any) -> Iterator[tuple[float, Search]]:
         def search(breadth: int) -> tuple[list[int], float]:
-            how = f"EF_RUNTIME {breadth}" if breadth else "HYBRID_POLICY ADHOC_BF"
-            rest = f"*=>[KNN 10 @v $q {how}]".encode(), b"NOCONTENT", b"PARAMS", b"2", b"q"
+            query = b"*=>[KNN 10 @v $q EF_RUNTIME %d]" % breadth
+            rest = query, b"NOCONTENT", b"PARAMS", b"2", b"q"
             return timed(server, (command("FT.SEARCH i", *rest, q.tobytes()) for q in queries))
 
         with start_node(self.arguments) as server:
@@ -87,7 +120,7 @@ class SearchRows:
             exchange(server, command("FT.CREATE i SCHEMA v VECTOR HNSW 6 " + shape))
             began = server.cpu_seconds()
             timed(server, (command(f"HSET k{n} v", v.tobytes()) for n, v in enumerate(vectors)))
-            exchange(server, command("FT.SEARCH i * TIMEOUT 0"))
+            exchange(server, command("FT.SEARCH i * NOCONTENT TIMEOUT 0"))
             while b"awaiting_graph\r\n:0\r" not in exchange(server, command("FT.INFO i")):
                 time.sleep(0.2)
             yield server.cpu_seconds() - began, search
@@ -95,7 +128,7 @@ class SearchRows:
     @contextlib.contextmanager
     def vector_set(self, vectors: Any, queries: Any) -> Iterator[tuple[float, Search]]:
         def search(breadth: int) -> tuple[list[int], float]:
-            rest = b"EF", b"%d" % breadth
+            rest = b"EF", b"%d" % breadth, b"NOTHREAD"  # Else each query starts a thread.
             return timed(server, (command("VSIM s FP32", q.tobytes(), *rest) for q in queries))
 
         with start_redis(self.arguments) as server:
@@ -118,45 +151,53 @@ class SearchRows:
         index.add_items(vectors, num_threads=1)
         yield time.process_time() - began, search
 
-    def curve(self, name: str, search: Search, exact: list[int]) -> list[float | None]:
-        """For each recall: microseconds, if a breadth reaches it."""
-
-        @functools.cache
-        def point(breadth: int) -> tuple[float, float]:
-            found, seconds = min((search(breadth) for _ in range(3)), key=lambda run: run[1])
-            pages = (slice(at, at + 10) for at in range(0, len(exact), 10))
-            recall = sum(len(set(found[page]) & set(exact[page])) for page in pages) / len(exact)
-            if self.arguments.verbose:
-                print(f"  {name}, breadth {breadth}: recall {recall:.3f}, {seconds:.4f} s of CPU")
-            return recall, seconds * 1e6 / QUERIES
-
-        return [next((us for r, us in map(point, BREADTHS) if r >= goal), None) for goal in RECALLS]
+    def curves(self, searches: dict[str, Search], exact: list[int]) -> dict[str, Curve]:
+        """The sides take turns, since the machine drifts. The fastest round counts."""
+        pages = [slice(at, at + 10) for at in range(0, len(exact), 10)]
+        curves: dict[str, Curve] = {side: [] for side in searches}
+        for breadth in BREADTHS:
+            sides = [side for side in curves if time_at(curves[side], RECALL_MAX) is None]
+            rounds = [[searches[side](breadth) for side in sides] for _ in range(ROUNDS)]
+            for side, runs in zip(sides, zip(*rounds)):
+                hits = sum(len(set(runs[0][0][page]) & set(exact[page])) for page in pages)
+                recall, us = hits / len(exact), min(run[1] for run in runs) * 1e6 / QUERIES
+                curves[side].append((recall, us))
+                if self.arguments.verbose:
+                    print(f"  {side}, breadth {breadth}: recall {recall:.3f}, {us:.1f} us")
+        return curves
 
     def vector_rows(self, dimensions: int) -> None:
         name, count = f"search {dimensions}", self.arguments.keys // 10
         try:
-            draw = importlib.import_module("numpy").random.default_rng(1)
+            numpy = importlib.import_module("numpy")
         except ImportError as error:
             print(f"{name}: left out: {error}")
             return
         # As in embeddings, few directions carry most of the variance.
+        draw = numpy.random.default_rng(1)
         centres = draw.normal(size=(100, 32))
         points = draw.choice(centres, count + QUERIES) + draw.normal(size=(count + QUERIES, 32))
         points = (points @ draw.normal(size=(32, dimensions))).astype("float32")
         vectors, queries = points[:count], points[count:]
-        with self.dyno(vectors, queries) as (seconds, search):
-            exact = search(0)[0]
-            own = [seconds * 1e6 / count, *self.curve("dyno", search, exact)]
+        units = vectors / numpy.linalg.norm(vectors, axis=1, keepdims=True)
+        exact = [int(n) for query in queries for n in numpy.argpartition(units @ -query, 10)[:10]]
+        inserts, searches = {}, {}
+        starts = {"dyno": self.dyno, "vector set": self.vector_set, "hnswlib": self.hnswlib}
+        with contextlib.ExitStack() as running:
+            for side, start in starts.items():
+                try:
+                    inserts[side], searches[side] = running.enter_context(start(vectors, queries))
+                except ImportError as error:
+                    print(f"{name}, {side}: left out: {error}")
+            curves = self.curves(searches, exact)
+        figures = {
+            side: [inserts[side] * 1e6 / count, *(time_at(curve, goal) for goal in RECALLS)]
+            for side, curve in curves.items()
+        }
+        print(plot(name, curves))
         names = "insert", *(f"recall {recall}" for recall in RECALLS)
-        peers = ("vector set", self.vector_set, 0.5), ("hnswlib", self.hnswlib, 1.2)
-        for peer, start, goal in peers:
-            try:
-                with start(vectors, queries) as (seconds, search):
-                    other = [seconds * 1e6 / count, *self.curve(peer, search, exact)]
-            except ImportError as error:
-                print(f"{name}, {peer}: left out: {error}")
-                continue
-            for what, theirs, ours in zip(names, other, own):
+        for peer, goal in ("vector set", 0.5), ("hnswlib", 1.2):
+            for what, theirs, ours in zip(names, figures.get(peer, []), figures["dyno"]):
                 if theirs is None or ours is None:
                     print(f"{name}, {what}: not reached by {peer if ours else 'dyno'}")
                 else:

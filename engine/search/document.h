@@ -24,7 +24,7 @@ struct Document {
   struct Values {
     std::vector<std::string> texts;
     std::vector<double> numbers;  // Or geohashes.
-    std::vector<float> vector;
+    VectorBytes vector;
   };
 
   std::string key;

@@ -83,14 +83,13 @@ std::vector<DocId> Finder::list_matches() {
   return docs;
 }
 
-std::vector<DocId> Finder::list_nearest() {
+std::vector<DocId> Finder::list_nearest(size_t count) {
   constexpr size_t kAlwaysScanned = 1000;
   const VectorClause& clause = *request_.query.nearest;
   const VectorField& vectors = index_.vectors(clause.field);
-  const float* vector = clause.vector.data();
   // A walk that passes one document in n is n times as long.
   const auto passing = static_cast<double>(matcher_->estimate());
-  const auto breadth = static_cast<double>(std::max(clause.count, clause.breadth));
+  const auto breadth = static_cast<double>(std::max(count, clause.breadth));
   const double walk_cost =
       8 * breadth * static_cast<double>(vectors.linked_count()) / (passing + 1);
   std::optional<std::vector<Neighbour>> found;
@@ -99,17 +98,17 @@ std::vector<DocId> Finder::list_nearest() {
     if (!shows_all_ || request_.query.root.kind != Clause::Kind::kAll) {
       filter = [this](DocId doc) { return is_shown(doc) && matcher_->test(doc); };
     }
-    found = vectors.walk(vector, clause.count, clause.breadth, filter);
+    found = vectors.walk(clause.vector, count, clause.breadth, filter);
   }
   if (!found) {
     found.emplace();
     for (const DocId doc : list_matches()) {
       if (!effort_.spend()) break;
-      if (index_.has(doc, clause.field))
-        found->push_back({vectors.rows().distance(vector, doc), doc});
+      if (!index_.has(doc, clause.field)) continue;
+      found->push_back({vectors.rows().distance(clause.vector.data(), doc), doc});
     }
   }
-  const auto cut = found->begin() + static_cast<ptrdiff_t>(std::min(clause.count, found->size()));
+  const auto cut = found->begin() + static_cast<ptrdiff_t>(std::min(count, found->size()));
   std::partial_sort(found->begin(), cut, found->end(), [&](Neighbour a, Neighbour b) {
     return a.distance != b.distance ? a < b : *index_[a.doc].key < *index_[b.doc].key;
   });
@@ -151,13 +150,14 @@ Finder::Hit Finder::hit_of(DocId doc, Scorer& scorer) {
   return hit;
 }
 
-void Finder::find_rows(const Statistics& statistics, size_t wanted, Part* part) {
+void Finder::find_rows(const Statistics& statistics, size_t wanted, Part* part, size_t spare) {
   const bool is_nearest = request_.query.nearest.has_value();
   if (request_.count == 0 && !is_nearest && request_.query.root.kind == Clause::Kind::kAll) {
     part->total = this->statistics().documents;
     return;
   }
-  const std::vector<DocId> docs = is_nearest ? list_nearest() : list_matches();
+  const std::vector<DocId> docs =
+      is_nearest ? list_nearest(request_.query.nearest->count + spare) : list_matches();
   part->total = docs.size();
   if (is_nearest) wanted = docs.size();
   if (wanted == 0) return;

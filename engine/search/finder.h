@@ -20,8 +20,8 @@ class Finder {
   // Of this node's documents.
   [[nodiscard]] Statistics statistics() const;
   // Sets the total, and the first `wanted` rows with their yields. Those of KNN, and those that are
-  // sorted by a loaded value, come in no order and all.
-  void find_rows(const Statistics& statistics, size_t wanted, Part* part);
+  // sorted by a loaded value, come all. KNN gets `spare` more than it asks for.
+  void find_rows(const Statistics& statistics, size_t wanted, Part* part, size_t spare = 0);
   // Each is the key of a row.
   void find_tags(Part* part) const;
   void count(Part* part) const;
@@ -40,7 +40,7 @@ class Finder {
   void for_each_hidden(const Visit& visit) const;
   [[nodiscard]] size_t shown_documents(const Term& term) const;
   [[nodiscard]] std::vector<DocId> list_matches();
-  [[nodiscard]] std::vector<DocId> list_nearest();
+  [[nodiscard]] std::vector<DocId> list_nearest(size_t count);
   [[nodiscard]] std::optional<double> distance_of(DocId doc, size_t vector) const;
   [[nodiscard]] double score_of(DocId doc, Scorer& scorer);
   [[nodiscard]] Hit hit_of(DocId doc, Scorer& scorer);

@@ -3,6 +3,7 @@
 
 #include <algorithm>
 #include <cmath>
+#include <optional>
 #include <queue>
 #include <utility>
 
@@ -30,8 +31,93 @@ class Visited {
   uint16_t walk_ = 0;
 };
 
-struct Farther {
-  bool operator()(const Neighbour& a, const Neighbour& b) const { return b < a; }
+// What a walk has found, and where it has yet to go on, in heaps. Nodes that fail the filter only
+// lead the way.
+class WideFront {
+ public:
+  WideFront(size_t breadth, const Graph::Filter& filter) : breadth_(breadth), filter_(filter) {}
+
+  // Only what is nearer is of use.
+  [[nodiscard]] double bound() const {
+    return found_.size() == breadth_ ? found_.front().distance : HUGE_VAL;
+  }
+  void add(Neighbour each) {
+    if (each.distance >= bound()) return;
+    open_.push(each);
+    if (filter_ && !filter_(each.doc)) return;
+    if (found_.size() == breadth_) {
+      std::pop_heap(found_.begin(), found_.end());
+      found_.pop_back();
+    }
+    found_.push_back(each);
+    std::push_heap(found_.begin(), found_.end());
+  }
+  [[nodiscard]] std::optional<DocId> take_next() {
+    if (open_.empty() || open_.top().distance > bound()) return std::nullopt;
+    const DocId doc = open_.top().doc;
+    open_.pop();
+    return doc;
+  }
+  [[nodiscard]] std::vector<Neighbour> take_found() {
+    std::sort(found_.begin(), found_.end());
+    return std::move(found_);
+  }
+
+ private:
+  struct Farther {
+    bool operator()(const Neighbour& a, const Neighbour& b) const { return b < a; }
+  };
+
+  const size_t breadth_;
+  const Graph::Filter& filter_;
+  std::priority_queue<Neighbour, std::vector<Neighbour>, Farther> open_;
+  std::vector<Neighbour> found_;  // With the farthest on top.
+};
+
+// The same without a filter, in one sorted array. Heaps spend most of a short walk on branches that
+// the processor cannot foresee.
+class NarrowFront {
+ public:
+  static constexpr size_t kBreadthMax = 512;
+
+  explicit NarrowFront(size_t breadth) : breadth_(breadth) {}
+
+  [[nodiscard]] double bound() const {
+    return size_ == breadth_ ? places_[size_ - 1].distance : HUGE_VAL;
+  }
+  void add(Neighbour each) {
+    size_t at = 0;
+    for (size_t left = size_ + 1; left > 1; left -= left / 2) {
+      at += places_[at + left / 2 - 1].distance <= each.distance ? left / 2 : 0;
+    }
+    std::copy_backward(places_ + at, places_ + size_, places_ + size_ + 1);
+    places_[at] = {each.distance, each.doc, true};
+    size_ = std::min(size_ + 1, breadth_);
+    next_ = std::min(next_, at);
+  }
+  [[nodiscard]] std::optional<DocId> take_next() {
+    while (next_ < size_ && !places_[next_].is_open) ++next_;
+    if (next_ == size_) return std::nullopt;
+    places_[next_].is_open = false;
+    return places_[next_++].doc;
+  }
+  [[nodiscard]] std::vector<Neighbour> take_found() const {
+    std::vector<Neighbour> found(size_);
+    for (size_t i = 0; i < size_; ++i) found[i] = {places_[i].distance, places_[i].doc};
+    return found;
+  }
+
+ private:
+  struct Place {
+    double distance;
+    DocId doc;
+    bool is_open;
+  };
+
+  const size_t breadth_;
+  size_t size_ = 0;
+  size_t next_ = 0;  // None before it is open.
+  Place places_[kBreadthMax + 1];
 };
 
 }  // namespace
@@ -77,9 +163,9 @@ void Graph::keep_diverse(std::vector<Neighbour>* candidates, size_t count) const
   size_t kept = 0;
   for (size_t i = 0; i < candidates->size() && kept < count; ++i) {
     const Neighbour each = (*candidates)[i];
-    const float* vector = rows_.at(each.doc);
+    const char* row = rows_.at(each.doc);
     const auto covers = [&](const Neighbour& other) {
-      return rows_.distance(vector, other.doc) < each.distance;
+      return rows_.rough_distance(row, other.doc) < each.distance;
     };
     if (std::ranges::none_of(std::span(*candidates).first(kept), covers)) {
       (*candidates)[kept++] = each;
@@ -92,10 +178,10 @@ void Graph::offer_link(DocId from, DocId to, int level) {
   const std::span<const DocId> links = links_of(from, level);
   if (links.size() < links_max(level)) return link(from, to, level);
   const std::vector<DocId> before(links.begin(), links.end());
-  const float* vector = rows_.at(from);
-  for (const DocId each : before) rows_.prefetch(each);
-  std::vector<Neighbour> kept = {{rows_.distance(vector, to), to}};
-  for (const DocId each : before) kept.push_back({rows_.distance(vector, each), each});
+  const char* row = rows_.at(from);
+  for (const DocId each : before) rows_.prefetch_rough(each);
+  std::vector<Neighbour> kept = {{rows_.rough_distance(row, to), to}};
+  for (const DocId each : before) kept.push_back({rows_.rough_distance(row, each), each});
   std::sort(kept.begin(), kept.end());
   keep_diverse(&kept, links_max(level));
   const auto stays = [&](DocId doc) {
@@ -122,10 +208,10 @@ void Graph::insert(DocId doc) {
   const int top = size_++ == 0 ? -1 : nodes_[entry_].level;
   nodes_[doc].level = level;
   nodes_[doc].upper.assign(static_cast<size_t>(level) * (links_ + 1), 0);
-  const float* vector = rows_.at(doc);
-  Neighbour start = top < 0 ? Neighbour() : descend(vector, level);
+  const char* row = rows_.at(doc);
+  Neighbour start = top < 0 ? Neighbour() : descend(row, level);
   for (int at = std::min(level, top); at >= 0; --at) {
-    std::vector<Neighbour> near = walk(vector, start, at, breadth_, {}, SIZE_MAX);
+    std::vector<Neighbour> near = walk(row, start, at, breadth_, {}, SIZE_MAX);
     start = near.front();
     keep_diverse(&near, links_);
     for (const Neighbour& each : near) {
@@ -142,7 +228,7 @@ void Graph::bridge(DocId gone, int level) {
   const std::vector<DocId> targets(links.begin(), links.end());
   for (const DocId target : targets) unlink(gone, target, level);
   const std::vector<DocId> sources(nodes_[gone].sources.begin(), nodes_[gone].sources.end());
-  constexpr Neighbour kNobody{HUGE_VALF, 0};
+  constexpr Neighbour kNobody{HUGE_VAL, 0};
   std::vector<Neighbour> best_sources(targets.size(), kNobody);
   for (const DocId source : sources) {
     if (nodes_[source].level < level || !has_link(source, gone, level)) continue;
@@ -150,7 +236,7 @@ void Graph::bridge(DocId gone, int level) {
     Neighbour best = kNobody;
     for (size_t i = 0; i < targets.size(); ++i) {
       if (targets[i] == source || has_link(source, targets[i], level)) continue;
-      const float distance = rows_.distance(rows_.at(source), targets[i]);
+      const double distance = rows_.rough_distance(rows_.at(source), targets[i]);
       best = std::min(best, {distance, targets[i]});
       best_sources[i] = std::min(best_sources[i], {distance, source});
     }
@@ -176,61 +262,67 @@ void Graph::erase(DocId doc) {
   entry_ = static_cast<DocId>(std::ranges::max_element(nodes_, {}, &Node::level) - nodes_.begin());
 }
 
-Neighbour Graph::descend(const float* vector, int level) const {
-  Neighbour best{rows_.distance(vector, entry_), entry_};
+Neighbour Graph::descend(const char* row, int level) const {
+  Neighbour best{rows_.rough_distance(row, entry_), entry_};
   for (int at = nodes_[entry_].level; at > level;) {
     const DocId before = best.doc;
-    for (const DocId each : links_of(before, at)) rows_.prefetch(each);
+    for (const DocId each : links_of(before, at)) rows_.prefetch_rough(each);
     for (const DocId each : links_of(before, at)) {
-      best = std::min(best, {rows_.distance(vector, each), each});
+      best = std::min(best, {rows_.rough_distance(row, each), each});
     }
     if (best.doc == before) --at;
   }
   return best;
 }
 
-std::vector<Neighbour> Graph::walk(const float* vector, Neighbour start, int level, size_t breadth,
-                                   const Filter& filter, size_t visits_max) const {
+// The loops count instead of branching, and each has its reads of memory under way together.
+template <class Front>
+std::vector<Neighbour> Graph::walk_with(Front& front, const char* row, Neighbour start, int level,
+                                        size_t visits_max) const {
   Visited& visited = Visited::anew(nodes_.size());
-  std::priority_queue<Neighbour, std::vector<Neighbour>, Farther> open;
-  std::vector<Neighbour> found;  // A heap, with the farthest on top.
-  const auto consider = [&](Neighbour each) {
-    if (found.size() == breadth && !(each < found.front())) return;
-    open.push(each);
-    __builtin_prefetch(list_of(each.doc, level));
-    if (filter && !filter(each.doc)) return;
-    if (found.size() == breadth) {
-      std::pop_heap(found.begin(), found.end());
-      found.pop_back();
-    }
-    found.push_back(each);
-    std::push_heap(found.begin(), found.end());
-  };
   (void)visited.add(start.doc);
-  consider(start);
-  std::vector<DocId> fresh;
-  fresh.reserve(links_max(level));
-  for (size_t visits = 0; !open.empty(); visits += fresh.size()) {
-    if (visits > visits_max) return {};
-    const Neighbour next = open.top();
-    if (found.size() == breadth && found.front() < next) break;
-    open.pop();
-    fresh.clear();
-    for (const DocId each : links_of(next.doc, level)) {
-      if (!visited.add(each)) continue;
-      fresh.push_back(each);
-      rows_.prefetch(each);
+  front.add(start);
+  std::vector<Neighbour> fresh(links_max(level));
+  size_t visits = 0;
+  while (const std::optional<DocId> next = front.take_next()) {
+    size_t count = 0;
+    for (const DocId each : links_of(*next, level)) {
+      fresh[count].doc = each;
+      count += visited.add(each);
     }
-    for (const DocId each : fresh) consider({rows_.distance(vector, each), each});
+    if ((visits += count) > visits_max) return {};
+    for (size_t i = 0; i < count; ++i) rows_.prefetch_rough(fresh[i].doc);
+    const double bound = front.bound();
+    size_t near = 0;
+    for (size_t i = 0; i < count; ++i) {
+      const Neighbour each{rows_.rough_distance(row, fresh[i].doc), fresh[i].doc};
+      fresh[near] = each;
+      near += each.distance < bound;
+    }
+    for (size_t i = 0; i < near; ++i) {
+      const DocId* list = list_of(fresh[i].doc, level);
+      __builtin_prefetch(list);
+      __builtin_prefetch(list + links_);
+      front.add(fresh[i]);
+    }
   }
-  std::sort(found.begin(), found.end());
-  return found;
+  return front.take_found();
 }
 
-std::vector<Neighbour> Graph::nearest(const float* vector, size_t breadth, const Filter& filter,
+std::vector<Neighbour> Graph::walk(const char* row, Neighbour start, int level, size_t breadth,
+                                   const Filter& filter, size_t visits_max) const {
+  if (filter || breadth > NarrowFront::kBreadthMax) {
+    WideFront front(breadth, filter);
+    return walk_with(front, row, start, level, visits_max);
+  }
+  NarrowFront front(breadth);
+  return walk_with(front, row, start, level, visits_max);
+}
+
+std::vector<Neighbour> Graph::nearest(const char* row, size_t breadth, const Filter& filter,
                                       size_t visits_max) const {
   if (size_ == 0 || breadth == 0) return {};
-  return walk(vector, descend(vector, 0), 0, breadth, filter, visits_max);
+  return walk(row, descend(row, 0), 0, breadth, filter, visits_max);
 }
 
 }  // namespace dyno::search

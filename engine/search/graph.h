@@ -29,9 +29,9 @@ class Graph {
   void erase(DocId doc);
 
   using Filter = std::function<bool(DocId)>;
-  // About the `breadth` nearest that pass the filter, if there is one; the nearest first. None if
-  // that takes more than `visits_max` distances.
-  [[nodiscard]] std::vector<Neighbour> nearest(const float* vector, size_t breadth,
+  // About the `breadth` nearest that pass the filter, if there is one; the nearest first, by rough
+  // distances. None if that takes more than `visits_max` distances.
+  [[nodiscard]] std::vector<Neighbour> nearest(const char* row, size_t breadth,
                                                const Filter& filter = {},
                                                size_t visits_max = SIZE_MAX) const;
 
@@ -55,10 +55,13 @@ class Graph {
   // Keeps those that are nearer to the node than to any that is kept. They ascend.
   void keep_diverse(std::vector<Neighbour>* candidates, size_t count) const;
 
-  [[nodiscard]] Neighbour descend(const float* vector, int level) const;
-  [[nodiscard]] std::vector<Neighbour> walk(const float* vector, Neighbour start, int level,
+  [[nodiscard]] Neighbour descend(const char* row, int level) const;
+  [[nodiscard]] std::vector<Neighbour> walk(const char* row, Neighbour start, int level,
                                             size_t breadth, const Filter& filter,
                                             size_t visits_max) const;
+  template <class Front>
+  [[nodiscard]] std::vector<Neighbour> walk_with(Front& front, const char* row, Neighbour start,
+                                                 int level, size_t visits_max) const;
 
   const VectorRows& rows_;
   const size_t links_;

@@ -68,11 +68,27 @@ size_t Index::waiting_vectors() const {
   return count;
 }
 
+size_t Index::linked_vectors() const {
+  size_t count = 0;
+  for (const auto& field : vectors_) count += field == nullptr ? 0 : field->linked_count();
+  return count;
+}
+
 bool Index::link_vector() {
-  return std::ranges::any_of(vectors_, [](const auto& field) { return field && field->link(); });
+  const int64_t before = memory::thread_used_bytes();
+  const bool has_linked =
+      std::ranges::any_of(vectors_, [](const auto& field) { return field && field->link(); });
+  bytes_ += memory::thread_used_bytes() - before;
+  return has_linked;
 }
 
 void Index::put(const Document& document) {
+  const int64_t before = memory::thread_used_bytes();
+  put_uncounted(document);
+  bytes_ += memory::thread_used_bytes() - before;
+}
+
+void Index::put_uncounted(const Document& document) {
   if (const auto unfit = unfit_.find(document.key); unfit != unfit_.end()) unfit_.erase(unfit);
   if (document.state == Document::State::kUnfit) {
     unfit_.emplace(memory::Text(document.key),
@@ -192,7 +208,7 @@ void Index::replace(DocId doc, const Document* document) {
   for (FieldId id = 0; id < definition_->fields.size(); ++id) {
     const Column before = column(stored.cells, id);
     if (vectors_[id] != nullptr) {
-      std::span<const float> vector;
+      std::span<const char> vector;
       if (document != nullptr) vector = document->fields[id].vector;
       vectors_[id]->replace(doc, !before.empty(), vector);
       continue;

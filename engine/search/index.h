@@ -64,6 +64,8 @@ class Index {
   [[nodiscard]] uint64_t total_length() const { return total_length_; }
   [[nodiscard]] const memory::NameMap<Unfit>& unfit() const { return unfit_; }
   [[nodiscard]] size_t waiting_vectors() const;
+  [[nodiscard]] size_t linked_vectors() const;
+  [[nodiscard]] int64_t bytes() const { return bytes_; }
 
   [[nodiscard]] const Terms& terms() const { return terms_; }
   [[nodiscard]] const Numbers& numbers(FieldId field) const { return numbers_[field]; }
@@ -100,6 +102,7 @@ class Index {
   }
   [[nodiscard]] std::vector<uint32_t> cells_of(const Document& document);
   void add_terms(FieldId id, std::string_view text, std::vector<uint32_t>* cells);
+  void put_uncounted(const Document& document);
   // `document` is null for a removal.
   void replace(DocId doc, const Document* document);
   void post(DocId doc, FieldId id, Column values, bool adds);
@@ -113,6 +116,7 @@ class Index {
   memory::Vector<DocId> free_;
   memory::NameMap<Unfit> unfit_;
   uint64_t total_length_ = 0;
+  int64_t bytes_ = 0;
   Terms terms_;
   Numbers tokens_;
   Numbers due_times_;

@@ -62,9 +62,13 @@ void Indexes::on_change(const KeyChange& change) {
       backlogs.push_back({index->definition()->prefixes, index->backlog()});
     }
   }
+  std::optional<bool> is_gone;
   for (const Followed& each : backlogs) {
     if (!has_prefix(change.key, each.prefixes)) continue;
-    if (const auto backlog = each.backlog.lock()) backlog->note(change.key);
+    if (!is_gone.has_value()) {
+      is_gone = keyspace_.find_word(keyspace_.hash(change.key), change.db, change.key) == nullptr;
+    }
+    if (const auto backlog = each.backlog.lock()) backlog->note(change.key, *is_gone);
   }
 }
 

@@ -33,9 +33,13 @@ void KeyReader::for_each_key(SlotIndex slot, const std::function<void(std::strin
 
 bool KeyReader::is_locked_out(Token token) const {
   KeyLocks* locks = setting_.locks;
-  if (locks == nullptr || !locks->has_any()) return false;
+  if (locks == nullptr || setting_.owns_locks || !locks->has_any()) return false;
   return setting_.is_patient ? locks->holds_up({&token, 1}, /*writes=*/false)
                              : locks->is_locked(token);
+}
+
+bool KeyReader::is_provisional(Token token) const {
+  return setting_.holds_all || (setting_.owns_locks && setting_.locks->is_locked(token));
 }
 
 // As the command would that reads the same, so that a paged hash stays paged.

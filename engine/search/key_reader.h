@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Reads keys of database 0 for an index, one at a time and each under its slot's lock. It brings
-// values back from the disk, and does not read what an open transaction of the ring has written.
+// values back from the disk, and does not read what another transaction has not committed.
 #pragma once
 
 #include <functional>
@@ -21,10 +21,13 @@ class KeyReader {
     Executor& executor;
     KeyLocks* locks = nullptr;  // Null without a ring.
     int64_t now_ms = 0;
-    bool holds_all = false;  // The caller has locked all slots.
+    bool holds_all = false;   // The caller has locked all slots.
+    bool owns_locks = false;  // The caller is a transaction of the ring that has locked all keys.
     // False: it passes over a key that it cannot read at once, and the effort does not fail.
     bool is_patient = true;
     bool has_memory = true;  // For building an index.
+
+    [[nodiscard]] bool is_in_transaction() const { return holds_all || owns_locks; }
   };
 
   KeyReader(const Setting& setting, Effort& effort) : setting_(setting), effort_(effort) {}
@@ -47,6 +50,8 @@ class KeyReader {
     std::function<void(Entry*, Token)> visit;
   };
   bool read(const Reading& reading);
+  // What it reads of such a key is not for others to see yet.
+  [[nodiscard]] bool is_provisional(Token token) const;
 
  private:
   [[nodiscard]] bool is_locked_out(Token token) const;

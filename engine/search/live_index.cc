@@ -23,6 +23,7 @@ void LiveIndex::apply() {
   const Backlog::Read taken = backlog_->take_read();
   if (taken.begins_anew) former = std::exchange(index_, std::make_unique<Index>(definition_));
   for (const Document& document : taken.documents) index_->put(document);
+  backlog_->note_applied(taken, index_->bytes(), index_->size());
 }
 
 void LiveIndex::refresh(KeyReader& reader, const std::vector<std::string>& keys, bool are_noted) {
@@ -36,7 +37,7 @@ void LiveIndex::refresh(KeyReader& reader, const std::vector<std::string>& keys,
     const auto copy = [&](Entry* entry, Token token) {
       Document document{key, token};
       if (entry != nullptr) read_document(*definition_, entry, reader.setting().now_ms, &document);
-      backlog_->add_read(std::move(document));
+      backlog_->add_read(std::move(document), reader.is_provisional(token));
     };
     reader.read({*definition_, key, false, need, copy});
     if ((i + 1) % kAppliedAtOnce == 0) apply();
@@ -74,8 +75,11 @@ uint64_t LiveIndex::catch_up(KeyReader& reader) {
     }
     since = backlog_->moment();
   } while (!is_built() && reader.setting().is_patient && effort.has_time());
-  std::vector<std::string> keys = backlog_->noted_after(nullptr, since);
-  for (; !keys.empty() && !effort.has_failed(); keys = backlog_->noted_after(&keys.back(), since)) {
+  const auto noted_after = [&](const std::string* key) {
+    return backlog_->noted_after(key, since, reader.setting().is_in_transaction());
+  };
+  std::vector<std::string> keys = noted_after(nullptr);
+  for (; !keys.empty() && !effort.has_failed(); keys = noted_after(&keys.back())) {
     refresh(reader, keys, /*are_noted=*/true);
   }
   apply();
@@ -93,9 +97,11 @@ uint64_t LiveIndex::catch_up(KeyReader& reader) {
 bool LiveIndex::link_vectors() {
   constexpr int64_t kLeastUs = 300;
   constexpr int64_t kMostUs = 5000;
-  bool is_due = false;
-  read([&](const Index& index) { is_due = index.waiting_vectors() != 0; });
-  if (!is_due) return false;
+  read([&](const Index& index) {
+    waiting_vectors_.store(index.waiting_vectors());
+    linked_vectors_.store(index.linked_vectors());
+  });
+  if (waiting_vectors() == 0) return false;
   const std::lock_guard lock(lock_);
   const int64_t began_us = monotonic_us();
   while (index_->link_vector()) {

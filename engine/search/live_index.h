@@ -7,6 +7,7 @@
 // Thread-safe. Nobody waits for a slot while holding the index's lock.
 #pragma once
 
+#include <atomic>
 #include <memory>
 
 #include "engine/search/backlog.h"
@@ -24,6 +25,9 @@ class LiveIndex {
   [[nodiscard]] const std::shared_ptr<Backlog>& backlog() const { return backlog_; }
   [[nodiscard]] bool is_built() const { return backlog_->unscanned() == kSlotCount; }
   [[nodiscard]] double share_built() const { return backlog_->unscanned() / double{kSlotCount}; }
+  // As of the last link_vectors().
+  [[nodiscard]] size_t waiting_vectors() const { return waiting_vectors_.load(); }
+  [[nodiscard]] size_t linked_vectors() const { return linked_vectors_.load(); }
 
   // Returns a moment of the backlog. If the reader is patient and its effort has not failed, the
   // index has all changes up to then, and nothing that has expired.
@@ -42,6 +46,8 @@ class LiveIndex {
   const std::shared_ptr<Backlog> backlog_;
   mutable TurnLock lock_;
   std::unique_ptr<Index> index_;
+  std::atomic<size_t> waiting_vectors_{0};
+  std::atomic<size_t> linked_vectors_{0};
 };
 
 }  // namespace dyno::search

@@ -267,7 +267,7 @@ class NearMatcher final : public Matcher {
     return scan_.estimate() - vectors_.linked_count() + kWalk + vectors_.linked_count() / 100;
   }
   Docs list() override {
-    const auto found = vectors_.walk_within(clause_.vector.data(), clause_.radius, clause_.epsilon);
+    const auto found = vectors_.walk_within(clause_.vector, clause_.radius, clause_.epsilon);
     if (!found) return scan_.list();
     Docs docs;
     for (const Neighbour& each : *found) docs.push_back(each.doc);

@@ -27,4 +27,5 @@ search_sources = files(
   'value.cc',
   'vector_field.cc',
   'vector_math.cc',
+  'vector_sketch.cc',
 )

@@ -25,6 +25,12 @@ struct Statistics {
     void visit(auto& codec) { codec(term, documents); }
   };
 
+  void add(const Statistics& other) {
+    documents += other.documents;
+    length += other.length;
+    terms.insert(terms.end(), other.terms.begin(), other.terms.end());
+  }
+
   uint64_t documents = 0;
   uint64_t length = 0;
   std::vector<Count> terms;  // One may occur several times.

@@ -19,24 +19,26 @@ class PartMaker {
         effort_(reader.effort()) {}
 
   Part make() {
-    // A row that has ceased to match leaves a gap in its page, which another attempt fills.
-    constexpr int kAttemptsMax = 3;
-    for (int attempt = 1;; ++attempt) {
+    // A row that has moved or ceased to match leaves a gap, which further attempts fill with spare
+    // rows. The reply leaves out those that it does not need.
+    constexpr size_t kFewRows = 8;
+    for (size_t spare = 0;;) {
       effort_.release_all();
       since_ = live_.catch_up(reader_);
-      if (effort_.has_failed()) return {};
-      is_stale_ = false;
-      Part part = find();
-      const bool is_paged = request_.kind == Request::Kind::kSearch || request_.query.nearest;
-      if (live_.backlog()->has_begun_anew(since_)) continue;
-      if (!is_stale_ || !is_paged || attempt == kAttemptsMax) return part;
+      if (!effort_.has_time()) return {};
+      Part part = find(spare);
+      const Backlog& backlog = *live_.backlog();
+      if (backlog.was_provisional(since_) && !reader_.setting().is_in_transaction()) continue;
+      if (backlog.has_begun_anew(since_)) continue;
+      if (gaps_ <= spare || !has_more_) return part;
+      spare = 2 * gaps_ + kFewRows;
     }
   }
 
  private:
-  Part find() {
+  Part find(size_t spare) {
     Part part;
-    const size_t wanted = request_.count == 0 ? 0 : request_.offset + request_.count;
+    const size_t wanted = request_.count == 0 ? 0 : request_.offset + request_.count + spare;
     live_.read([&](const Index& index) {
       Finder finder(index, request_, order_, effort_);
       if (request_.kind == Request::Kind::kTagValues) return finder.find_tags(&part);
@@ -47,12 +49,14 @@ class PartMaker {
       if (order_.round == PartOrder::Round::kStatistics) {
         part.statistics = statistics_;
       } else {
-        finder.find_rows(statistics_, wanted, &part);
+        finder.find_rows(statistics_, wanted, &part, spare);
       }
     });
     if (request_.kind == Request::Kind::kAggregate && part.total > Query::kRowsMax) {
       effort_.fail("ERR an aggregation reads at most 1000000 documents");
     }
+    has_more_ = request_.query.nearest ? part.total == request_.query.nearest->count + spare
+                                       : part.total > wanted;
     const bool is_page = request_.kind == Request::Kind::kSearch && !request_.query.nearest;
     if (is_page && request_.order.by == Request::Order::By::kLoaded) {
       load(&part, /*only_ranks=*/true);
@@ -63,6 +67,7 @@ class PartMaker {
       part.skipped = std::min(request_.offset, part.rows.size());
       part.rows.erase(part.rows.begin(), part.rows.begin() + static_cast<ptrdiff_t>(part.skipped));
     }
+    gaps_ = 0;
     if (request_.loads_values()) load(&part, /*only_ranks=*/false);
     return part;
   }
@@ -72,13 +77,14 @@ class PartMaker {
     std::vector<Row> kept;
     for (Row& row : part->rows) {
       if (!effort_.spend(kStepsPerKey)) return;
-      const Rank before = row.rank;
+      const Rank rank = row.rank;
+      const double distance = row.distance;
       if (!load_row(&row, only_ranks)) {
-        is_stale_ = true;
+        ++gaps_;
         --part->total;
         continue;
       }
-      is_stale_ |= !only_ranks && !request_.query.nearest && row.rank != before;
+      gaps_ += request_.query.nearest ? row.distance != distance : row.rank != rank;
       kept.push_back(std::move(row));
     }
     part->rows = std::move(kept);
@@ -154,7 +160,6 @@ class PartMaker {
     Part part;
     Finder(alone, request_, order_, effort_).find_rows(statistics_, 1, &part);
     if (part.rows.empty()) return false;
-    is_stale_ |= part.rows.front().distance != row->distance;
     *row = std::move(part.rows.front());
     return true;
   }
@@ -167,7 +172,8 @@ class PartMaker {
   Effort& effort_;
   uint64_t since_ = 0;
   Statistics statistics_;
-  bool is_stale_ = false;
+  size_t gaps_ = 0;
+  bool has_more_ = false;  // Further documents match.
 };
 
 // It does not wait long for an index that is being built, but says so.

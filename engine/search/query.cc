@@ -381,8 +381,9 @@ class QueryParser {
     clause.vector = vector_of(of.shape, blob);
     if (clause.vector.empty()) {
       in_.fail("ERR expected a vector of " + std::to_string(of.shape.blob_bytes()) +
-               " bytes with numbers up to 1e15 for " + cited(of.name) + ", but got " +
-               std::to_string(blob.size()) + " bytes");
+               " bytes with finite numbers up to " +
+               (of.shape.component == Component::kFloat64 ? "1e150" : "1e15") + " for " +
+               cited(of.name) + ", but got " + std::to_string(blob.size()) + " bytes");
     }
     return clause;
   }

@@ -33,7 +33,7 @@ struct Interval {
 // KNN, or VECTOR_RANGE.
 struct VectorClause {
   FieldId field = 0;
-  std::vector<float> vector;
+  VectorBytes vector;
   size_t count = 0;
   size_t breadth = 0;
   bool is_exact = false;

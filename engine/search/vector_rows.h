@@ -1,16 +1,17 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The vectors of one field, by the numbers of their documents. They never move.
+// The vectors of one field, by the numbers of their documents. A row is a vector, followed by its
+// sketch if the field has those. It never moves.
 #pragma once
 
 #include <algorithm>
-#include <bit>
-#include <compare>
 #include <cstdint>
+#include <memory>
+#include <optional>
 #include <span>
 
 #include "engine/memory/containers.h"
-#include "engine/search/vector_math.h"
+#include "engine/search/vector_sketch.h"
 
 namespace dyno::search {
 
@@ -18,7 +19,7 @@ namespace dyno::search {
 using DocId = uint32_t;
 
 struct Neighbour {
-  float distance = 0;
+  double distance = 0;
   DocId doc = 0;
 
   bool operator<(const Neighbour& other) const { return distance < other.distance; }
@@ -26,39 +27,69 @@ struct Neighbour {
 
 class VectorRows {
  public:
-  explicit VectorRows(const VectorShape& shape)
+  VectorRows(const VectorShape& shape, bool has_sketches)
       : width_(shape.width()),
-        shift_(std::countr_zero(std::bit_floor(std::max<size_t>(kChunkFloats / width_, 1)))),
-        distance_(distances_for(shape.metric).front()) {}
+        vector_bytes_(shape.vector_bytes()),
+        distance_(distances_for(shape).front()),
+        sketcher_(has_sketches ? std::optional(Sketcher(shape)) : std::nullopt),
+        // With that size it begins at a cache line.
+        row_bytes_(sketcher_ ? (vector_bytes_ + sketcher_->sketch_bytes() + 63) / 64 * 64
+                             : vector_bytes_) {}
 
-  // REQUIRES: it has been set.
-  [[nodiscard]] const float* at(DocId doc) const {
-    return chunks_[doc >> shift_].data() + offset_of(doc);
+  [[nodiscard]] bool has_sketches() const { return sketcher_.has_value(); }
+  // These two REQUIRE that it is set.
+  [[nodiscard]] const char* at(DocId doc) const { return rows_[doc].get(); }
+  [[nodiscard]] std::span<const char> vector_at(DocId doc) const {
+    return {at(doc), vector_bytes_};
   }
-  void set(DocId doc, std::span<const float> vector) {
-    if (chunks_.size() <= doc >> shift_) chunks_.resize((doc >> shift_) + 1);
-    memory::Vector<float>& chunk = chunks_[doc >> shift_];
-    chunk.resize(width_ << shift_);
-    std::ranges::copy(vector, chunk.data() + offset_of(doc));
+  void set(DocId doc, std::span<const char> vector) {
+    if (rows_.size() <= doc) rows_.resize(size_t{doc} + 1);
+    rows_[doc].reset(static_cast<char*>(memory::allocate(row_bytes_)));
+    fill(vector, rows_[doc].get());
   }
-  [[nodiscard]] float distance(const float* vector, DocId doc) const {
+  void erase(DocId doc) { rows_[doc].reset(); }
+  // For the vector of a query.
+  [[nodiscard]] VectorBytes row_of(std::span<const char> vector) const {
+    VectorBytes row(row_bytes_);
+    fill(vector, row.data());
+    return row;
+  }
+
+  [[nodiscard]] double distance(const char* vector, DocId doc) const {
     return distance_(vector, at(doc), width_);
   }
-  void prefetch(DocId doc) const {
-    constexpr size_t kFloatsAhead = 128;
-    const float* row = at(doc);
-    for (size_t i = 0; i < std::min(width_, kFloatsAhead); i += 16) __builtin_prefetch(row + i);
+  void prefetch(DocId doc) const { prefetch_bytes(at(doc), vector_bytes_); }
+  // By the sketches, where they will do.
+  [[nodiscard]] double rough_distance(const char* row, DocId doc) const {
+    if (!sketcher_) return distance(row, doc);
+    const auto rough = sketcher_->distance(row + vector_bytes_, at(doc) + vector_bytes_);
+    return rough ? *rough : distance(row, doc);
+  }
+  void prefetch_rough(DocId doc) const {
+    if (!sketcher_) return prefetch(doc);
+    prefetch_bytes(at(doc) + vector_bytes_, sketcher_->sketch_bytes());
   }
 
  private:
-  static constexpr size_t kChunkFloats = 16384;
+  struct Release {
+    void operator()(char* row) const { memory::release(row); }
+  };
 
-  [[nodiscard]] size_t offset_of(DocId doc) const { return (doc & ((1U << shift_) - 1)) * width_; }
+  static void prefetch_bytes(const char* bytes, size_t size) {
+    constexpr size_t kBytesAhead = 1024;
+    for (size_t i = 0; i < std::min(size, kBytesAhead); i += 64) __builtin_prefetch(bytes + i);
+  }
+  void fill(std::span<const char> vector, char* row) const {
+    std::ranges::copy(vector, row);
+    if (sketcher_) sketcher_->draw(row, row + vector_bytes_);
+  }
 
   size_t width_;
-  int shift_;
+  size_t vector_bytes_;
   Distance distance_;
-  memory::Vector<memory::Vector<float>> chunks_;
+  std::optional<Sketcher> sketcher_;
+  size_t row_bytes_;
+  memory::Vector<std::unique_ptr<char, Release>> rows_;
 };
 
 }  // namespace dyno::search

@@ -40,15 +40,15 @@ bool is_lenient(const Context& c) {
   return c.spec->name.ends_with("IFNX") || c.spec->name.ends_with("IFX");
 }
 
-bool refuses_inside_ring(Context& c) {
-  if (server_of(c).ring() == nullptr || (!c.in_exec && !c.session.is_forwarded)) return false;
-  c.error("ERR " + std::string(c.spec->name) + " cannot run in a transaction or script of a ring");
+// For what has to run at the client's node, which a ring's script need not.
+bool refuses_elsewhere(Context& c) {
+  if (server_of(c).ring() == nullptr || (!c.in_script && !c.session.is_forwarded)) return false;
+  c.error("ERR " + std::string(c.spec->name) + " cannot run in a script of a ring");
   return true;
 }
 
 // Null after an error.
 SharedIndex find_index(Context& c, std::string_view name) {
-  if (refuses_inside_ring(c)) return nullptr;
   SharedIndex index = keeper_of(c).indexes().find(name);
   const bool is_query = c.spec->name == "FT.SEARCH" || c.spec->name == "FT.AGGREGATE" ||
                         c.spec->name.starts_with("FT.EXPLAIN");
@@ -62,7 +62,7 @@ SharedIndex find_index(Context& c, std::string_view name) {
 }
 
 void change_declarations(Context& c, const IndexKeeper::Edit& edit) {
-  if (refuses_inside_ring(c)) return;
+  if (refuses_elsewhere(c)) return;
   if (const std::string error = keeper_of(c).change(edit); !error.empty()) return refuse(c, error);
   RingNode* ring = server_of(c).ring();
   client_of(c).has_changed_catalog = ring != nullptr && ring->catalog() != nullptr;
@@ -156,6 +156,7 @@ Part own_part(Context& c, LiveIndex& index, const Request& request, const PartOr
               Effort& effort) {
   KeyReader::Setting setting = keeper_of(c).setting(c.now_ms);
   setting.holds_all = c.holds_all;
+  setting.owns_locks = c.session.owns_locks;
   if (ColdKeys* cold = c.keyspace.cold_keys(); cold != nullptr && !cold->lost().empty()) {
     effort.fail("LOADING some keys have yet to be copied from the other racks");
     return {};
@@ -173,8 +174,16 @@ Part own_part(Context& c, LiveIndex& index, const Request& request, const PartOr
 Part whole_of(Context& c, LiveIndex& index, const Request& request, Effort& effort) {
   std::vector<Part> parts;
   const std::shared_ptr<GatheredParts> gathered = std::exchange(client_of(c).gathered, nullptr);
-  if (server_of(c).ring() == nullptr) {
+  const RingNode* ring = server_of(c).ring();
+  // A transaction or script has come to the node that runs all keys.
+  const bool has_all = ring != nullptr && c.holds_all && request.kind != Request::Kind::kKeys &&
+                       refusal_of_part(*ring, {}).empty();
+  if (ring == nullptr || has_all) {
     parts.push_back(own_part(c, index, request, {}, effort));
+  } else if (c.in_exec || c.session.is_forwarded) {
+    effort.fail(request.kind == Request::Kind::kKeys
+                    ? "ERR documents cannot be dropped in a transaction or script of a ring"
+                    : "ERR a search in this transaction or script needs other nodes");
   } else if (gathered == nullptr || gathered->digest != request.definition->digest) {
     effort.fail("TRYAGAIN the index has just changed");
   } else {
@@ -268,6 +277,7 @@ void ft_drop(Context& c) {
 }
 
 void ft_cursor(Context& c) {
+  if (refuses_elsewhere(c)) return;
   const SharedIndex index = find_index(c, c.args[2]);
   if (index == nullptr) return;
   Arguments in(c.args, 3);
@@ -287,13 +297,15 @@ void ft_cursor(Context& c) {
 void ft_part(Context& c) {
   const RingNode* ring = server_of(c).ring();
   PartOrder order;
-  if (ring == nullptr || !c.session.is_forwarded || c.in_exec || c.session.owns_locks ||
-      !read_body(c.args[1], &order)) {
+  if (ring == nullptr || !c.session.is_forwarded || c.in_exec || !read_body(c.args[1], &order)) {
     return c.error("ERR FT._PART is only for the nodes of a ring");
   }
   const SharedIndex index = keeper_of(c).indexes().find(order.index);
   if (index == nullptr || index->definition()->digest != order.digest) {
-    return c.error("TRYAGAIN a node has another definition of the index");
+    return c.error(ring->catalog() != nullptr
+                       ? "TRYAGAIN a node has another definition of the index"
+                       : "ERR a node lacks this definition of the index: with ring.scope = "
+                         "\"node\", define it alike at each node");
   }
   std::string error(refusal_of_part(*ring, order));
   if (!error.empty()) return c.error(error);

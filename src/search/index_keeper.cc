@@ -74,14 +74,25 @@ search::KeyReader::Setting IndexKeeper::setting(int64_t now_ms) const {
 }
 
 std::optional<RingTask> IndexKeeper::task() const {
-  RingTask task{.what = "indexing", .phase = "building"};
+  // Ordinary writes leave fewer waiting.
+  constexpr size_t kManyVectors = 1000;
+  RingTask building{.what = "indexing", .phase = "building"};
+  RingTask linking{.what = "indexing", .phase = "linking the vectors of"};
   for (const search::SharedIndex& index : indexes_.all()) {
-    if (index->is_built()) continue;
-    if (task.total == 0) task.phase += " " + quoted_bytes(index->definition()->name.substr(0, 64));
-    task.done += index->backlog()->unscanned();
-    task.total += kSlotCount;
+    const auto add = [&](RingTask* task, uint64_t done, uint64_t left) {
+      const std::string_view name = index->definition()->name;
+      if (task->total == 0) task->phase += " " + quoted_bytes(name.substr(0, 64));
+      task->done += done;
+      task->total += done + left;
+    };
+    if (const uint32_t done = index->backlog()->unscanned(); done != kSlotCount) {
+      add(&building, done, kSlotCount - done);
+    } else if (const size_t left = index->waiting_vectors(); left >= kManyVectors) {
+      add(&linking, index->linked_vectors(), left);
+    }
   }
-  return task.total == 0 ? std::nullopt : std::optional(task);
+  if (building.total != 0) return building;
+  return linking.total == 0 ? std::nullopt : std::optional(linking);
 }
 
 CatalogKeeper* IndexKeeper::catalog() const {
@@ -120,7 +131,6 @@ void IndexKeeper::adopt_anyway(search::Declarations declarations) {
 std::string IndexKeeper::refusal_by_ring() const {
   const RingNode* ring = parts_.ring;
   if (ring == nullptr) return "";
-  if (catalog() == nullptr) return "ERR indexes need ring.scope = \"ring\"";
   const SharedView view = ring->view();
   for (NodeIndex node = 0; node < view->epoch->nodes().size(); ++node) {
     const View::NodeView& seen = view->nodes[node];
@@ -191,7 +201,11 @@ void IndexKeeper::clear() {
 }
 
 void IndexKeeper::note_flush(const Session& session, const CommandSpec& spec) {
-  if (session.db == 0 || spec.name == "FLUSHALL") clear();
+  const bool is_inner = session.last_command != &spec || session.owns_locks;
+  const RingNode* ring = parts_.ring;
+  // Else it is a part of the ring's flush, which may yet fail: see drop_all().
+  const bool is_whole = ring == nullptr || (is_inner && (catalog() || !session.is_forwarded));
+  if (is_whole && (session.db == 0 || spec.name == "FLUSHALL")) clear();
 }
 
 void IndexKeeper::drop_all(std::function<void()> then) {

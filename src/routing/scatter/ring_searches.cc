@@ -27,10 +27,17 @@ struct RingSearches::Search {
   search::PartOrder order = {};
   std::map<NodeIndex, std::vector<search::PartOrder::Range>> ranges = {};
   std::vector<NodeIndex> away = {};  // They have declined.
+  int64_t began_us = monotonic_us();
   int64_t gives_up_us = kNever;
   std::vector<std::string> keys = {};  // That are still to be deleted.
   bool has_more_keys = false;
 };
+
+std::vector<std::string_view> part_command(const std::string& order, Args args) {
+  std::vector<std::string_view> words = {"FT._PART", order};
+  words.insert(words.end(), args.begin(), args.end());
+  return words;
+}
 
 Take RingSearches::take(Client& client, const CommandSpec& spec, Args args) {
   GatheredParts* gathered = client.gathered.get();
@@ -53,22 +60,16 @@ Take RingSearches::take(Client& client, const CommandSpec& spec, Args args) {
   return park(client);
 }
 
-Take RingSearches::take_before_flush(Client& client, Args args) {
-  const bool is_valid =
-      args.size() == 1 ||
-      (args.size() == 2 && (is_word(args[1], "SYNC") || is_word(args[1], "ASYNC")));
-  const bool has_first = client.db == 0 || is_word(args[0], "FLUSHALL");
-  if (!is_valid || !has_first || !parts_.host.has_indexes()) return Take::kHere;
-  const Level level = parts_.planner.level_of(client, /*write=*/true);
-  if (!parts_.planner.refusal_for_all(level).empty()) return Take::kHere;
+bool RingSearches::are_dropped_by(const Client& client, Args flush) const {
+  return parts_.host.has_indexes() && (client.db == 0 || is_word(flush[0], "FLUSHALL"));
+}
+
+void RingSearches::drop_all(uint64_t client, const ReplyPlace& place, std::string reply) {
   // The place is this thread's, and must end here.
-  const std::weak_ptr barrier = parts_.replies.add_barrier(client);
-  parts_.host.drop_all([this, barrier, id = client.id] {
-    parts_.home.post([this, barrier, id] {
-      if (const ReplyPlace place = barrier.lock()) parts_.replies.settle(id, place, {});
-    });
-  });
-  return park(client);
+  const auto settle = [this, client, weak = std::weak_ptr(place), reply = std::move(reply)] {
+    if (const ReplyPlace kept = weak.lock()) parts_.replies.settle(client, kept, reply);
+  };
+  parts_.host.drop_all([this, settle] { parts_.home.post(settle); });
 }
 
 bool RingSearches::plan(Search& search, Level level) const {
@@ -127,12 +128,12 @@ void RingSearches::begin(const SharedSearch& search) {
 
 void RingSearches::ask(const SharedSearch& search, const Client& client) {
   const Level level = parts_.planner.level_of(client, /*write=*/false);
+  const std::vector<std::string_view> args(search->args.begin(), search->args.end());
   std::vector<RoutedRequest> requests;
   for (const auto& [node, ranges] : search->ranges) {
     search->order.ranges = ranges;
     const std::string order = body_of(search->order);
-    std::vector<std::string_view> words = {"FT._PART", order};
-    words.insert(words.end(), search->args.begin(), search->args.end());
+    const std::vector<std::string_view> words = part_command(order, args);
     RoutedRequest& request =
         requests.emplace_back(parts_.planner.request_for_keys_of(node, client, words, false));
     // Its key only leads to the node, which itself checks that it leads the ranges.
@@ -153,6 +154,10 @@ void RingSearches::receive(const SharedSearch& search, const std::vector<std::st
     const NodeIndex node = asked++->first;
     if (!is_error_reply(reply)) continue;
     if (!says_away(reply) && !reply.starts_with("-TRYAGAIN")) return end(search, reply);
+    const bool is_late =
+        monotonic_us() - search->began_us >= search->request->timeout_ms * kMicrosPerMs;
+    if (is_late && !search->order.has_others && reply.starts_with("-LOADING"))
+      return end(search, reply);
     search->away.push_back(node);
     return begin_again(search, reply);
   }
@@ -164,9 +169,7 @@ void RingSearches::receive(const SharedSearch& search, const std::vector<std::st
   for (const std::string& reply : replies) {
     search::Part part;
     if (!read_body(bulk_of_reply(reply).value_or(""), &part)) return end(search, kNotUnderstood);
-    order.statistics.documents += part.statistics.documents;
-    order.statistics.length += part.statistics.length;
-    std::ranges::move(part.statistics.terms, std::back_inserter(order.statistics.terms));
+    order.statistics.add(part.statistics);
     search->has_more_keys |= part.total > part.rows.size();
     for (search::Row& row : part.rows) search->keys.push_back(std::move(row.key));
   }

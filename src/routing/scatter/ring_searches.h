@@ -46,7 +46,10 @@ class SearchHost {
   ~SearchHost() = default;
 };
 
-// Network thread only. Each take...() REQUIRES that the client has no pending reply.
+// The command that asks a node for its part. It refers to both arguments.
+[[nodiscard]] std::vector<std::string_view> part_command(const std::string& order, Args args);
+
+// Network thread only. take() REQUIRES that the client has no pending reply.
 class RingSearches {
  public:
   struct Parts {
@@ -62,9 +65,10 @@ class RingSearches {
   explicit RingSearches(const Parts& parts) : parts_(parts) {}
 
   [[nodiscard]] Take take(Client& client, const CommandSpec& spec, Args args);
-  // A flush drops all indexes first, so that no node has one when it is answered. kHere: the flush
-  // may go on.
-  [[nodiscard]] Take take_before_flush(Client& client, Args args);
+  // Whether this flush drops indexes, if it succeeds.
+  [[nodiscard]] bool are_dropped_by(const Client& client, Args flush) const;
+  // Drops them, and settles the flush's place when no node that is up has one.
+  void drop_all(uint64_t client, const ReplyPlace& place, std::string reply);
 
  private:
   struct Search;

@@ -63,7 +63,7 @@ struct CrossOwner::Job {
 CrossOwner::CrossOwner(const RingState& ring, const Lane& lane, ClientHome& home,
                        Executor& executor, const Config& config, NodeLocks& locks,
                        const SpecialCommands& specials, const RoutePlanner& planner,
-                       InFlightRequests& in_flight)
+                       InFlightRequests& in_flight, const SearchHost* search)
     : ring_(ring),
       home_(home),
       executor_(executor),
@@ -72,7 +72,7 @@ CrossOwner::CrossOwner(const RingState& ring, const Lane& lane, ClientHome& home
       specials_(specials),
       planner_(planner),
       host_(ring, lane, executor, config, locks, in_flight),
-      step_context_{executor, config, ring, planner, in_flight, host_},
+      step_context_{executor, config, ring, planner, in_flight, host_, search},
       workers_(home) {}
 
 CrossOwner::~CrossOwner() = default;
@@ -106,8 +106,9 @@ bool CrossOwner::may_leave_owner(const Client& client, const CommandSpec& spec, 
     if (use == ScriptKeys::kDeclared || use == ScriptKeys::kWide) return use == ScriptKeys::kWide;
     return !planner_.scripts_reach_keys(client);
   }
-  if (!planner_.has_divided_rack()) return false;
   const Special special = specials_.of(spec);
+  if (special == Special::kSearch) return true;
+  if (!planner_.has_divided_rack()) return false;
   if (special == Special::kSort) return spec.locks_all(args);
   // Clients of Redis Cluster ask each node for the keys that it shows.
   if (config_.ring.redis_cluster) return false;

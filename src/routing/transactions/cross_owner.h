@@ -31,7 +31,7 @@ class CrossOwner {
 
   CrossOwner(const RingState& ring, const Lane& lane, ClientHome& home, Executor& executor,
              const Config& config, NodeLocks& locks, const SpecialCommands& specials,
-             const RoutePlanner& planner, InFlightRequests& in_flight);
+             const RoutePlanner& planner, InFlightRequests& in_flight, const SearchHost* search);
   ~CrossOwner();
 
   // The settings allow locks, and all nodes know them.

@@ -169,6 +169,7 @@ LockedSteps::Nodes LockedSteps::find_nodes() const {
     }
   }
   Nodes nodes{.switched = context_.planner.layout_number()};
+  nodes.are_moving = transaction_.is_atomic() && topology.phase() != ChangePhase::kStable;
   if (runners.contains(kNoNode)) return nodes;
   for (const NodeIndex node : runners) {
     const std::string& probe = context_.ring.probe_of(node);
@@ -209,6 +210,25 @@ std::string LockedSteps::run_at(const Owner& owner, const StepWords& words, bool
   const bool is_bound = transaction_.has_written() || transaction_.is_atomic();
   return failure_ = is_bound ? transaction_.failure(std::move(reply))
                              : std::string(Transaction::kStartAgain);
+}
+
+std::map<NodeIndex, RangeSet> LockedSteps::ranges_of_runners() {
+  std::map<NodeIndex, RangeSet> all;
+  await([&](const StepWorkers::Done& done) {
+    std::set<Token> firsts = {0};
+    for (const NodeIndex node : context_.planner.near_nodes()) {
+      for (const TokenRange& range : context_.planner.topology().node(node).ranges) {
+        firsts.insert(range.first);
+      }
+    }
+    for (auto at = firsts.begin(); at != firsts.end();) {
+      const Token first = *at++;
+      const Token last = at == firsts.end() ? kAllTokens.last : *at - 1;
+      all[context_.host.runner_of(first, level_)].push_back({first, last});
+    }
+    done();
+  });
+  return all;
 }
 
 void LockedSteps::keep_keys_of(NodeIndex node, std::vector<std::string_view>* names) {

@@ -6,21 +6,25 @@
 // When the transaction cannot go on, failure() says why, and all further calls return that error.
 #pragma once
 
+#include <map>
 #include <span>
 #include <string>
 #include <string_view>
 #include <vector>
 
 #include "engine/execution/executor.h"
+#include "ring/core/range_set.h"
 #include "ring/transactions/transaction.h"
 #include "src/routing/requests/in_flight_requests.h"
 #include "src/routing/transactions/step_workers.h"
 
 namespace dyno {
 
+class SearchHost;
+
 using StepWords = std::vector<std::string_view>;
 
-// What a network thread's programs use of it. Only errands may touch the last four.
+// What a network thread's programs use of it. Only errands may touch `ring` to `host`.
 struct StepContext {
   Executor& executor;
   const Config& config;
@@ -28,6 +32,7 @@ struct StepContext {
   const RoutePlanner& planner;
   InFlightRequests& in_flight;
   TransactionHost& host;
+  const SearchHost* search;  // May be null.
 };
 
 class LockedSteps {
@@ -42,8 +47,13 @@ class LockedSteps {
         session_(session) {}
 
   [[nodiscard]] const std::string& failure() const { return failure_; }
+  // Returns the failure.
+  [[nodiscard]] std::string give_up(std::string cause) {
+    return failure_ = transaction_.failure(std::move(cause));
+  }
   [[nodiscard]] Executor& executor() const { return context_.executor; }
   [[nodiscard]] const Config& config() const { return context_.config; }
+  [[nodiscard]] const SearchHost* search() const { return context_.search; }
   [[nodiscard]] Client& session() const { return session_; }
 
   // The keys of a command; none if it is malformed.
@@ -62,10 +72,13 @@ class LockedSteps {
   struct Nodes {
     std::vector<Owner> owners = {};
     bool overlap = false;
+    bool are_moving = false;                // Only of an atomic transaction.
     std::optional<uint32_t> switched = {};  // See SessionFacts.
   };
   [[nodiscard]] Nodes lock_nodes(bool writes);
   [[nodiscard]] std::string run_at(const Owner& owner, const StepWords& words, bool writes);
+  // All tokens, by the node that runs their writes.
+  [[nodiscard]] std::map<NodeIndex, RangeSet> ranges_of_runners();
   // Drops the names, given as bulk strings, of keys whose writes another node runs.
   void keep_keys_of(NodeIndex node, std::vector<std::string_view>* names);
 

@@ -13,6 +13,7 @@
 #include "src/acl/command_audit.h"
 #include "src/peers/serving/request_text.h"
 #include "src/routing/transactions/composed_commands.h"
+#include "src/routing/transactions/search_steps.h"
 #include "src/routing/transactions/whole_database_steps.h"
 
 namespace dyno {
@@ -23,6 +24,7 @@ std::string StepProgram::run(const CommandSpec& spec, Args args) {
   const Special special = specials_.of(spec);
   if (special == Special::kSwap) return resp_error("ERR SWAPDB is not possible on a ring");
   if (is_of_whole_database(special)) return run_on_whole_database(steps_, special, args);
+  if (special == Special::kSearch) return run_search(steps_, spec, args);
   const std::string refusal = steps_.executor().refuse_databases(spec, args);
   return refusal.empty() ? run_composed(steps_, spec, args) : resp_error(refusal);
 }

@@ -33,8 +33,11 @@ bool is_of_node(const QueuedCommand& queued) {
   // A script that is loaded elsewhere is learnt here too: see append_for_others().
   const bool is_of_scripts =
       name.starts_with("FUNCTION") || (name.starts_with("SCRIPT") && name != "SCRIPT|LOAD");
-  return (queued.spec->flags & kAdmin) != 0 || is_of_scripts || name == "ACL|WHOAMI" ||
-         name == "LASTSAVE" || (queued.spec->group == CommandGroup::kConnection && !is_anywhere);
+  const bool is_of_indexes = name.starts_with("FT.CURSOR") ||
+                             (name.starts_with("FT.") && (queued.spec->flags & kWrite) != 0);
+  return (queued.spec->flags & kAdmin) != 0 || is_of_scripts || is_of_indexes ||
+         name == "ACL|WHOAMI" || name == "LASTSAVE" ||
+         (queued.spec->group == CommandGroup::kConnection && !is_anywhere);
 }
 
 std::string why_not_elsewhere(const QueuedCommand& of_node) {

@@ -43,6 +43,10 @@ std::string run_on_whole_database(LockedSteps& steps, Special special, Args args
   if (writes && nodes.overlap) {
     return "-ERR a script or a transaction cannot flush while several racks run its writes\r\n";
   }
+  // Their logs do not have all their keys then, so it could not be undone.
+  if (writes && nodes.are_moving) {
+    return steps.give_up("-TRYAGAIN a script or a transaction cannot flush while keys move\r\n");
+  }
   const StepWords words(args.begin(), args.end());
   if (special == Special::kScan) return scan_nodes(steps, nodes, words);
   const bool counts_names = special == Special::kCount && nodes.overlap;

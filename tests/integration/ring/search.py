@@ -63,18 +63,31 @@ def check_unless_refused(ring, node, model, count):
         ring.await_true(query[0], is_answered)
 
 
+def change_surely(ring, node, model, count):
+    """Each of the model's writes may be repeated."""
+    for words in (words for _ in range(count) for words in model.write()):
+        ring.await_true(words, lambda words=words: not isinstance(ring.call(node, *words), Error))
+
+
+def used_memory(client):
+    return int(info(client, "memory")["used_memory"])
+
+
 class Writers:
     """Threads that call write(client, step) until the block is left."""
 
     def __init__(self, clients, write):
-        self.is_over = False
+        self.is_over, self.failure = False, None
         self.threads = [threading.Thread(target=self.run, args=(c, write)) for c in clients]
 
     def run(self, client, write):
         with client:
             step = 0
-            while not self.is_over:
-                write(client, step := step + 1)
+            try:
+                while not self.is_over:
+                    write(client, step := step + 1)
+            except Exception as failure:
+                self.failure = failure
 
     def __enter__(self):
         for thread in self.threads:
@@ -84,6 +97,8 @@ class Writers:
         self.is_over = True
         for thread in self.threads:
             thread.join()
+        if self.failure:
+            raise self.failure
 
 
 class OneNode(unittest.TestCase):
@@ -107,6 +122,53 @@ class OneNode(unittest.TestCase):
                     reply = client.must("FT.SEARCH", "i", "@n:[0 4]", "SORTBY", "n")
                     numbers = [int(row[1]) for row in reply[2::2]]
                     self.assertEqual(numbers, sorted(n for n in numbers if n <= 4))
+
+    def test_a_page_is_full_during_writes(self):
+        with Dyno() as node, node.client() as client:
+            client.must(*NUMBERS)
+            client.pipeline([("HSET", "k-%d" % i, "n", 1) for i in range(2000)])
+
+            def write(writer, step):
+                writer.pipeline([("HSET", "k+%d" % i, "n", (i + step) % 2) for i in range(1000)])
+
+            with Writers([node.client(), node.client()], write):
+                for _ in range(40):
+                    reply = client.must("FT.SEARCH", "i", "@n:[1 1]", "LIMIT", 0, 1000)
+                    self.assertEqual(reply[2::2], [[b"n", b"1"]] * 1000)
+
+    def test_a_script_that_searches_does_not_show_its_inside(self):
+        script = """redis.call('HSET', 'k', 'n', 1)
+            for _ = 1, 20 do assert(redis.call('FT.SEARCH', 'i', '@n:[1 1]')[1] == 1) end
+            redis.call('HSET', 'k', 'n', 2)"""
+        with Dyno() as node, node.client() as client:
+            client.must(*NUMBERS)
+            with Writers([node.client()], lambda writer, _: writer.must("EVAL", script, 0)):
+                for _ in range(300):
+                    self.assertEqual(total(client, "@n:[1 1]"), 0)
+
+    def test_doubles_keep_their_digits(self):
+        shape = "VECTOR", "FLAT", 6, "TYPE", "FLOAT64", "DIM", 1, "DISTANCE_METRIC", "L2"
+        with Dyno() as node, node.client() as client:
+            client.must(*NUMBERS, "v", *shape)
+            for i in range(3):
+                client.must("HSET", "k%d" % i, "v", struct.pack("d", 1e9 + i))
+            rest = "RETURN", 1, "d", "PARAMS", 2, "q", struct.pack("d", 1e9 + 1.75)
+            reply = client.must("FT.SEARCH", "i", "*=>[KNN 2 @v $q AS d]", *rest)
+            self.assertEqual(reply, [2, b"k2", [b"d", b"0.0625"], b"k1", [b"d", b"0.5625"]])
+
+    def test_halves_take_two_bytes_and_eviction_only_what_it_needs(self):
+        shape = "VECTOR", "FLAT", 6, "TYPE", "FLOAT16", "DIM", 1024, "DISTANCE_METRIC", "L2"
+        with Dyno() as node, node.client() as client:
+            client.pipeline([("HSET", "k%d" % i, "v", bytes(2048)) for i in range(4000)])
+            without = used_memory(client)
+            client.must(*NUMBERS, "v", *shape)
+            self.assertEqual(total(client), 4000)
+            self.assertLess(used_memory(client) - without, 4000 * 3000)
+            limit = used_memory(client) - 2000 * 4500
+            client.must("CONFIG", "SET", "maxmemory-policy", "allkeys-random", "maxmemory", limit)
+            await_true("it has evicted", lambda: total(client) < 2500)
+            await_true("it is within", lambda: used_memory(client) < limit + (1 << 20))
+            self.assertGreater(total(client), 1500)
 
     def test_what_has_expired_is_not_found(self):
         with Dyno() as node, node.client() as client:
@@ -148,7 +210,7 @@ class OneNode(unittest.TestCase):
     def test_an_index_counts_towards_maxmemory(self):
         with Dyno() as node, node.client() as client:
             client.pipeline([("HSET", "k%d" % i, "n", i, "t", i) for i in range(30000)])
-            used = int(info(client, "memory")["used_memory"])
+            used = used_memory(client)
             client.must("CONFIG", "SET", "maxmemory", used + (3 << 20))
             client.must(*NUMBERS)
             await_true("it is full", lambda: client.call("SET", "a", 1).startswith(b"OOM"))
@@ -231,23 +293,53 @@ class ThreeRacks(unittest.TestCase):
         first.pipeline([("HSET", "k%d" % i, "n", i, "m", -i) for i in range(600)])
         second.must("FT.ALTER", "i", "SCHEMA", "ADD", "m", "NUMERIC")
         self.assertEqual(total(third, "@m:[-9 0]"), 10)
-        third.must("MULTI")
-        third.must("FT.SEARCH", "i", "*")
-        self.assertIn(b"cannot run in a transaction", third.must("EXEC")[0])
         self.assertIn(b"only for the nodes", third.call("FT._PART", "", "FT.INFO", "i"))
         third.must("HSET", "other", "n", 1)
         third.must("FT.DROPINDEX", "i", "DD")
         self.assertEqual(first.call("FT.INFO", "i"), b"Unknown index name")
         self.assertEqual(second.must("KEYS", "*"), [b"other"])
 
+    def test_a_transaction_finds_what_it_has_written(self):
+        def run(client, *commands):
+            return client.pipeline([("MULTI",), *commands, ("EXEC",)])[-1]
+
+        self.assertEqual(run(self.clients[5], NUMBERS), [b"OK"])
+        model = models(self.clients[0])[0]
+        scored = "FT.SEARCH", "h", "cats | red", "WITHSCORES"
+        script = "redis.call('DEL', KEYS[1]) return redis.call('FT.SEARCH', 'i', '*')"
+        for client in self.clients:
+            writes = [words for _ in range(5) for words in model.write()]
+            query = model.query()
+            replies = run(client, *writes, query[0], scored)
+            model.judge(query, replies[-2])
+            self.assertEqual(replies[-1], client.must(*scored))
+            wrong = "FT.INFO", "none"
+            self.assertEqual(run(client, scored, wrong), [replies[-1], client.call(*wrong)])
+            client.pipeline([("HSET", key, "n", 1) for key in ("k1", "k2")])
+            self.assertEqual(client.must("EVAL", script, 1, "k1"), [1, b"k2", [b"n", b"1"]])
+        self.assertIn(b"documents cannot be dropped", run(client, ("FT.DROPINDEX", "i", "DD"))[0])
+        self.assertEqual(run(client, ("FLUSHALL",)), [b"OK"])
+        await_true("they are dropped", lambda: client.must("FT._LIST") == [])
+
+    def test_a_transaction_keeps_to_key_patterns(self):
+        self.clients[0].must(*NUMBERS)
+        self.clients[0].must("ACL", "SETUSER", "some", "on", "nopass", "~k1*", "+@all")
+        self.clients[4].must("AUTH", "some", "x")
+        replies = self.clients[4].pipeline([("MULTI",), ("FT.SEARCH", "i", "*"), ("EXEC",)])
+        self.assertIn(b"NOPERM", replies[-1][0])
+        script = "return redis.call('FT.SEARCH', 'i', '*')"
+        self.assertIn(b"NOPERM", self.clients[4].call("EVAL", script, 0))
+
     def test_the_inside_of_a_transaction_is_not_shown(self):
         self.clients[0].must(*NUMBERS)
         keys = ["k%d" % i for i in range(8)]
-        script = "for n = 1, 2 do for _, k in ipairs(KEYS) do redis.call('HSET', k, 'n', n) end end"
-        self.clients[0].must("EVAL", script, len(keys), *keys)
+        script = """for n = 1, 2 do
+            for _, k in ipairs(KEYS) do redis.call('HSET', k, 'n', n) end %s end"""
+        self.clients[0].must("EVAL", script % "", len(keys), *keys)
 
-        def write(writer, _):
-            writer.must("EVAL", script, len(keys), *keys)
+        def write(writer, step):
+            search = "redis.call('FT.SEARCH', 'i', '*')" if step % 2 else ""
+            writer.must("EVAL", script % search, len(keys), *keys)
 
         with Writers([self.ring.client(self.ring.nodes[3])], write):
             for step in range(60):
@@ -255,9 +347,9 @@ class ThreeRacks(unittest.TestCase):
                 self.assertEqual([reply[0], *reply[2::2]], [8] + [[b"n", b"2"]] * 8)
 
 
-def redis_file(*items):
-    """With these items as the data of Redis' module ft_index0, in version 25."""
-    data = b"REDIS0009\xf7\x81" + base64.urlsafe_b64decode("ft_index0Bk=")
+def redis_file(version, *items):
+    """With these items as the data of Redis' module ft_index0."""
+    data = b"REDIS0009\xf7\x81" + base64.urlsafe_b64decode("ft_index0AA=")[:7] + bytes([version])
     for item in items:
         if isinstance(item, str):
             data += b"\x05%c%s\0" % (len(item) + 1, item.encode())
@@ -284,20 +376,33 @@ class Imports(unittest.TestCase):
                         self.assertEqual(described(other, "other"), described(client, "j"))
 
     def test_definitions_come_with_files_of_redis(self):
+        # Those of Redis Stack 6.2, of Stack 7.4, of Redis 8.0, and two later ones.
+        for version in 21, 23, 24, 25, 27:
+            with self.subTest(version):
+                self.check_file_of_redis(version)
+
+    def check_file_of_redis(self, version):
         tag = "t", 1, "$.t", 8, 512 + 1, 0, 1, ""
         text = "$.w", 0, 1, 2, -1, 0, 2.0
-        vector = "v", 1, "$.v", 16, 0, -1, 6, 2, 1, 0, 3, 3, 2, 0, 12, 100, 10, 0.01
-        rule = 1, "k", 0, 0, 0, 0, 1.0, 9, 0
-        index = "i", 8, 3, *tag, *text, *vector, "JSON", *rule, 1, "der", 0, 1, "other"
-        shape = "shapes", 0, 1, "s", 0, 32, 0, -1, 0, "HASH", *rule, 0, 0
+        tiers = (1,) if version < 22 else (2, 1, 0)
+        links = (1024, 12, 100, 10) if version < 25 else (12, 100, 10, 0.01, 1)[: version // 27 + 4]
+        graph = "v", 1, "$.v", 16, 0, -1, 6, *tiers, 3, 3, 2, 0, *links
+        flat = "$.f", 0, 16, 0, -1, 8, 0, 0, 2, 0, 0, *((1024, 1024) if version < 25 else ())
+        rule = 1, "k", 0, 0, 0, 0, 1.0, 9, *((0,) if version >= 24 else ())
+        index = "i", 8, 4, *tag, *text, *graph, *flat, "JSON", *rule, 1, "der", 0, 1, "other"
+        absent = (32, 0, -1, 0)[: 3 if version < 23 else 4]
+        if version >= 25:
+            absent = 16, 0, -1, 8, 2, 3, 0, 0, 2, 0, 0, 0, 32, 200, 0, 10, 0.01
+        shape = "shapes", 0, 1, "s", 0, *absent, "HASH", *rule, 0, 0
         same = "ON JSON PREFIX 1 k LANGUAGE german STOPWORDS 1 der SCHEMA $.t AS t TAG SORTABLE "
         same += "CASESENSITIVE INDEXMISSING $.w TEXT NOSTEM WEIGHT 2 $.v AS v VECTOR HNSW 10 "
-        same += "TYPE FLOAT16 DIM 3 DISTANCE_METRIC COSINE M 12 EF_CONSTRUCTION 100"
+        same += "TYPE FLOAT16 DIM 3 DISTANCE_METRIC COSINE M 12 EF_CONSTRUCTION 100 "
+        same += "$.f VECTOR FLAT 6 TYPE FLOAT32 DIM 2 DISTANCE_METRIC L2"
         with Dyno() as node, node.client() as client:
             with open(node.path("redis.rdb"), "wb") as file:
-                file.write(redis_file(1, 2, *shape, *index))
+                file.write(redis_file(version, 1, 2, *shape, *index))
             done = import_file(node, node.path("redis.rdb"))
-            self.assertRegex(done.stdout + done.stderr, "left out.*shapes.*GEOSHAPE")
+            self.assertRegex(done.stdout + done.stderr, "left out.*shapes.*(GEOSHAPE|SVS-VAMANA)")
             imported = described(client, "other")
             client.must("FT.DROPINDEX", "i")
             client.must("FT.CREATE", "i", *same.split())
@@ -335,6 +440,7 @@ class Failures(unittest.TestCase):
             with ring.client(ring.nodes[5]) as client:
                 model = models(client)[0]
             ring.kill(ring.nodes[0])
+            change_surely(ring, ring.nodes[1], model, 30)
             check_unless_refused(ring, ring.nodes[1], model, 10)
             ring.kill(ring.nodes[2])
 
@@ -348,6 +454,45 @@ class Failures(unittest.TestCase):
                 ring.start(node)
             for node in ring.nodes[0], ring.nodes[2]:
                 check_unless_refused(ring, node, model, 10)
+
+    def test_a_flush_that_fails_keeps_the_indexes(self):
+        with Ring(base=[]) as ring:
+            await_ready(ring)
+            with ring.client(ring.nodes[0]) as client:
+                client.must(*NUMBERS)
+                script = "return redis.call(ARGV[1], 'i', '*')"
+                self.assertEqual(client.must("EVAL", script, 0, "FT.SEARCH"), [0])
+                client.must("CONFIG", "SET", "min-replicas-to-write", 5)
+                self.assertIsInstance(client.call("FLUSHALL"), Error)
+                client.must("CONFIG", "SET", "min-replicas-to-write", 0)
+                self.assertEqual(client.must("FT._LIST"), [b"i"])
+                ring.pause(*ring.nodes[1:])
+                self.assertIsInstance(client.call("FLUSHALL"), Error)
+                self.assertEqual(client.must("FT._LIST"), [b"i"])
+
+    @heavy
+    def test_each_node_has_its_own_definitions_in_its_scope(self):
+        with Ring(racks=1, nodes=2, base=["--ring-scope=node"]) as ring:
+            await_ready(ring)
+            with ring.client(ring.nodes[0]) as first, ring.client(ring.nodes[1]) as second:
+                model = models(first)[0]
+                self.assertIn(b"at each node", first.call("FT.SEARCH", "h", "*"))
+                second.must(*model.create())
+                for client in first, second:
+                    model.check(client, 10)
+                first.must("FLUSHALL")
+                self.assertEqual([first.must("FT._LIST"), second.must("FT._LIST")], [[], [b"h"]])
+
+    @heavy
+    def test_a_search_waits_for_a_new_index_only_until_its_timeout(self):
+        with Ring(base=["--ring-timeout=20s"]) as ring:
+            await_ready(ring)
+            with ring.client(ring.nodes[1]) as client:
+                words = " ".join("w%d" % i for i in range(1000))
+                client.pipeline([("HSET", "k%d" % i, "w", words) for i in range(2000)])
+                search = "FT.SEARCH", "i", "*", "NOCONTENT", "TIMEOUT", 1
+                reply = client.pipeline([(*NUMBERS, "w", "TEXT"), search])[1]
+                self.assertEqual(reply[:7], b"LOADING")
 
     @heavy
     def test_an_uncommitted_write_is_not_shown(self):
@@ -374,6 +519,7 @@ class Failures(unittest.TestCase):
                     model.check(client, 30)
                 if racks == 2:
                     ring.await_settled()
+                    check_unless_refused(ring, ring.nodes[0], model, 20)  # It has merged them.
                     ring.kill(ring.nodes[0])
                     check_unless_refused(ring, ring.nodes[1], model, 20)
 
@@ -385,6 +531,7 @@ class Failures(unittest.TestCase):
                 model = models(client)[0]
 
             def search(_, step):
+                change_surely(ring, ring.nodes[(step + 1) % 3], model, 2)
                 check_unless_refused(ring, ring.nodes[step % 3], model, 1)
 
             with Writers([ring.client(ring.nodes[0])], search):

@@ -20,6 +20,7 @@ import browser
 import console_mock
 import local_ring
 from changing_ring import ChangingRing
+from resp_client import info
 from server_process import ServerProcess, free_port
 
 # A rack may be called so: names hold no quotes, colons and blanks, but all else.
@@ -569,6 +570,18 @@ class PageTest(unittest.TestCase):
             ring.kill(second)
             self.page.await_text("of the keys have no leader", "main")
             self.page.await_text("None", ".groups [data-title=Leader]")
+
+    def test_an_index_that_is_being_built(self):
+        with local_ring.Ring(racks=1) as ring, ring.client(ring.nodes[0]) as client:
+            client.pipeline([("HSET", "k%d" % i, "t", i) for i in range(30000)])
+            # It stops halfway, for lack of memory.
+            used = int(info(client, "memory")["used_memory"])
+            client.must("CONFIG", "SET", "maxmemory", used + (5 << 20))
+            client.must("FT.CREATE", EVIL, "SCHEMA", "t", "TAG")
+            self.page.open(url_of(ring.nodes[0].admin))
+            row = 'Indexing of %s: building "%s"' % (address(ring.nodes[0]), EVIL)
+            self.page.await_text(row, ".task")
+            self.shoot("indexing")
 
     def test_alone(self):
         port = free_port()

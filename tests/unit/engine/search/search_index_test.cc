@@ -3,6 +3,8 @@
 // What replies do not show of an index: its distances, its graph, and the memory that it keeps.
 #include <doctest/doctest.h>
 
+#include <cmath>
+#include <numeric>
 #include <random>
 #include <set>
 
@@ -11,38 +13,105 @@
 
 namespace dyno::search_index_test {
 
+using search::Component;
 using search::DocId;
+using search::Metric;
 
-TEST_CASE("all instruction sets give the same distances") {
+TEST_CASE("all instruction sets give the same distances, for all types") {
   for (const size_t dimensions : {1U, 16U, 70U, 768U}) {
-    const search::VectorShape shape{dimensions};
     std::vector<double> left;
     std::vector<double> right;
-    double squares = 0;
-    double products = 0;
     for (size_t i = 0; i < dimensions; ++i) {
-      left.push_back(static_cast<double>(i % 7) - 3);
-      right.push_back(static_cast<double>(i % 5));
-      squares += (left[i] - right[i]) * (left[i] - right[i]);
-      products += left[i] * right[i];
+      left.push_back(static_cast<double>(i % 7) + 1);
+      right.push_back(static_cast<double>(i % 5) + 2);
     }
-    const std::vector<float> a = search::vector_of(shape, left);
-    const std::vector<float> b = search::vector_of(shape, right);
-    for (const search::Distance each : search::distances_for(search::Metric::kL2)) {
-      CHECK(each(a.data(), b.data(), shape.width()) == squares);
-    }
-    for (const search::Distance each : search::distances_for(search::Metric::kInnerProduct)) {
-      CHECK(each(a.data(), b.data(), shape.width()) == 1 - products);
+    const auto product = [](const std::vector<double>& a, const std::vector<double>& b) {
+      return std::inner_product(a.begin(), a.end(), b.begin(), 0.0);
+    };
+    const double both = product(left, right);
+    const double expected[] = {product(left, left) + product(right, right) - 2 * both, 1 - both,
+                               1 - both / std::sqrt(product(left, left) * product(right, right))};
+    for (size_t type = 0; type < std::size(search::kComponentNames); ++type) {
+      for (size_t metric = 0; metric < std::size(expected); ++metric) {
+        const search::VectorShape shape{dimensions, static_cast<Component>(type),
+                                        static_cast<Metric>(metric)};
+        const search::VectorBytes a = search::vector_of(shape, left);
+        const search::VectorBytes b = search::vector_of(shape, right);
+        for (const search::Distance each : search::distances_for(shape)) {
+          CHECK(std::abs(each(a.data(), b.data(), shape.width()) - expected[metric]) < 1e-6);
+        }
+      }
     }
   }
 }
 
-TEST_CASE("halves are read, and what is not finite is refused") {
-  using namespace std::string_view_literals;
-  CHECK(search::vector_of({1, search::Component::kFloat16}, "\x00\xc1"sv).at(0) == -2.5F);
-  CHECK(search::vector_of({1, search::Component::kBfloat16}, "\x20\xc0"sv).at(0) == -2.5F);
-  CHECK(search::vector_of({1, search::Component::kFloat16}, "\x00\x7c"sv).empty());
-  CHECK(search::vector_of({1, search::Component::kFloat32}, "\x00\x00\xc0\x7f"sv).empty());
+TEST_CASE("all instruction sets give the same products of bytes") {
+  std::vector<char> a;
+  std::vector<char> b;
+  int expected = 0;
+  for (int i = 0; i < 320; ++i) {
+    const int x = i < 64 ? -127 : i % 255 - 127;
+    const int y = i < 64 ? -127 : i * 7 % 255 - 127;
+    a.push_back(static_cast<char>(x));
+    b.push_back(static_cast<char>(y));
+    expected += x * y;
+  }
+  for (const search::ByteProduct each : search::byte_products()) {
+    CHECK(each(a.data(), b.data(), a.size()) == expected);
+  }
+}
+
+TEST_CASE("each float of 16 bits stays as it is, unless it is too large") {
+  for (const Component type : {Component::kFloat16, Component::kBfloat16}) {
+    const int end = type == Component::kFloat16 ? 0x7c00 : 0x5864;
+    for (int bits = 0; bits <= 0xffff; bits += bits % 0x400 < 0x300 ? 0x41 : 1) {
+      const char blob[] = {static_cast<char>(bits), static_cast<char>(bits >> 8)};
+      const search::VectorBytes vector = search::vector_of({1, type}, std::string_view(blob, 2));
+      REQUIRE(vector.empty() == ((bits & 0x7fff) >= end));
+      if (!vector.empty()) REQUIRE(std::equal(blob, blob + 2, vector.begin()));
+    }
+  }
+}
+
+TEST_CASE("numbers are rounded to their type, or refused") {
+  const auto kept = [](Component type, double number) {
+    const search::VectorBytes vector = search::vector_of({1, type}, std::span(&number, 1));
+    return vector.empty() ? HUGE_VAL : search::components_of({1, type}, vector.data()).at(0);
+  };
+  CHECK(kept(Component::kFloat16, -2.5) == -2.5);
+  CHECK(kept(Component::kFloat16, 0.1) == 0.0999755859375);
+  CHECK(kept(Component::kFloat16, 1.9999) == 2);
+  CHECK(kept(Component::kFloat16, 1e-7) == 0x1p-23);
+  CHECK(kept(Component::kBfloat16, 0.1) == 0.10009765625);
+  CHECK(kept(Component::kFloat64, 1e100) == 1e100);
+  CHECK(kept(Component::kInt8, -128) == -128);
+  CHECK(kept(Component::kUint8, 255) == 255);
+  CHECK(kept(Component::kFloat16, 1e5) == HUGE_VAL);
+  CHECK(kept(Component::kFloat32, NAN) == HUGE_VAL);
+  CHECK(kept(Component::kInt8, 0.5) == HUGE_VAL);
+  CHECK(kept(Component::kUint8, -1) == HUGE_VAL);
+}
+
+TEST_CASE("a sketch is near the distance, or leaves it to the vectors") {
+  std::mt19937_64 random{1};
+  for (const Metric metric : {Metric::kL2, Metric::kCosine}) {
+    // Far from the origin, a byte cannot tell them apart.
+    for (const double offset : {0.0, 1000.0, 1e6}) {
+      const search::VectorShape shape{100, Component::kFloat32, metric};
+      search::VectorRows rows(shape, /*has_sketches=*/true);
+      for (DocId doc = 0; doc < 50; ++doc) {
+        std::vector<double> numbers(shape.dimensions);
+        for (double& number : numbers) number = static_cast<double>(random() % 1000) - 500;
+        numbers[3] += 10 * offset;
+        rows.set(doc, search::vector_of(shape, numbers));
+        if (doc == 0) continue;
+        const double exact = rows.distance(rows.at(0), doc);
+        const double rough = rows.rough_distance(rows.at(0), doc);
+        CHECK(std::abs(rough - exact) <= 0.03 * std::abs(exact));
+        if (offset == 0) CHECK(rough != exact);
+      }
+    }
+  }
 }
 
 struct Churn {
@@ -55,15 +124,18 @@ struct Churn {
                     "L2 M 6 EF_CONSTRUCTION 30"),
         &error);
   }
-  std::vector<float> vector() {
+  search::VectorBytes vector() {
     std::vector<double> numbers(8);
     for (double& number : numbers) number = static_cast<double>(random() % 1000);
     return search::vector_of({8}, numbers);
   }
-  void replace_all() {
+  // With `twins`, every other vector is the same, in the middle of the rest.
+  void replace_all(bool twins = false) {
     for (DocId i = 0; i < kDocuments; ++i) {
       search::Document document{std::to_string(i), 0, search::Document::State::kFit};
       document.fields = {{{"dogs w" + std::to_string(random())}, {}, {}}, {{}, {}, vector()}};
+      if (twins && i % 2 == 0)
+        document.fields[1].vector = search::vector_of({8}, std::vector(8, 500.0));
       index.put(document);
       REQUIRE(index.link_vector());
     }
@@ -73,11 +145,12 @@ struct Churn {
     const search::VectorField& vectors = index.vectors(1);
     size_t found = 0;
     for (int query = 0; query < 100; ++query) {
-      const std::vector<float> at = vector();
-      std::multiset<float> all;
+      const search::VectorBytes at = vector();
+      std::multiset<double> all;
       for (DocId i = 0; i < kDocuments; ++i) all.insert(vectors.rows().distance(at.data(), i));
-      const auto walked = vectors.walk(at.data(), 10, 20, {});
+      auto walked = vectors.walk(at, 10, 20, {});
       REQUIRE(walked.has_value());
+      std::sort(walked->begin(), walked->end());
       for (size_t i = 0; i < 10; ++i) found += (*walked)[i].distance <= *std::next(all.begin(), 9);
     }
     return found / 10;
@@ -100,6 +173,20 @@ TEST_CASE_FIXTURE(Churn, "replacing all documents again and again does not wear 
   CHECK(index.terms().size() == 0);
   CHECK(index.vectors(1).linked_count() == 0);
   CHECK(index.total_length() == 0);
+}
+
+TEST_CASE_FIXTURE(Churn, "equal vectors do not trap a walk, and all are found") {
+  replace_all(/*twins=*/true);
+  CHECK(recall() >= 95);
+  const search::VectorBytes same = search::vector_of({8}, std::vector(8, 500.0));
+  for (DocId i = 0; i < kDocuments; i += 2) {
+    const auto walked = index.vectors(1).walk(same, 1, 10, {});
+    REQUIRE(walked.has_value());
+    REQUIRE(walked->size() == (kDocuments - i) / 2);
+    // From both ends, so that the node goes as well as its twins.
+    index.put({std::to_string(i % 4 == 0 ? i / 2 : kDocuments - 1 - i / 2)});
+  }
+  CHECK(index.vectors(1).linked_count() == kDocuments / 2);
 }
 
 }  // namespace dyno::search_index_test

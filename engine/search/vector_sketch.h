@@ -1,0 +1,63 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// A vector with a byte for each component. A walk through a graph waits mostly for memory, and
+// reads a quarter as much of sketches. Each knows how much it has lost, so that vectors which
+// differ by little more than that are compared exactly.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <cstring>
+#include <optional>
+#include <vector>
+
+#include "engine/search/vector_math.h"
+
+namespace dyno::search {
+
+// Of bytes from -127 to 127. REQUIRES: `width` is a multiple of 64.
+using ByteProduct = int32_t (*)(const char* a, const char* b, size_t width);
+// All that this processor can run, the fastest first.
+[[nodiscard]] std::vector<ByteProduct> byte_products();
+
+class Sketcher {
+ public:
+  // Sketches spare little of short or narrow vectors. Nor does any bound tell when they blur the
+  // order of inner products.
+  [[nodiscard]] static bool suits(const VectorShape& shape) {
+    return shape.dimensions > 48 && !shape.is_narrow() && shape.metric != Metric::kInnerProduct;
+  }
+  // REQUIRES: suits().
+  explicit Sketcher(const VectorShape& shape)
+      : shape_(shape),
+        width_((shape.dimensions + 63) / 64 * 64),
+        share_(shape.metric == Metric::kCosine ? 0.5 : 1),
+        product_(byte_products().front()) {}
+
+  [[nodiscard]] size_t sketch_bytes() const { return width_ + sizeof(Measures); }
+  void draw(const char* vector, char* sketch) const;
+  // Within some percent of the vectors' distance; nothing if it might not be.
+  [[nodiscard]] std::optional<double> distance(const char* a, const char* b) const {
+    Measures x;
+    Measures y;
+    std::memcpy(&x, a + width_, sizeof x);
+    std::memcpy(&y, b + width_, sizeof y);
+    const double squares = x.squares + y.squares - 2 * x.step * y.step * product_(a, b, width_);
+    return squares > x.doubt + y.doubt ? std::optional(squares * share_) : std::nullopt;
+  }
+
+ private:
+  // They follow the bytes.
+  struct Measures {
+    double step;
+    double squares;  // Of the rounded components.
+    double doubt;    // A multiple of the squares of what rounding has lost.
+  };
+
+  VectorShape shape_;
+  size_t width_;
+  double share_;  // Between vectors of length 1, the cosine distance is half of L2.
+  ByteProduct product_;
+};
+
+}  // namespace dyno::search
