@@ -1,9 +1,20 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "engine/script/function_registry.h"
 
+#include "engine/base/system_clock.h"
+#include "engine/script/function_time.h"
 #include "protocol/number.h"
 
 namespace dyno {
+namespace {
+
+std::atomic<int64_t> last_function_change_ms{0};
+
+}  // namespace
+
+int64_t functions_changed_ms() {
+  return last_function_change_ms.load();
+}
 
 std::shared_ptr<const Script> FunctionLibrary::find(std::string_view function) const {
   const auto found = functions.find(to_lower(function));
@@ -53,6 +64,7 @@ std::string FunctionRegistry::change(const std::function<std::string(FunctionSet
   if (!error.empty()) return error;
   const std::lock_guard lock(mutex_);
   set_ = std::move(changed);
+  last_function_change_ms.store(unix_time_ms());
   edition_.fetch_add(1);
   return {};
 }

@@ -5,6 +5,7 @@
 
 #include <algorithm>
 #include <chrono>
+#include <set>
 #include <utility>
 
 #include "engine/base/system_clock.h"
@@ -67,6 +68,10 @@ std::optional<Backups::Status> Backups::ask(NodeIndex node) {
   return its;
 }
 
+bool Backups::is_up(NodeIndex node) const {
+  return node != kNoNode && context_.ring->view()->nodes[node].state != NodeState::kDown;
+}
+
 bool Backups::is_chosen() {
   const RingNode* ring = context_.ring;
   if (ring == nullptr) return true;
@@ -74,8 +79,7 @@ bool Backups::is_chosen() {
     return its && its->role == Role::kRecorder;
   };
   const SharedView view = ring->view();
-  const auto is_up = [&](NodeIndex node) { return view->nodes[node].state != NodeState::kDown; };
-  if (recorder_ != kNoNode && is_up(recorder_) && records(ask(recorder_))) return false;
+  if (is_up(recorder_) && records(ask(recorder_))) return false;
   recorder_ = kNoNode;
   const Role own = status().role;
   // While a ring starts, each node would take the others for dead.
@@ -104,21 +108,13 @@ void Backups::run() {
   }
   bool records = false;
   for (int64_t next_ask_us = 0; !is_stopping_.load();) {
-    if (monotonic_us() >= next_ask_us) {
+    if (monotonic_us() >= next_ask_us || (!records && !is_up(recorder_))) {
       records = is_chosen();
       next_ask_us = monotonic_us() + kAskUs;
     }
-    if (records) {
-      record();
-    } else {
-      next_.reset();
-      current_.reset();
-      // A node that could not take over must be known before it has to.
-      const bool is_there = ::access(directory_.c_str(), W_OK | X_OK) == 0;
-      set(Role::kStandby, is_there ? "" : "cannot write in " + directory_.string());
-    }
+    records ? record() : stand_by();
     std::unique_lock lock(mutex_);
-    wake_.wait_for(lock, std::chrono::milliseconds(records ? 100 : 500),
+    wake_.wait_for(lock, std::chrono::milliseconds(records ? 25 : 100),
                    [this] { return is_stopping_.load(); });
   }
   next_.reset();
@@ -133,71 +129,146 @@ void Backups::run() {
   set(Role::kOff, "");
 }
 
-void Backups::note_end(const ChainWriter::End& end) {
-  // An election is over before so many attempts are.
-  constexpr int kUsualFailures = 8;
-  const bool is_usual = ++failures_ <= kUsualFailures && end.is_of_ring;
-  const int64_t rest_ms =
-      is_usual ? 100 * failures_ : std::min(1000 << std::min(failures_, 6), 60'000);
-  next_attempt_us_ = monotonic_us() + 1000 * rest_ms;
-  if (status().error != end.why) {
+void Backups::stand_by() {
+  next_.reset();
+  current_.reset();
+  seeks_parent_ = true;
+  is_flushed_ = false;
+  // On a full disk, the nodes take turns at failing. The alarm stays until one succeeds.
+  if (status().last_second > failed_second_) at_current_ = at_next_ = {};
+  // A node that could not take over must be known before it has to.
+  const bool is_there = ::access(directory_.c_str(), W_OK | X_OK) == 0;
+  set(Role::kStandby, is_there ? alarm() : "cannot write in " + directory_.string());
+}
+
+std::string Backups::alarm() const {
+  if (at_next_.is_alarming) return at_next_.reason;
+  return at_current_.is_alarming ? at_current_.reason : "";
+}
+
+void Backups::note_failure(const ChainWriter::End& end, Attempts* attempts) {
+  constexpr int64_t kElectionUs = 10'000'000;
+  const int64_t now_us = monotonic_us();
+  if (attempts->failures++ == 0) attempts->first_failed_us = now_us;
+  const int64_t failing_us = now_us - attempts->first_failed_us;
+  const int64_t rest_us = end.is_of_ring
+                              ? std::min<int64_t>(failing_us / 10, 2'000'000)
+                              : std::min<int64_t>(1'000'000 + failing_us / 2, 60'000'000);
+  attempts->next_us = now_us + rest_us;
+  const bool is_usual = end.is_of_ring && failing_us < kElectionUs;
+  if (attempts->failures == 1 || (!is_usual && !attempts->is_alarming)) {
     context_.log.write(is_usual ? LogLevel::kNotice : LogLevel::kWarning,
-                       is_usual ? "the backup begins anew" : "the backup has failed",
+                       is_usual ? "the backup is interrupted" : "the backup has failed",
                        {{"reason", end.why}});
   }
-  if (!is_usual) set(current_ == nullptr ? Role::kFailing : Role::kRecorder, end.why);
+  if (!is_usual || !attempts->is_alarming) attempts->reason = end.why;
+  attempts->is_alarming |= !is_usual;
+  failed_second_ = unix_time_ms() / 1000;
+  seeks_parent_ = true;
+  is_flushed_ |= end.is_flushed;
+}
+
+std::optional<ChainWriter::Parent> Backups::find_parent() const {
+  constexpr size_t kCandidates = 4;
+  // Below this, a full backup takes no longer, and stands alone.
+  constexpr uint64_t kWorthBytes = uint64_t{1} << 20;
+  if (context_.ring == nullptr || is_flushed_) return std::nullopt;
+  const int64_t rule = ChainTip::detail_of(context_.executor.keyspace().hash_rule());
+  std::string ignored;
+  const std::vector<std::filesystem::path> folders = Chain::folders_in(directory_, &ignored);
+  std::optional<ChainWriter::Parent> best;
+  size_t seen = 0;
+  for (auto folder = folders.rbegin(); folder != folders.rend() && seen < kCandidates; ++folder) {
+    std::optional<Chain> chain = Chain::read(*folder, Chain::kFirstLinesBytes);
+    if (!chain) continue;
+    ++seen;
+    std::optional<ChainTip> tip = ChainTip::read(*folder);
+    if (!chain->damage.empty() || !tip || tip->mark.detail != rule) continue;
+    if (best && best->tip.mark.unix_ms >= tip->mark.unix_ms) continue;
+    const Chain sequel{.folder = *folder, .sequel = Sequel{folder->filename(), tip->mark}};
+    if (auto line = sequel.ancestors(&ignored)) best = {std::move(*line), std::move(*tip)};
+  }
+  const bool is_small =
+      best && best->line.size() == 1 && best->line[0].base.size + best->tip.mark.size < kWorthBytes;
+  return is_small ? std::nullopt : std::move(best);
+}
+
+void Backups::begin_chains() {
+  constexpr size_t kAncestorsMax = 32;
+  const int64_t now_us = monotonic_us();
+  if (now_us < at_current_.next_us || !refusal_().empty()) return;
+  if (current_ == nullptr && FeedPlan::of(context_.ring).sources.empty()) {
+    return note_failure({"some keys have no node that serves them", /*is_of_ring=*/true},
+                        &at_current_);
+  }
+  const bool may_begin_next = next_ == nullptr && now_us >= at_next_.next_us;
+  if (current_ == nullptr && (std::exchange(seeks_parent_, false) || may_begin_next)) {
+    if (std::optional<ChainWriter::Parent> parent = find_parent()) {
+      current_ = std::make_unique<ChainWriter>(context_, directory_, users_, std::move(parent),
+                                               /*is_gentle=*/false);
+    }
+  }
+  const auto is_old = [this] {
+    const int64_t age_s = (unix_time_ms() - current_->full_ms()) / 1000;
+    return age_s >= context_.config.backup.interval_s.load() ||
+           current_->ancestors().size() >= kAncestorsMax;
+  };
+  const bool is_recording = current_ != nullptr && current_->last_second() != 0;
+  if (is_recording && !is_old()) {
+    at_next_ = {};
+  } else if (may_begin_next && (is_recording || current_ == nullptr)) {
+    // Without a current chain, no second is covered until it has read all keys.
+    next_ = std::make_unique<ChainWriter>(context_, directory_, users_, std::nullopt,
+                                          /*is_gentle=*/current_ != nullptr);
+  }
 }
 
 void Backups::record() {
   constexpr int64_t kRemovalUs = 60'000'000;
-  if (status().role == Role::kStandby) set(Role::kRecorder, "");
-  const int64_t now_us = monotonic_us();
-  if (next_ != nullptr && next_->last_second() != 0 &&
+  if (next_ != nullptr && next_->last_second() != 0 && !next_->end() &&
       (current_ == nullptr || current_->last_second() >= next_->last_second() || current_->end())) {
     current_ = std::move(next_);
-    began_us_ = now_us;
-    failures_ = 0;
+    at_next_ = {};
+    is_flushed_ = false;
     next_removal_us_ = 0;
-    set(Role::kRecorder, "");
   }
-  for (std::unique_ptr<ChainWriter>* chain : {&current_, &next_}) {
+  if (current_ != nullptr && current_->last_second() != 0) at_current_ = {};
+  for (const auto& [chain, attempts] : {std::pair(&current_, &at_current_), {&next_, &at_next_}}) {
     if (*chain == nullptr) continue;
     const std::optional<ChainWriter::End> end = (*chain)->end();
     note_second((*chain)->last_second());
     if (!end) continue;
     chain->reset();
-    note_end(*end);
+    note_failure(*end, attempts);
   }
-  if (now_us >= next_removal_us_) {
-    next_removal_us_ = now_us + kRemovalUs;
+  if (monotonic_us() >= next_removal_us_) {
+    next_removal_us_ = monotonic_us() + kRemovalUs;
     remove_expired();
   }
-  const bool is_due = current_ == nullptr ||
-                      (now_us - began_us_) / 1'000'000 >= context_.config.backup.interval_s.load();
-  if (next_ == nullptr && is_due && now_us >= next_attempt_us_ && refusal_().empty()) {
-    next_ = std::make_unique<ChainWriter>(context_, directory_, users_);
-  }
+  begin_chains();
+  const std::string error = alarm();
+  const bool is_recording = current_ != nullptr && current_->last_second() != 0;
+  set(error.empty() || is_recording ? Role::kRecorder : Role::kFailing, error);
 }
 
-// A chain goes when a later one, which has been verified, reaches back beyond backup.keep.
+// A chain goes when a later, verified RDB file is older than backup.keep, and none builds on it.
 void Backups::remove_expired() const {
-  constexpr uint64_t kFirstLinesBytes = 4096;
   constexpr auto kAbandoned = std::chrono::hours(48);
   const int64_t kept_from_s = unix_time_ms() / 1000 - context_.config.backup.keep_s.load();
   std::string ignored;
   const std::vector<std::filesystem::path> folders = Chain::folders_in(directory_, &ignored);
   bool is_covered = false;
+  std::set<std::filesystem::path> needed;
+  if (current_ != nullptr) needed = {current_->ancestors().begin(), current_->ancestors().end()};
   for (auto folder = folders.rbegin(); folder != folders.rend(); ++folder) {
-    if (current_ != nullptr && *folder == current_->folder()) {
-      if (is_covered) continue;
-    } else if (next_ != nullptr && *folder == next_->folder()) {
-      continue;
-    }
-    const std::optional<Chain> chain = Chain::read(*folder, kFirstLinesBytes);
+    if (next_ != nullptr && *folder == next_->folder()) continue;
+    const bool is_needed =
+        needed.contains(*folder) || (current_ != nullptr && *folder == current_->folder());
+    const std::optional<Chain> chain = Chain::read(*folder, Chain::kFirstLinesBytes);
     std::error_code error;
     const auto age = std::filesystem::file_time_type::clock::now() -
                      std::filesystem::last_write_time(*folder, error);
-    if (chain ? is_covered : !error && age > kAbandoned) {
+    if (!is_needed && (chain ? is_covered : !error && age > kAbandoned)) {
       // Without its index it is no backup, also if the rest fails.
       if (std::filesystem::remove(*folder / Chain::kIndexFile, error); !error) {
         std::filesystem::remove_all(*folder, error);
@@ -205,8 +276,11 @@ void Backups::remove_expired() const {
       context_.log.write(error ? LogLevel::kWarning : LogLevel::kNotice,
                          error ? "an old backup cannot be removed" : "an old backup was removed",
                          {{"folder", *folder}});
+    } else if (chain && chain->sequel) {
+      for (const Chain& each : chain->ancestors(&ignored).value_or(std::vector<Chain>()))
+        needed.insert(each.folder);
     } else if (chain && chain->has_seconds() && chain->first_second() <= kept_from_s) {
-      is_covered =
+      is_covered |=
           std::filesystem::file_size(*folder / Chain::kBaseFile, error) == chain->base.size;
     }
   }

@@ -42,12 +42,27 @@ class Backups {
   void answer(Reply& reply) const;
 
  private:
+  // At beginning one kind of chain.
+  struct Attempts {
+    int failures = 0;  // In a row.
+    int64_t first_failed_us = 0;
+    int64_t next_us = 0;
+    std::string reason = {};  // Of the last failure.
+    bool is_alarming = false;
+  };
+
   void run();
+  void stand_by();
+  [[nodiscard]] bool is_up(NodeIndex node) const;
   [[nodiscard]] std::optional<Status> ask(NodeIndex node);
   // Whether this node is to write chains.
   [[nodiscard]] bool is_chosen();
   void record();
-  void note_end(const ChainWriter::End& end);
+  void begin_chains();
+  // Nothing if there is none that is worth a sequel.
+  [[nodiscard]] std::optional<ChainWriter::Parent> find_parent() const;
+  void note_failure(const ChainWriter::End& end, Attempts* attempts);
+  [[nodiscard]] std::string alarm() const;
   void remove_expired() const;
   void note_second(int64_t second);
   void set(Role role, const std::string& error);
@@ -62,11 +77,13 @@ class Backups {
   FeedLink link_;
   NodeIndex recorder_ = kNoNode;  // If it is another node.
   std::unique_ptr<ChainWriter> current_;
-  std::unique_ptr<ChainWriter> next_;  // It takes over once it can be restored.
-  int64_t began_us_ = 0;               // The current one.
-  int64_t next_attempt_us_ = 0;
+  std::unique_ptr<ChainWriter> next_;  // A full one. It takes over once it can be restored.
+  Attempts at_current_;
+  Attempts at_next_;
+  bool seeks_parent_ = true;   // It has not looked since the last failure.
+  bool is_flushed_ = false;    // Since the last full one, so that another costs little.
+  int64_t failed_second_ = 0;  // Of the last failure.
   int64_t next_removal_us_ = 0;
-  int failures_ = 0;  // In a row.
 
   mutable std::mutex mutex_;
   std::condition_variable wake_;

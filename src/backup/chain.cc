@@ -6,16 +6,20 @@
 
 #include "engine/disk/folder.h"
 #include "engine/types/crc64.h"
+#include "engine/types/rdb_save.h"
 #include "protocol/words.h"
 #include "src/feed/feed.h"
+#include "src/peers/serving/request_text.h"
 #include "src/transfer/plain_file.h"
 #include "src/transfer/rdb_reader.h"
+#include "src/transfer/server_link.h"
 
 namespace dyno {
 namespace {
 
 // In the order of ChainMark::Kind.
-constexpr std::string_view kChainMarkNames[] = {"base", "second", "flush", "users", "indexes"};
+constexpr std::string_view kChainMarkNames[] = {"base",    "second", "flush", "users",
+                                                "indexes", "sequel", "end"};
 // 0 stands for a digit, and f for a hexadecimal one.
 constexpr std::string_view kChainNameShape = "00000000T000000Z-ffffffff";
 
@@ -25,6 +29,12 @@ bool is_chain_name(std::string_view name) {
     if (shape == 'f') return is_digit || (ch >= 'a' && ch <= 'f');
     return shape == '0' ? is_digit : ch == shape;
   });
+}
+
+std::optional<ChainMark> read_chain_tail(const std::filesystem::path& folder) {
+  FileSource file(folder / Chain::kTailFile, Chain::kFirstLinesBytes);
+  if (!file.fill()) return std::nullopt;
+  return ChainMark::of(file.unread().substr(0, file.unread().find('\n')));
 }
 
 }  // namespace
@@ -63,8 +73,81 @@ std::string Chain::new_name(int64_t unix_ms) {
 }
 
 std::string ChainMark::file() const {
+  if (kind == Kind::kSequel) return "sequel";
   const std::string number = std::to_string(detail);
   return kind == Kind::kUsers ? "users." + number + ".acl" : "indexes." + number + ".resp";
+}
+
+std::string check_marked(const std::filesystem::path& path, const ChainMark& mark,
+                         std::string* bytes) {
+  FileSource file(path, mark.size);
+  uint64_t checksum = 0;
+  for (; file.fill(); file.consume(file.unread().size())) {
+    checksum = crc64(file.unread(), checksum);
+    if (bytes != nullptr) *bytes += file.unread();
+  }
+  if (!file.error().empty()) return path.string() + ": " + file.error();
+  if (file.size() < mark.size) return path.string() + ": it is truncated";
+  return checksum == mark.checksum ? "" : path.string() + ": it is damaged: wrong checksum";
+}
+
+std::string Sequel::bytes() const {
+  std::vector<std::string> texts = {parent,
+                                    from.line(),
+                                    kept.to_string(),
+                                    std::to_string(rule.seed),
+                                    std::to_string(static_cast<int>(rule.tokens)),
+                                    rule.tag_marks};
+  texts.insert(texts.end(), rule.groups.begin(), rule.groups.end());
+  std::string request;
+  append_words(&request, std::vector<std::string_view>(texts.begin(), texts.end()));
+  return request;
+}
+
+std::optional<Sequel> Sequel::of(std::string_view bytes) {
+  const auto elements = elements_of_reply(bytes);
+  if (!elements || elements->size() < 6) return std::nullopt;
+  std::vector<std::string_view> words;
+  for (const std::string_view each : *elements) words.push_back(bulk_of_reply(each).value_or(""));
+  const std::optional<ChainMark> mark = ChainMark::of(words[1].substr(0, words[1].find('\n')));
+  const std::optional<uint64_t> seed = parse_uint64(words[3]);
+  const uint64_t hash = parse_uint64(words[4]).value_or(UINT64_MAX);
+  if (!is_chain_name(words[0]) || !mark || words[2].size() != kSlotCount ||
+      words[2].find_first_not_of("01") != std::string_view::npos || !seed ||
+      hash > static_cast<uint64_t>(TokenHash::kDynomite)) {
+    return std::nullopt;
+  }
+  Sequel sequel{std::string(words[0]), *mark, SlotDigests::Slots(words[2].data(), kSlotCount),
+                HashRule(*seed, static_cast<TokenHash>(hash))};
+  sequel.rule.tag_marks = words[5];
+  sequel.rule.groups.assign(words.begin() + 6, words.end());
+  return sequel;
+}
+
+int64_t ChainTip::detail_of(const HashRule& rule) {
+  return static_cast<int64_t>((announced_seed(rule) << 2 | static_cast<uint64_t>(rule.tokens)) &
+                              INT64_MAX);
+}
+
+std::string ChainTip::bytes() const {
+  std::string all = mark.line();
+  all += digests.bytes();
+  save_rdb_u64(crc64(all), &all);
+  return all;
+}
+
+std::optional<ChainTip> ChainTip::read(const std::filesystem::path& folder) {
+  FileSource file(folder / kFile, 2 * SlotDigests::kBytes);
+  while (file.fill()) {
+  }
+  const std::string_view all = file.unread();
+  const size_t line_end = all.find('\n');
+  if (line_end == std::string_view::npos) return std::nullopt;
+  const auto end = ChainMark::of(all.substr(0, line_end));
+  auto table = SlotDigests::of(all.substr(line_end + 1, SlotDigests::kBytes));
+  if (!end || !table) return std::nullopt;
+  ChainTip tip{*end, std::move(*table)};
+  return all.starts_with(tip.bytes()) ? std::optional(std::move(tip)) : std::nullopt;
 }
 
 std::vector<std::filesystem::path> Chain::folders_in(const std::filesystem::path& directory,
@@ -80,6 +163,8 @@ std::vector<std::filesystem::path> Chain::folders_in(const std::filesystem::path
 std::optional<Chain> Chain::read(const std::filesystem::path& folder, uint64_t bytes_max) {
   const std::filesystem::path path = folder / kIndexFile;
   if (std::error_code error; !std::filesystem::exists(path, error) && !error) return std::nullopt;
+  // First, so that the index has all marks before it.
+  const auto tail = bytes_max == UINT64_MAX ? read_chain_tail(folder) : std::nullopt;
   Chain chain{folder};
   FileSource file(path, bytes_max);
   size_t lines = 0;
@@ -87,7 +172,9 @@ std::optional<Chain> Chain::read(const std::filesystem::path& folder, uint64_t b
   while (chain.damage.empty() && file.fill()) {
     for (size_t end = 0; (end = file.unread().find('\n')) != std::string_view::npos;) {
       const std::optional<ChainMark> mark = ChainMark::of(file.unread().substr(0, end));
-      if (++lines; !mark || (lines == 1) != (mark->kind == ChainMark::Kind::kBase)) {
+      const bool is_first =
+          mark && (mark->kind == ChainMark::Kind::kBase || mark->kind == ChainMark::Kind::kSequel);
+      if (++lines; !mark || (lines == 1) != is_first) {
         chain.damage = path.string() + ": line " + std::to_string(lines) + " is damaged";
         break;
       }
@@ -97,7 +184,47 @@ std::optional<Chain> Chain::read(const std::filesystem::path& folder, uint64_t b
   }
   if (!file.error().empty()) chain.damage = path.string() + ": " + file.error();
   if (lines == 0 && chain.damage.empty()) chain.damage = path.string() + ": it is empty";
-  return chain;
+  if (tail && chain.damage.empty() && chain.end() == nullptr &&
+      tail->unix_ms / 1000 > chain.last_second()) {
+    chain.marks.push_back(*tail);
+  }
+  if (chain.base.kind != ChainMark::Kind::kSequel) return chain;
+  std::string bytes;
+  std::string error = check_marked(folder / chain.base.file(), chain.base, &bytes);
+  if (error.empty()) chain.sequel = Sequel::of(bytes);
+  if (chain.sequel) return chain;
+  if (error.empty()) error = (folder / chain.base.file()).string() + ": it is malformed";
+  return Chain{.folder = folder, .damage = error};
+}
+
+const ChainMark* Chain::end() const {
+  return !marks.empty() && marks.back().kind == ChainMark::Kind::kEnd ? &marks.back() : nullptr;
+}
+
+std::optional<std::vector<Chain>> Chain::ancestors(std::string* error) const {
+  std::vector<Chain> line;
+  const auto refuse = [&](const std::string& why) {
+    *error = folder.filename().string() + " builds on " + why;
+    return std::nullopt;
+  };
+  const auto lacks = [](const std::filesystem::path& path, uint64_t size) {
+    std::error_code unknown;
+    return std::filesystem::file_size(path, unknown) < size || unknown;
+  };
+  for (const Chain* child = this; child->sequel; child = &line.front()) {
+    const std::filesystem::path path = folder.parent_path() / child->sequel->parent;
+    std::optional<Chain> parent = read(path, kFirstLinesBytes);
+    if (!parent || std::ranges::count(line, path, &Chain::folder) != 0) {
+      return refuse(path.string() + ", which is missing");
+    }
+    if (parent->base.unix_ms == 0) return refuse(parent->damage);
+    if (lacks(path / kCommandsFile, child->sequel->from.size) ||
+        (!parent->sequel && lacks(path / kBaseFile, parent->base.size))) {
+      return refuse(path.string() + ", which is incomplete");
+    }
+    line.insert(line.begin(), std::move(*parent));
+  }
+  return line;
 }
 
 int64_t Chain::last_second() const {

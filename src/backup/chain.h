@@ -1,20 +1,24 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // A *chain* is a folder in backup.path: an append-only directory of Redis, with an RDB file of one
-// instant and the commands since, and an index of the points that can be restored. These formats
-// are stored, and never change.
+// instant and the commands since, and an index of the points that can be restored. A *sequel* is a
+// chain that builds on an earlier one, in place of an RDB file. These formats are stored, and never
+// change.
 //
 //   index := (kind " " unix_ms " " size " " checksum " " detail " " crc "\n")*       in decimal
 //
 //   kind     unix_ms                size, checksum               detail
 //   base     its instant            the RDB file's size, 0       keys
+//   sequel   its first instant      the file `sequel`            the unix_ms of its line's base
 //   second   all before it is in    so much of the commands      0
+//   end      its last instant       all of the commands          0
 //   flush    of the flush           the commands before it       the database; -1: all
 //   users    since when             the file users.DETAIL.acl    a number
 //   indexes  likewise               indexes.DETAIL.resp          a number
 //
-// Checksums are CRC-64, and `crc` is that of the line before it. The index is written once the RDB
-// file has been read back, and a line once the disk has what it names.
+// The first line is a base or a sequel. Checksums are CRC-64, and `crc` is that of the line before
+// it. The index is written once the RDB file has been read back, and a line once the disk has what
+// it names. For a writer that crashes, the file `tail` begins with an `end`, which is overwritten.
 #pragma once
 
 #include <cstdint>
@@ -25,13 +29,15 @@
 #include <string_view>
 #include <vector>
 
+#include "src/feed/slot_digests.h"
+
 namespace dyno {
 
 struct ChainMark {
-  enum class Kind : uint8_t { kBase, kSecond, kFlush, kUsers, kIndexes };
+  enum class Kind : uint8_t { kBase, kSecond, kFlush, kUsers, kIndexes, kSequel, kEnd };
 
   [[nodiscard]] std::string line() const;
-  // For kUsers and kIndexes.
+  // For kUsers, kIndexes and kSequel.
   [[nodiscard]] std::string file() const;
   // Without the line feed. Nothing if it is damaged.
   [[nodiscard]] static std::optional<ChainMark> of(std::string_view line);
@@ -43,11 +49,42 @@ struct ChainMark {
   int64_t detail = 0;
 };
 
+// The file of that name: a request of RESP with these members as its words. The parent's keys in
+// the kept slots, as they are at `from`, come before the sequel's commands.
+struct Sequel {
+  [[nodiscard]] std::string bytes() const;
+  [[nodiscard]] static std::optional<Sequel> of(std::string_view bytes);
+
+  std::string parent;  // Its folder's name.
+  ChainMark from = {};
+  SlotDigests::Slots kept = {};  // Written as 0 and 1, the last slot first.
+  HashRule rule{0};              // Seed, hash, tag marks, and each group.
+};
+
+// The file `digests`, which is overwritten as the chain grows: where a sequel may begin. No restore
+// needs it.
+//
+//   digests := line SlotDigests crc:u64            an `end`, whose detail tells the hash rule
+struct ChainTip {
+  static constexpr char kFile[] = "digests";
+
+  [[nodiscard]] static int64_t detail_of(const HashRule& rule);
+  [[nodiscard]] std::string bytes() const;
+  // Nothing if it is missing or damaged.
+  [[nodiscard]] static std::optional<ChainTip> read(const std::filesystem::path& folder);
+
+  ChainMark mark;
+  SlotDigests digests;
+};
+
 struct Chain {
+  // Enough for the first second.
+  static constexpr uint64_t kFirstLinesBytes = 4096;
   static constexpr char kBaseFile[] = "appendonly.aof.1.base.rdb";
   static constexpr char kCommandsFile[] = "appendonly.aof.1.incr.aof";
   static constexpr char kManifestFile[] = "appendonly.aof.manifest";
   static constexpr char kIndexFile[] = "index";
+  static constexpr char kTailFile[] = "tail";
 
   [[nodiscard]] static std::string new_name(int64_t unix_ms);
   // The folders with such names, oldest first. Nothing, with `error` set, if there is no listing.
@@ -61,12 +98,25 @@ struct Chain {
   [[nodiscard]] int64_t first_second() const { return base.unix_ms / 1000; }
   [[nodiscard]] int64_t last_second() const;
   [[nodiscard]] bool has_seconds() const { return first_second() <= last_second(); }
+  // Its last instant. Null if that is the end of a second, or not known.
+  [[nodiscard]] const ChainMark* end() const;
+  // The instant of the RDB file that it builds on.
+  [[nodiscard]] int64_t full_ms() const { return sequel ? base.detail : base.unix_ms; }
+  // The first lines of the chains that it builds on, the one with the RDB file first. Nothing, with
+  // `error` set, if one is missing or too short.
+  [[nodiscard]] std::optional<std::vector<Chain>> ancestors(std::string* error) const;
 
   std::filesystem::path folder;
   ChainMark base = {};
   std::vector<ChainMark> marks = {};  // The others, up to any damage.
+  std::optional<Sequel> sequel = {};
   std::string damage = {};
 };
+
+// The first bytes of the file must be those that the mark names. Returns the error. `bytes` may be
+// null.
+[[nodiscard]] std::string check_marked(const std::filesystem::path& path, const ChainMark& mark,
+                                       std::string* bytes);
 
 // Reads the RDB file of a chain to its end. `visit` returns an error, as does this.
 struct RdbRecord;

@@ -131,15 +131,15 @@ void ReplicaFeed::run() {
 std::string ReplicaFeed::send_instant(NodeFeed& feed, const Feed::Sink& sink) {
   const std::filesystem::path folder = spool_folder(context_.config);
   FileSink spool(folder, FileSink::Open::kUnnamed);
+  const auto goes_on = [&] { return feed.keep_up(sink); };
   std::string why = feed.write_instant(spool, {.format = format_,
                                                .spool = folder,
                                                .judge_module = [this] { return judge_module(); },
                                                .omits_modules = modules_ == FollowerModules::kOmit,
-                                               .later = sink});
+                                               .meanwhile = goes_on});
   if (!why.empty()) return why;
   is_sending_file_ = true;
   FileSource file = spool.read();
-  const auto goes_on = [&] { return feed.keep_up(sink); };
   if (!pipe_->send("+FULLRESYNC " + id_ + " 0\r\n") || !pipe_->send_file(file, false, goes_on)) {
     return feed.feed().error().empty() ? kFollowerIsGone : feed.feed().error();
   }

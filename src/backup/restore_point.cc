@@ -4,7 +4,6 @@
 #include <algorithm>
 #include <ctime>
 
-#include "engine/types/crc64.h"
 #include "engine/types/dump.h"
 #include "engine/types/rdb_save.h"
 #include "protocol/number.h"
@@ -27,20 +26,6 @@ std::optional<int64_t> parse_restore_time(std::string_view time) {
   return utc_text(second) == text ? std::optional(second) : std::nullopt;
 }
 
-// The first bytes of the file must be those that the mark names.
-std::string check_marked(const std::filesystem::path& path, const ChainMark& mark,
-                         std::string* bytes) {
-  FileSource file(path, mark.size);
-  uint64_t checksum = 0;
-  for (; file.fill(); file.consume(file.unread().size())) {
-    checksum = crc64(file.unread(), checksum);
-    if (bytes != nullptr) *bytes += file.unread();
-  }
-  if (!file.error().empty()) return path.string() + ": " + file.error();
-  if (file.size() < mark.size) return path.string() + ": it is truncated";
-  return checksum == mark.checksum ? "" : path.string() + ": it is damaged: wrong checksum";
-}
-
 std::string read_library_codes(std::string_view payload, std::vector<std::string>* codes) {
   codes->clear();
   for (std::string_view rest = checked_object(payload).value_or("?"); !rest.empty();) {
@@ -52,55 +37,102 @@ std::string read_library_codes(std::string_view payload, std::vector<std::string
   return "";
 }
 
+std::string utc_text_of_ms(int64_t unix_ms) {
+  std::string text = utc_text(unix_ms / 1000);
+  return text.insert(text.size() - 1, "." + std::to_string(1000 + unix_ms % 1000).substr(1));
+}
+
+// The last second of which the chain has any instant; -1: none.
+int64_t last_second_begun(const Chain& chain) {
+  return chain.end() == nullptr ? chain.last_second() : chain.end()->unix_ms / 1000;
+}
+
 }  // namespace
 
 RestorePoint::RestorePoint(const Chain& chain, ChainMark end, int64_t until_ms)
-    : folder_(chain.folder), base_(chain.base), end_(end), until_ms_(until_ms) {
+    : until_ms_(until_ms) {
+  const std::vector<Chain> earlier = chain.ancestors(&damage_).value_or(std::vector<Chain>());
+  const Chain* link = &chain;
+  SlotDigests::Slots slots = ~SlotDigests::Slots();
+  for (auto parent = earlier.rbegin();; link = &*parent++) {
+    parts_.insert(parts_.begin(), {link->folder, link->sequel ? 0 : link->base.size, end, slots});
+    if (parent == earlier.rend()) break;
+    end = link->sequel->from;
+    slots &= link->sequel->kept;
+    rule_ = link->sequel->rule;
+  }
   // A flush drops the indexes, so nothing that was seen later may count.
   for (const ChainMark& mark : chain.marks) {
-    if (mark.unix_ms >= until_ms && mark.unix_ms != base_.unix_ms) continue;
+    if (mark.unix_ms >= until_ms && mark.unix_ms != chain.base.unix_ms) continue;
     if (mark.kind == ChainMark::Kind::kUsers) users_ = mark;
     if (mark.kind == ChainMark::Kind::kIndexes) indexes_ = mark;
   }
 }
 
 std::string RestorePoint::text() const {
-  if (end_.kind == ChainMark::Kind::kSecond) return "the end of " + utc_text(until_ms_ / 1000 - 1);
+  const ChainMark::Kind kind = parts_.back().end.kind;
+  if (kind == ChainMark::Kind::kSecond) return "the end of " + utc_text(until_ms_ / 1000 - 1);
+  if (kind == ChainMark::Kind::kEnd) {
+    return utc_text_of_ms(until_ms_) + ", the last instant of that second in the backups";
+  }
   return "the moment before the flush of " + utc_text(until_ms_ / 1000);
+}
+
+uint64_t RestorePoint::size() const {
+  uint64_t sum = 0;
+  for (const Part& part : parts_) sum += part.base_size + part.end.size;
+  return sum;
 }
 
 std::string RestorePoint::read(const Wanted& wanted, ChangeFold& fold, Extras* extras,
                                const ChangeFold::Progress& progress) const {
-  std::string error = check_marked(folder_ / Chain::kCommandsFile, end_, nullptr);
+  std::string error = damage_;
+  const std::filesystem::path& folder = parts_.back().folder;
   if (error.empty() && users_) {
-    error = check_marked(folder_ / users_->file(), *users_, &extras->users);
+    error = check_marked(folder / users_->file(), *users_, &extras->users);
   }
   if (error.empty() && indexes_) {
-    error = check_marked(folder_ / indexes_->file(), *indexes_, &extras->indexes);
+    error = check_marked(folder / indexes_->file(), *indexes_, &extras->indexes);
   }
-  if (!error.empty()) return error;
+  uint64_t done = 0;
+  const auto shows = [&](uint64_t bytes) { return progress(done + bytes); };
+  for (const Part& part : parts_) {
+    const auto counts = [&, has_all = part.slots.all()](std::string_view key) {
+      return (has_all || part.slots[slot_of(token_of(key, rule_))]) && wanted(key);
+    };
+    if (error.empty()) error = check_marked(part.folder / Chain::kCommandsFile, part.end, nullptr);
+    if (error.empty() && part.base_size != 0) error = read_base(part, counts, fold, extras, shows);
+    done += part.base_size;
+    if (error.empty()) error = read_commands(part, counts, fold, extras, shows);
+    done += part.end.size;
+  }
+  return error;
+}
+
+std::string RestorePoint::read_base(const Part& part, const Wanted& wanted, ChangeFold& fold,
+                                    Extras* extras, const ChangeFold::Progress& progress) {
   std::string object;
-  error = read_chain_base(folder_, base_.size, [&](const RdbRecord& record, uint64_t offset) {
-    if (!progress(offset)) return std::string(kInterrupted);
-    if (record.kind == RdbRecord::Kind::kLibrary) extras->libraries.emplace_back(record.body);
-    if (record.kind == RdbRecord::Kind::kForeignKey) {
-      return describe_key(record.db, record.name) + " is of a type that this release lacks";
-    }
-    if (record.kind != RdbRecord::Kind::kKey || !wanted(record.name)) return std::string();
-    object.assign(1, static_cast<char>(record.type)).append(record.body);
-    return fold.add({.kind = FeedChange::Kind::kValue,
-                     .db = static_cast<int>(record.db),
-                     .key = record.name,
-                     .body = FeedValue{record.deadline_ms, kRdbVersion, object}.bytes()});
-  });
-  return error.empty() ? read_commands(wanted, fold, extras, progress) : error;
+  return read_chain_base(
+      part.folder, part.base_size, [&](const RdbRecord& record, uint64_t offset) {
+        if (!progress(offset)) return std::string(kInterrupted);
+        if (record.kind == RdbRecord::Kind::kLibrary) extras->libraries.emplace_back(record.body);
+        if (record.kind == RdbRecord::Kind::kForeignKey) {
+          return describe_key(record.db, record.name) + " is of a type that this release lacks";
+        }
+        if (record.kind != RdbRecord::Kind::kKey || !wanted(record.name)) return std::string();
+        object.assign(1, static_cast<char>(record.type)).append(record.body);
+        return fold.add({.kind = FeedChange::Kind::kValue,
+                         .db = static_cast<int>(record.db),
+                         .key = record.name,
+                         .body = FeedValue{record.deadline_ms, kRdbVersion, object}.bytes()});
+      });
 }
 
 // They are those of CommandStream, so each names one key, if any.
-std::string RestorePoint::read_commands(const Wanted& wanted, ChangeFold& fold, Extras* extras,
-                                        const ChangeFold::Progress& progress) const {
-  const std::filesystem::path path = folder_ / Chain::kCommandsFile;
-  FileSource file(path, end_.size);
+std::string RestorePoint::read_commands(const Part& part, const Wanted& wanted, ChangeFold& fold,
+                                        Extras* extras, const ChangeFold::Progress& progress) {
+  const std::filesystem::path path = part.folder / Chain::kCommandsFile;
+  FileSource file(path, part.end.size);
   CommandReader reader(file);
   int db = 0;
   std::string body;
@@ -124,7 +156,7 @@ std::string RestorePoint::read_commands(const Wanted& wanted, ChangeFold& fold, 
     for (Words words = reader.next(); !words.empty(); words = reader.next()) {
       if (std::string error = add(words); !error.empty()) return error;
     }
-    if (!progress(base_.size + file.offset())) return kInterrupted;
+    if (!progress(file.offset())) return kInterrupted;
   }
   const std::string error = file.error().empty() ? reader.error() : file.error();
   return error.empty() ? "" : path.string() + ": " + error;
@@ -141,10 +173,16 @@ std::string BackupListing::read(const std::filesystem::path& directory) {
 std::string BackupListing::text() const {
   std::string lines;
   for (const Chain& chain : chains_) {
-    if (chain.has_seconds()) {
-      lines += utc_text(chain.first_second()) + " to " + utc_text(chain.last_second()) + "  " +
-               std::to_string(chain.base.detail) + " keys at first  " +
-               chain.folder.filename().string() + "\n";
+    if (std::string missing; !chain.ancestors(&missing)) {
+      lines += "  " + missing + "\n";
+      continue;
+    }
+    if (chain.first_second() <= last_second_begun(chain)) {
+      lines += utc_text(chain.first_second()) + " to " + utc_text(last_second_begun(chain)) + "  " +
+               chain.folder.filename().string() + "  " +
+               (chain.sequel ? "builds on " + chain.sequel->parent
+                             : std::to_string(chain.base.detail) + " keys at first") +
+               "\n";
     }
     for (const ChainMark& mark : chain.marks) {
       if (mark.kind != ChainMark::Kind::kFlush) continue;
@@ -166,7 +204,13 @@ std::optional<RestorePoint> BackupListing::end_of(int64_t second) const {
       }
     }
   }
-  return std::nullopt;
+  const Chain* last = nullptr;
+  for (const Chain& chain : chains_) {
+    if (chain.end() == nullptr || chain.end()->unix_ms / 1000 != second) continue;
+    if (last == nullptr || chain.end()->unix_ms > last->end()->unix_ms) last = &chain;
+  }
+  if (last == nullptr) return std::nullopt;
+  return RestorePoint(*last, *last->end(), last->end()->unix_ms);
 }
 
 std::optional<RestorePoint> BackupListing::before_last_flush() const {
@@ -188,7 +232,7 @@ std::optional<RestorePoint> BackupListing::find(std::string_view time, std::stri
     point = before_last_flush();
     if (!point) *error = "the backups have no flush";
   } else if (time == "latest") {
-    point = end_of(std::ranges::max_element(chains_, {}, &Chain::last_second)->last_second());
+    point = end_of(last_second_begun(*std::ranges::max_element(chains_, {}, last_second_begun)));
     if (!point) *error = "the backups have no whole second yet";
   } else if (const std::optional<int64_t> second = parse_restore_time(time)) {
     point = end_of(*second);

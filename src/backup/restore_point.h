@@ -30,18 +30,30 @@ class RestorePoint {
 
   // For people.
   [[nodiscard]] std::string text() const;
-  [[nodiscard]] uint64_t size() const { return base_.size + end_.size; }
+  [[nodiscard]] uint64_t size() const;
   // Reads and checks all its files. Returns the error.
   [[nodiscard]] std::string read(const Wanted& wanted, ChangeFold& fold, Extras* extras,
                                  const ChangeFold::Progress& progress) const;
 
  private:
-  [[nodiscard]] std::string read_commands(const Wanted& wanted, ChangeFold& fold, Extras* extras,
-                                          const ChangeFold::Progress& progress) const;
+  // What the point has of one chain.
+  struct Part {
+    std::filesystem::path folder;
+    uint64_t base_size = 0;  // 0: it is a sequel.
+    ChainMark end;
+    SlotDigests::Slots slots;  // Those that all later parts have kept.
+  };
 
-  std::filesystem::path folder_;
-  ChainMark base_;
-  ChainMark end_;
+  [[nodiscard]] static std::string read_base(const Part& part, const Wanted& wanted,
+                                             ChangeFold& fold, Extras* extras,
+                                             const ChangeFold::Progress& progress);
+  [[nodiscard]] static std::string read_commands(const Part& part, const Wanted& wanted,
+                                                 ChangeFold& fold, Extras* extras,
+                                                 const ChangeFold::Progress& progress);
+
+  std::vector<Part> parts_;  // Oldest first.
+  std::string damage_;       // Some are missing.
+  HashRule rule_{0};
   std::optional<ChainMark> users_;
   std::optional<ChainMark> indexes_;
   int64_t until_ms_;
@@ -58,6 +70,7 @@ class BackupListing {
   [[nodiscard]] std::optional<RestorePoint> find(std::string_view time, std::string* error) const;
 
  private:
+  // Or else the last instant that a chain has of it.
   [[nodiscard]] std::optional<RestorePoint> end_of(int64_t second) const;
   [[nodiscard]] std::optional<RestorePoint> before_last_flush() const;
 

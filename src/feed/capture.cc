@@ -25,14 +25,18 @@ int64_t buffer_limit(int64_t bytes, int64_t maxmemory_bytes) {
                               : std::min(bytes, std::max(maxmemory_bytes / 8, kAlwaysBytes));
 }
 
-Capture::Capture(Executor& executor, RangeSet ranges, const Drafts* drafts)
+Capture::Capture(Executor& executor, RangeSet ranges, const Drafts* drafts,
+                 std::optional<Digests> digests)
     : executor_(executor),
       keyspace_(executor.keyspace()),
       ranges_(std::move(ranges)),
-      drafts_(drafts) {
+      drafts_(drafts),
+      digests_(std::move(digests)) {
   for (uint32_t slot = 0; slot < kSlotCount; ++slot) {
     const TokenRange tokens = tokens_of(slot);
     if (intersect(ranges_, {&tokens, 1})) to_scan_.push_back(static_cast<SlotIndex>(slot));
+    const auto range = std::ranges::lower_bound(ranges_, tokens.last, {}, &TokenRange::last);
+    slots_[slot].is_covered = range != ranges_.end() && range->first <= tokens.first;
   }
 }
 
@@ -53,7 +57,7 @@ void Capture::fail(const std::string& why) {
 }
 
 void Capture::push(FeedUnit unit, Batch::Undecided undecided) {
-  if (unit.changes.empty()) return;
+  if (unit.changes.empty() && unit.notes.empty()) return;
   if (std::cmp_greater(bytes(),
                        buffer_limit(kCapturedBytesMax, executor_.limits().maxmemory_bytes))) {
     return fail("the writes come faster than they are fetched");
@@ -67,14 +71,45 @@ void Capture::push(FeedUnit unit, Batch::Undecided undecided) {
   bytes_.store(batch_.units.size(), std::memory_order_relaxed);
 }
 
-void Capture::push(std::string_view changes) {
-  push({.changes = changes}, {});
+void Capture::push(SlotIndex slot, std::string_view changes) {
+  std::string notes;
+  add_note(slot, &notes);
+  push({.changes = changes, .notes = notes}, {});
+}
+
+uint64_t Capture::digest_of(SlotIndex slot) const {
+  const ReplicaSlot& state = digests_->replica.slot(slot);
+  const bool is_told = slots_[slot].is_covered && slots_[slot].owed == nullptr;
+  return is_told && state.is_adopted ? (state.digest.low ^ state.digest.high) | 1
+                                     : SlotDigests::kUnknown;
+}
+
+void Capture::add_note(SlotIndex slot, std::string* notes) const {
+  if (digests_) SlotDigests::Note{slot, digest_of(slot)}.append_to(notes);
+}
+
+void Capture::keep_held() {
+  // A script may hold all slots.
+  size_t refusals_left = kSlotCount / 256;
+  std::erase_if(to_scan_, [&](SlotIndex slot) {
+    const uint64_t held = digests_ ? digests_->held.at(slot) : SlotDigests::kUnknown;
+    if (held == SlotDigests::kUnknown || refusals_left == 0) return false;
+    const SlotLock::Guard lock = lock_settled(slot);
+    if (!lock) --refusals_left;
+    if (!lock || digest_of(slot) != held) return false;
+    slots_[slot].is_scanned = true;
+    std::string notes;
+    SlotDigests::Note{slot, held, /*is_kept=*/true}.append_to(&notes);
+    push({.notes = notes}, {});
+    return true;
+  });
 }
 
 void Capture::add(const WrittenUnit& unit) {
   using Kind = FeedChange::Kind;
   if (has_failed_.load(std::memory_order_relaxed)) return;
   static thread_local std::string changes;
+  std::string notes;
   Batch::Undecided undecided{.drafts = unit.drafts};
   for (const int db : unit.flushes) FeedChange{.kind = Kind::kFlush, .db = db}.append_to(&changes);
   for (WrittenKey& key : unit.keys) {
@@ -89,15 +124,16 @@ void Capture::add(const WrittenUnit& unit) {
                  key.name, body}
           .append_to(&changes);
     }
+    add_note(slot, &notes);
   }
-  push({.part_of = unit.part_of, .changes = changes}, std::move(undecided));
+  push({.part_of = unit.part_of, .changes = changes, .notes = notes}, std::move(undecided));
   changes.capacity() > kScanStepBytes ? std::string().swap(changes) : changes.clear();
 }
 
 void Capture::add_break(std::string_view why) {
   std::string changes;
   FeedChange{.kind = FeedChange::Kind::kBreak, .body = why}.append_to(&changes);
-  push(changes);
+  push({.changes = changes}, {});
 }
 
 void Capture::note_stale(int db, std::string_view name, Token token) {
@@ -171,6 +207,11 @@ bool Capture::scan_slot(SlotIndex slot) {
   std::string changes;
   if (!std::exchange(state.is_scanned, true)) {
     const EntryTable& table = keyspace_.slot(slot).table;
+    constexpr size_t kPrefetchedMax = 256;
+    table.for_each([count = size_t{0}](uint64_t* word) mutable {
+      __builtin_prefetch(EntryTable::node(*word));
+      return ++count < kPrefetchedMax;
+    });
     table.for_each([&](uint64_t* word) {
       const Entry* entry = EntryTable::node(*word);
       if (ranges_.front() != kAllTokens && !covers(keyspace_.hash(entry->key()).token)) return true;
@@ -189,7 +230,7 @@ bool Capture::scan_slot(SlotIndex slot) {
     add_value(name.first, name.second, &changes);
     forgive(slot, name);
   }
-  push(changes);
+  push(slot, changes);
   return state.owed == nullptr;
 }
 
@@ -237,7 +278,7 @@ void Capture::refresh() {
       add_value(name.first, name.second, &changes);
       forgive(slot, name);
     }
-    push(changes);
+    push(slot, changes);
   }
 }
 

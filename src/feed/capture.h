@@ -12,6 +12,7 @@
 #include <map>
 #include <memory>
 #include <mutex>
+#include <optional>
 #include <set>
 #include <span>
 #include <string>
@@ -20,10 +21,12 @@
 #include <vector>
 
 #include "engine/execution/executor.h"
+#include "engine/replica/replica.h"
 #include "ring/consensus/draft.h"
 #include "ring/core/range_set.h"
 #include "src/feed/change.h"
 #include "src/feed/key_commands.h"
+#include "src/feed/slot_digests.h"
 
 namespace dyno {
 
@@ -65,8 +68,15 @@ class Capture {
     bool is_scanned = false;  // With these units, all keys are told.
   };
 
+  // For a feed that wants notes. It keeps the slots that still have the digests that it holds.
+  struct Digests {
+    Replica& replica;
+    SlotDigests held;
+  };
+
   // `drafts` is null on a single node.
-  Capture(Executor& executor, RangeSet ranges, const Drafts* drafts);
+  Capture(Executor& executor, RangeSet ranges, const Drafts* drafts,
+          std::optional<Digests> digests);
 
   // For writers, which hold the slots.
   void add(const WrittenUnit& unit);
@@ -75,6 +85,8 @@ class Capture {
   void add_break(std::string_view why);
 
   // For one thread, which holds no slot.
+  // Before the first scan(), so that few slots have changed since.
+  void keep_held();
   // Tells some keys that were not told yet. False if there are none, or all are locked.
   bool scan();
   // Tells the stale keys, except for those that are locked.
@@ -92,6 +104,7 @@ class Capture {
   enum class Debt : uint8_t { kUnscanned, kStale };
   struct SlotState {
     bool is_scanned = false;
+    bool is_covered = false;  // All of its tokens.
     std::unique_ptr<std::map<Name, Debt>> owed;
   };
 
@@ -106,12 +119,17 @@ class Capture {
   void add_value(int db, std::string_view name, std::string* changes);
   [[nodiscard]] std::string bring_to_memory(int db, std::string_view name);
   void push(FeedUnit unit, Batch::Undecided undecided);
-  void push(std::string_view changes);
+  // Of a slot that is locked.
+  void push(SlotIndex slot, std::string_view changes);
+  // Unknown unless all of the slot is told.
+  [[nodiscard]] uint64_t digest_of(SlotIndex slot) const;
+  void add_note(SlotIndex slot, std::string* notes) const;
 
   Executor& executor_;
   Keyspace& keyspace_;
   const RangeSet ranges_;
   const Drafts* const drafts_;
+  const std::optional<Digests> digests_;
   std::vector<SlotState> slots_ = std::vector<SlotState>(kSlotCount);
   std::vector<SlotIndex> to_scan_;  // For the one thread, as is the next.
   size_t scan_at_ = 0;

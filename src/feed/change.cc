@@ -37,23 +37,20 @@ void FeedChange::append_to(std::string* changes) const {
 }
 
 std::optional<FeedChange> FeedChange::take(std::string_view* changes) {
-  FeedChange change;
   std::string_view rest = *changes;
+  Kind sort{};
   uint8_t of_module = 0;
   int16_t number = 0;
   uint32_t key_size = 0;
   uint64_t body_size = 0;
-  if (!take_feed_numbers(&rest, &change.kind, &of_module, &number, &key_size, &body_size) ||
-      !take_feed_bytes(&rest, key_size, &change.key) ||
-      !take_feed_bytes(&rest, body_size, &change.body) || change.kind < Kind::kCommands ||
-      change.kind > Kind::kBreak ||
-      (change.kind == Kind::kValue && body_size <= FeedValue::kHeadBytes)) {
+  if (!take_feed_numbers(&rest, &sort, &of_module, &number, &key_size, &body_size) ||
+      rest.size() < key_size || rest.size() - key_size < body_size || sort < Kind::kCommands ||
+      sort > Kind::kBreak || (sort == Kind::kValue && body_size <= FeedValue::kHeadBytes)) {
     return std::nullopt;
   }
-  change.is_of_module = of_module != 0;
-  change.db = number;
-  *changes = rest;
-  return change;
+  *changes = rest.substr(key_size + body_size);
+  return FeedChange{sort, of_module != 0, number, rest.substr(0, key_size),
+                    rest.substr(key_size, body_size)};
 }
 
 std::string FeedValue::bytes() const {
@@ -73,8 +70,8 @@ FeedValue FeedValue::of(std::string_view body) {
 void FeedUnit::append_to(std::string* units) const {
   put_feed_numbers(units, part_of ? kIsPart : '\0', time_us);
   if (part_of) put_feed_numbers(units, part_of->process, part_of->number);
-  put_feed_numbers(units, uint64_t{changes.size()});
-  units->append(changes);
+  put_feed_numbers(units, uint64_t{changes.size()}, static_cast<uint32_t>(notes.size()));
+  units->append(changes).append(notes);
 }
 
 std::optional<FeedUnit> FeedUnit::take(std::string_view* units) {
@@ -82,12 +79,15 @@ std::optional<FeedUnit> FeedUnit::take(std::string_view* units) {
   std::string_view rest = *units;
   char flags = 0;
   uint64_t size = 0;
+  uint32_t notes_size = 0;
   if (!take_feed_numbers(&rest, &flags, &unit.time_us)) return std::nullopt;
   if ((flags & kIsPart) != 0) {
     TransactionId& id = unit.part_of.emplace();
     if (!take_feed_numbers(&rest, &id.process, &id.number)) return std::nullopt;
   }
-  if (!take_feed_numbers(&rest, &size) || !take_feed_bytes(&rest, size, &unit.changes)) {
+  if (!take_feed_numbers(&rest, &size, &notes_size) ||
+      !take_feed_bytes(&rest, size, &unit.changes) ||
+      !take_feed_bytes(&rest, notes_size, &unit.notes)) {
     return std::nullopt;
   }
   unit.is_aborted = (flags & kIsAborted) != 0;

@@ -4,7 +4,8 @@
 // unit has the changes of one command, script or transaction at one node. Nodes exchange these
 // bytes; numbers are little-endian.
 //
-//   unit   := flags:u8 time:i64 [process:u64 number:u64] size:u64 change*     the ID if kIsPart
+//   unit   := flags:u8 time:i64 id? size:u64 notes_size:u32 change* note*     see slot_digests.h
+//   id     := process:u64 number:u64                                          if kIsPart
 //   change := kind:u8 of_module:u8 db:i16 key_size:u32 body_size:u64 key body
 //   value  := deadline:i64 version:u16 object              the object of engine/types/rdb_load.h
 #pragma once
@@ -62,6 +63,7 @@ struct FeedUnit {
   int64_t time_us = 0;                        // On its node's monotonic clock.
   std::optional<TransactionId> part_of = {};  // Other nodes may have further parts.
   std::string_view changes = {};
+  std::string_view notes = {};  // The digests that the changes leave.
   bool is_aborted = false;
 };
 

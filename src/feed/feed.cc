@@ -54,6 +54,8 @@ bool Feed::open() {
   if (plan_.sources.empty()) return fail("some keys have no node that serves them");
   for (const FeedPlan::Source& source : plan_.sources) {
     std::vector<std::string> texts = {"OPEN", id_, source.leads ? "1" : "0"};
+    texts.emplace_back(host_.options.is_gentle ? "1" : "0");
+    texts.emplace_back(host_.options.held ? host_.options.held->bytes() : "");
     for (const TokenRange range : source.ranges) {
       texts.insert(texts.end(), {std::to_string(range.first), std::to_string(range.last)});
     }
@@ -105,20 +107,27 @@ bool Feed::fetch_round(bool* is_scanned, size_t* bytes) {
   return true;
 }
 
-bool Feed::pass(int64_t unix_ms, std::string_view changes, const Sink& sink) {
+bool Feed::pass(int64_t unix_ms, const FeedUnit& unit, const Sink& sink) {
   unix_ms = std::max(unix_ms, latest_ms_);
-  std::string_view rest = changes;
+  bool has_flush = false;
+  std::string_view rest = unit.changes;
   while (const std::optional<FeedChange> change = FeedChange::take(&rest)) {
     if (change->kind == FeedChange::Kind::kBreak) return fail(std::string(change->body));
-    if (change->kind != FeedChange::Kind::kFlush || plan_.sources.size() == 1) continue;
+    has_flush |= change->kind == FeedChange::Kind::kFlush;
+    if (!has_flush || plan_.sources.size() == 1) continue;
     flush_ = {change->db, unix_ms};
     return fail("keys of several nodes were flushed");
   }
   if (!rest.empty()) return fail("a node has sent malformed changes");
   latest_ms_ = unix_ms;
-  const std::string error = sink(unix_ms, changes);
-  has_sink_failed_ = !error.empty();
-  return error.empty() || fail(error);
+  if (const std::string error = unit.changes.empty() ? "" : sink(unix_ms, unit.changes);
+      !error.empty()) {
+    has_sink_failed_ = true;
+    return fail(error);
+  }
+  const bool is_well_formed = digests_.add(unit.notes);
+  if (has_flush || !is_well_formed) digests_.forget();
+  return is_well_formed || fail("a node has sent malformed digests");
 }
 
 bool Feed::step(const Sink& sink) {
@@ -137,8 +146,8 @@ bool Feed::step(const Sink& sink) {
   if (!is_whole() && (!is_scanned || whole_at_ == 0)) {
     whole_at_ = is_scanned ? round_ + UnitOrder::kRoundsApart : 0;
   }
-  if (!order_->end_round([&](int64_t time_us, std::string_view changes) {
-        return pass((time_us + to_unix_us) / 1000, changes, sink);
+  if (!order_->end_round([&](const FeedUnit& unit) {
+        return pass((unit.time_us + to_unix_us) / 1000, unit, sink);
       })) {
     return false;
   }

@@ -17,6 +17,7 @@
 #include <vector>
 
 #include "src/feed/feed_plan.h"
+#include "src/feed/slot_digests.h"
 #include "src/feed/unit_order.h"
 
 namespace dyno {
@@ -28,6 +29,7 @@ class Feed {
     // The reply of a node to TRANSFER FEED with these further words, valid until the next call.
     std::function<std::string_view(NodeIndex, std::span<const std::string_view>)> ask;
     std::function<bool()> goes_on;
+    FeedOptions options;
   };
   // Gets changes that are atomic, and their Unix time, which never goes back. Returns an error.
   using Sink = std::function<std::string(int64_t unix_ms, std::string_view changes)>;
@@ -52,6 +54,8 @@ class Feed {
   [[nodiscard]] int64_t complete_ms() const { return complete_ms_; }
   // The time of the last changes, or complete_ms() if that is later.
   [[nodiscard]] int64_t latest_ms() const { return latest_ms_; }
+  // Of what the sink has got. Its changes build on the slots that are kept, and replace the others.
+  [[nodiscard]] const SlotDigests& digests() const { return digests_; }
   [[nodiscard]] const std::string& error() const { return error_; }
   [[nodiscard]] bool has_sink_failed() const { return has_sink_failed_; }
   [[nodiscard]] const std::optional<Flush>& flush() const { return flush_; }
@@ -73,7 +77,7 @@ class Feed {
   [[nodiscard]] bool open();
   [[nodiscard]] bool fetch(size_t source, Fetch* fetched);
   [[nodiscard]] bool fetch_round(bool* is_scanned, size_t* bytes);
-  [[nodiscard]] bool pass(int64_t unix_ms, std::string_view changes, const Sink& sink);
+  [[nodiscard]] bool pass(int64_t unix_ms, const FeedUnit& unit, const Sink& sink);
   bool fail(const std::string& why);
 
   const Host host_;
@@ -81,6 +85,7 @@ class Feed {
   FeedPlan plan_;
   std::vector<Clock> clocks_;
   std::optional<UnitOrder> order_;
+  SlotDigests digests_;
   uint64_t round_ = 0;
   uint64_t whole_at_ = 0;
   std::deque<int64_t> began_ms_;  // Of the last rounds, which have not passed.

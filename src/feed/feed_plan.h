@@ -3,11 +3,13 @@
 // Which nodes a feed takes the keys of this datacenter from: those that run their writes.
 #pragma once
 
+#include <optional>
 #include <string>
 #include <vector>
 
 #include "ring/core/range_set.h"
 #include "ring/core/view.h"
+#include "src/feed/slot_digests.h"
 
 namespace dyno {
 
@@ -32,10 +34,16 @@ struct FeedPlan {
   std::vector<Source> sources;  // None while some keys have no such node.
 };
 
+struct FeedOptions {
+  // What the feed's user holds of an earlier one. Nothing: it wants no digests.
+  std::optional<SlotDigests> held = {};
+  bool is_gentle = false;  // It may take longer, to leave the processors to clients.
+};
+
 // The words of TRANSFER FEED, by which a feed talks to its sources. NEXT is answered with the
 // source's monotonic time, a FeedState, and further bytes of the round's units.
 //
-//   node OPEN id leads (first last)+
+//   node OPEN id leads gently held (first last)+       `held` is empty if none are wanted
 //   node NEXT id round offset
 //   node CLOSE id
 //   node BACKUP             see src/backup/backups.h

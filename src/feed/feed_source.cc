@@ -19,15 +19,23 @@ constexpr size_t kScanAheadBytes = size_t{4} << 20;
 constexpr size_t kAnswerBytesMax = size_t{512} << 10;
 constexpr char kHasOtherSource[] = "another node has taken over the keys";
 
+// Only replicas keep their digests current.
+std::optional<Capture::Digests> digests_for(RingNode* ring, std::optional<SlotDigests> held) {
+  if (ring == nullptr || !held || ring->view()->epoch->is_single_replica()) return std::nullopt;
+  return Capture::Digests{ring->replica(), std::move(*held)};
+}
+
 }  // namespace
 
-FeedSource::FeedSource(Parts parts, FeedPlan::Source share)
+FeedSource::FeedSource(Parts parts, FeedPlan::Source share, FeedOptions options)
     : parts_(parts),
       share_(std::move(share)),
-      capture_(std::make_shared<Capture>(
-          parts.executor, share_.ranges,
-          parts.ring == nullptr ? nullptr : &parts.ring->logs().drafts())),
+      capture_(
+          std::make_shared<Capture>(parts.executor, share_.ranges,
+                                    parts.ring == nullptr ? nullptr : &parts.ring->logs().drafts(),
+                                    digests_for(parts.ring, std::move(options.held)))),
       asked_us_(monotonic_us()) {
+  if (options.is_gentle) pace_.emplace();
   thread_ = try_thread("feed-source", [this] { run(); });
   if (thread_.joinable()) return;
   error_ = "the system refuses a thread";
@@ -118,7 +126,15 @@ std::string FeedSource::begin() {
       return "a transaction of the former leader stays undecided";
     }
   }
-  return await([&] { return parts_.tap.attach(capture_, drafts); }) ? "" : "a script does not end";
+  if (!await([&] { return parts_.tap.attach(capture_, drafts); })) return "a script does not end";
+  capture_->keep_held();
+  return "";
+}
+
+bool FeedSource::scan() {
+  if (!capture_->scan()) return false;
+  if (pace_) pace_->step();
+  return true;
 }
 
 std::string FeedSource::serve() {
@@ -128,13 +144,13 @@ std::string FeedSource::serve() {
     if (wanted_.load() > closed) {
       // While there is much to scan, a round is worth its messages only with some of that.
       for (const int64_t end_us = monotonic_us() + 2000;
-           capture_->bytes() < kAnswerBytesMax && monotonic_us() < end_us && capture_->scan();) {
+           capture_->bytes() < kAnswerBytesMax && monotonic_us() < end_us && scan();) {
       }
       if (std::string why = close_round(); !why.empty()) return why;
       const std::lock_guard lock(mutex_);
       closed = round_;
       is_scanned = batch_.is_scanned;
-    } else if (is_scanned || capture_->bytes() >= kScanAheadBytes || !capture_->scan()) {
+    } else if (is_scanned || capture_->bytes() >= kScanAheadBytes || !scan()) {
       std::unique_lock lock(mutex_);
       wake_.wait_for(lock, std::chrono::microseconds(is_scanned ? 100'000 : 500),
                      [&] { return wanted_.load() > closed || is_closed_.load(); });

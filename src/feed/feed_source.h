@@ -16,6 +16,7 @@
 
 #include "src/feed/feed_plan.h"
 #include "src/feed/write_tap.h"
+#include "src/os/gentle_pace.h"
 
 namespace dyno {
 
@@ -35,7 +36,7 @@ class FeedSource {
     std::string error = {};
   };
 
-  FeedSource(Parts parts, FeedPlan::Source share);
+  FeedSource(Parts parts, FeedPlan::Source share, FeedOptions options);
   ~FeedSource();
 
   // Rounds count from 1. Asking for one drops the one before. It never waits for the ring.
@@ -51,6 +52,8 @@ class FeedSource {
   [[nodiscard]] std::string serve();
   [[nodiscard]] std::string close_round();
   [[nodiscard]] std::string await_decisions(const Capture::Batch& batch);
+  // As Capture::scan().
+  [[nodiscard]] bool scan();
   [[nodiscard]] bool goes_on() const;
   // False if the feed ends first, or it takes too long.
   [[nodiscard]] bool await(const std::function<bool()>& is_so) const;
@@ -59,7 +62,8 @@ class FeedSource {
   const Parts parts_;
   const FeedPlan::Source share_;
   const std::shared_ptr<Capture> capture_;
-  SharedTenures tenures_;  // For the thread.
+  SharedTenures tenures_;  // For the thread, as is the next.
+  std::optional<GentlePace> pace_;
   std::atomic<bool> is_closed_{false};
   std::atomic<bool> has_ended_{false};
   std::atomic<int64_t> asked_us_;

@@ -9,25 +9,28 @@ namespace dyno {
 std::string FeedSources::open(Args words, RingNode* ring) {
   constexpr size_t kSourcesMax = 64;
   FeedPlan::Source share{.leads = words[2] == "1" && ring != nullptr};
-  for (size_t i = 3; i + 1 < words.size(); i += 2) {
+  for (size_t i = 5; i + 1 < words.size(); i += 2) {
     const std::optional<uint64_t> first = parse_uint64(words[i]);
     const std::optional<uint64_t> last = parse_uint64(words[i + 1]);
     if (!first || !last || *first > *last || *last > UINT32_MAX) return "expected ranges of tokens";
     const TokenRange range{static_cast<Token>(*first), static_cast<Token>(*last)};
     share.ranges = united(share.ranges, {&range, 1});
   }
+  FeedOptions options{SlotDigests::of(words[4]), words[3] == "1"};
+  if (!options.held && !words[4].empty()) return "expected the digests of all slots, or none";
   const std::lock_guard lock(mutex_);
   std::erase_if(sources_, [](const auto& each) { return each.second->is_over(); });
   if (is_stopped_) return "the node is shutting down";
   if (sources_.contains(words[1])) return "";
   if (sources_.size() >= kSourcesMax) return "too many backups and followers use this node";
-  sources_.emplace(words[1], std::make_shared<FeedSource>(
-                                 FeedSource::Parts{executor_, tap_, ring, catch_up_}, share));
+  sources_.emplace(words[1],
+                   std::make_shared<FeedSource>(FeedSource::Parts{executor_, tap_, ring, catch_up_},
+                                                share, std::move(options)));
   return "";
 }
 
 void FeedSources::answer(Args words, RingNode* ring, Reply& reply) {
-  if (is_word(words[0], "OPEN") && words.size() >= 5 && words.size() % 2 == 1) {
+  if (is_word(words[0], "OPEN") && words.size() >= 7 && words.size() % 2 == 1) {
     const std::string error = open(words, ring);
     return error.empty() ? reply.ok() : reply.error("ERR " + error);
   }

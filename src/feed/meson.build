@@ -7,6 +7,7 @@ dyno_server_sources += files(
   'feed_source.cc',
   'feed_sources.cc',
   'key_commands.cc',
+  'slot_digests.cc',
   'unit_order.cc',
   'write_tap.cc',
 )

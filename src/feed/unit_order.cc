@@ -4,6 +4,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "src/feed/slot_digests.h"
+
 namespace dyno {
 
 bool UnitOrder::add(size_t source, std::string units, int64_t offset_us) {
@@ -38,12 +40,15 @@ bool UnitOrder::end_round(const Sink& sink) {
 }
 
 bool UnitOrder::pass(const FeedUnit& unit, uint64_t round, const Sink& sink) {
-  if (!unit.part_of && open_.empty()) return sink(unit.time_us, unit.changes);
+  if (!unit.part_of && open_.empty()) return sink(unit);
   Open joined{.round = round};
   bool has_all_keys = false;
   for (std::string_view rest = unit.changes; const auto change = FeedChange::take(&rest);) {
     has_all_keys |= change->kind >= FeedChange::Kind::kFlush;
     joined.keys.insert(std::hash<std::string_view>()(change->key));
+  }
+  for (std::string_view rest = unit.notes; const auto note = SlotDigests::Note::take(&rest);) {
+    joined.keys.insert(size_t{note->slot} + 1);
   }
   // Whatever comes after a flush must stay behind it.
   constexpr size_t kAllKeys = 0;
@@ -57,18 +62,22 @@ bool UnitOrder::pass(const FeedUnit& unit, uint64_t round, const Sink& sink) {
     }
     joined.round = std::min(joined.round, each.round);
     joined.changes += each.changes;
+    joined.notes += each.notes;
     joined.keys.merge(each.keys);
     joined.awaited.merge(each.awaited);
     return true;
   });
   joined.changes += unit.changes;
+  joined.notes += unit.notes;
   if (unit.part_of && --parts_[*unit.part_of] != 0) {
     joined.awaited.insert(*unit.part_of);
   } else if (unit.part_of) {
     parts_.erase(*unit.part_of);
     joined.awaited.erase(*unit.part_of);
   }
-  if (joined.awaited.empty()) return sink(unit.time_us, joined.changes);
+  if (joined.awaited.empty()) {
+    return sink({.time_us = unit.time_us, .changes = joined.changes, .notes = joined.notes});
+  }
   open_.push_back(std::move(joined));
   return true;
 }

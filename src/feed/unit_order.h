@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Puts the units of several sources into one order, and joins the parts of each transaction. The
-// order is that of their times. But whatever the clocks say, the changes of a key keep their order,
-// and a transaction is whole. No I/O; for one thread.
+// order is that of their times. But whatever the clocks say, the changes of a key and the notes of
+// a slot keep their order, and a transaction is whole. No I/O; for one thread.
 //
 // A source closes a round only when the transactions that had locks there have ended. So if one
 // part is in some round, the others are at most kRoundsApart later.
@@ -26,7 +26,7 @@ class UnitOrder {
  public:
   static constexpr uint64_t kRoundsApart = 2;
   // Gets changes that are atomic. False: it wants no more.
-  using Sink = std::function<bool(int64_t time_us, std::string_view changes)>;
+  using Sink = std::function<bool(const FeedUnit&)>;
 
   explicit UnitOrder(size_t sources) : queues_(sources) {}
 
@@ -49,7 +49,8 @@ class UnitOrder {
   struct Open {
     uint64_t round = 0;  // Of the earliest.
     std::string changes;
-    std::set<size_t> keys;  // Hashes.
+    std::string notes;
+    std::set<size_t> keys;  // Hashes, also of the slots of the notes.
     std::set<TransactionId> awaited;
   };
 

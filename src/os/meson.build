@@ -2,6 +2,7 @@ dyno_server_sources += files(
   'control_group.cc',
   'daemon.cc',
   'event_loop.cc',
+  'gentle_pace.cc',
   'process_memory.cc',
   'resolver.cc',
   'side_thread.cc',

@@ -21,6 +21,81 @@ size_t name_hash_of(const FeedChange& change) {
   return std::hash<std::string_view>()(change.key) + static_cast<size_t>(change.db) * kHeapCount;
 }
 
+// Which names of a heap have more than one value. Another may be taken for one of those.
+class RepeatedNames {
+ public:
+  void add(const FeedChange& change) {
+    if (2 * count_ >= words_.size()) {
+      for (const size_t word : std::exchange(words_, std::vector<size_t>(2 * words_.size()))) {
+        if (word != 0) find(word & ~kIsRepeated) = word;
+      }
+    }
+    const size_t name = name_of(change);
+    size_t& word = find(name);
+    const bool is_repeated = word != 0 || change.kind != FeedChange::Kind::kValue;
+    count_ += word == 0 ? 1 : 0;
+    has_any_ |= is_repeated;
+    word = is_repeated ? name | kIsRepeated : name;
+  }
+  [[nodiscard]] bool has(const FeedChange& change) {
+    return has_any_ && (find(name_of(change)) & kIsRepeated) != 0;
+  }
+
+ private:
+  // These replace bits that all names of a heap share.
+  static constexpr size_t kIsRepeated = 1;
+  static constexpr size_t kIsUsed = 2;
+
+  static size_t name_of(const FeedChange& change) {
+    return (name_hash_of(change) & ~kIsRepeated) | kIsUsed;
+  }
+  size_t& find(size_t name) {
+    for (size_t at = name / kHeapCount;; ++at) {
+      size_t& word = words_[at & (words_.size() - 1)];
+      if (word == 0 || (word & ~kIsRepeated) == name) return word;
+    }
+  }
+
+  std::vector<size_t> words_ = std::vector<size_t>(256);
+  size_t count_ = 0;
+  bool has_any_ = false;
+};
+
+// Puts values back, so that they can be visited database by database: each change of the database
+// costs a restore a round trip.
+class ValuesByDatabase {
+ public:
+  explicit ValuesByDatabase(const ChangeFold::Visit& visit) : visit_(visit) {}
+
+  [[nodiscard]] std::string add(const FeedChange& change) {
+    constexpr size_t kHeldBytesMax = size_t{1} << 20;
+    if (db_ < 0) db_ = change.db;
+    if (change.db == db_ || change.body.size() > kHeldBytesMax) return pass(change);
+    change.append_to(&held_[change.db]);
+    bytes_ += change.key.size() + change.body.size();
+    return bytes_ > kHeldBytesMax ? finish() : "";
+  }
+  [[nodiscard]] std::string finish() {
+    bytes_ = 0;
+    for (const auto& [db, changes] : std::exchange(held_, {})) {
+      for (std::string_view rest = changes; const auto change = FeedChange::take(&rest);) {
+        if (std::string error = pass(*change); !error.empty()) return error;
+      }
+    }
+    return "";
+  }
+
+ private:
+  [[nodiscard]] std::string pass(const FeedChange& change) const {
+    return visit_(change.db, change.key, FeedValue::of(change.body));
+  }
+
+  const ChangeFold::Visit& visit_;
+  int db_ = -1;  // Its values are not held.
+  std::map<int, std::string> held_;
+  size_t bytes_ = 0;
+};
+
 }  // namespace
 
 ChangeFold::ChangeFold(const CommandTable& commands, HashRule hash_rule,
@@ -132,37 +207,21 @@ std::string ChangeFold::take_out(int db, std::string_view key, const Visit* visi
 std::string ChangeFold::fold(const Heap& heap, const Visit& visit,
                              const std::function<bool()>& goes_on) {
   // Most keys have one value and nothing else, and need no replay.
-  std::vector<size_t> hashes;
-  const auto sort_out = [&hashes] {
-    std::ranges::sort(hashes);
-    size_t kept = 0;
-    for (const size_t hash : hashes) {
-      if (kept < 2 || hashes[kept - 2] != hash) hashes[kept++] = hash;
-    }
-    hashes.resize(kept);
-  };
-  size_t sorted = 0;
+  RepeatedNames repeated;
   std::string error = read(heap, [&](const FeedChange& change) {
-    hashes.insert(hashes.end(), change.kind == FeedChange::Kind::kValue ? 1 : 2,
-                  name_hash_of(change));
-    if (hashes.size() > 2 * sorted + (size_t{1} << 16)) {
-      sort_out();
-      sorted = hashes.size();
-    }
+    repeated.add(change);
     return goes_on() ? "" : kInterrupted;
   });
   if (!error.empty()) return error;
-  sort_out();
+  ValuesByDatabase values(visit);
   std::set<std::pair<int, std::string>> replayed;
   error = read(heap, [&](const FeedChange& change) -> std::string {
     if (!goes_on()) return kInterrupted;
-    const auto [first, end] = std::equal_range(hashes.begin(), hashes.end(), name_hash_of(change));
-    if (end - first == 1) {
-      return visit(change.db, change.key, FeedValue::of(change.body));
-    }
+    if (!repeated.has(change)) return values.add(change);
     replayed.emplace(change.db, change.key);
     return replay(change);
   });
+  if (error.empty()) error = values.finish();
   // Also after an error: a scratch keyspace must end empty.
   for (const auto& [db, key] : replayed) {
     if (error.empty() && !goes_on()) error = kInterrupted;

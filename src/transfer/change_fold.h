@@ -23,7 +23,8 @@ namespace dyno {
 
 class ChangeFold {
  public:
-  // Gets each key once. Deadlines of fields may be held. Returns an error.
+  // Gets each key once, those of a database in long runs. Deadlines of fields may be held. Returns
+  // an error.
   using Visit = std::function<std::string(int db, std::string_view key, const FeedValue& value)>;
   // Is called often, with the bytes that are done. False ends the work.
   using Progress = std::function<bool(uint64_t bytes)>;

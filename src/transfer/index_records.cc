@@ -17,7 +17,7 @@ class RedisIndexReader {
   explicit RedisIndexReader(std::string_view* object) : in_(object, kTextBytesMax) {}
 
   IndexCommands read() {
-    if (in_.version() < 23 || in_.version() > 27) {
+    if (in_.version() < 21 || in_.version() > 27) {
       return {{}, "their version " + std::to_string(in_.version()) + " is unknown"};
     }
     (void)in_.take_unsigned();  // Whether it stands before the keys.
@@ -39,6 +39,9 @@ class RedisIndexReader {
   }
   std::string optional_text() { return in_.take_unsigned() != 0 ? text() : ""; }
   std::string number() { return std::to_string(in_.take_unsigned()); }
+  void skip_numbers(int count) {
+    for (; count != 0; --count) (void)in_.take_unsigned();
+  }
   // An unknown number gives a word that FT.CREATE refuses.
   static std::string named(std::string_view names, uint64_t number) {
     const std::vector<std::string_view> all = plain_words(names);
@@ -51,25 +54,38 @@ class RedisIndexReader {
   }
 
   void read_vector(Command* schema) {
-    enum : uint8_t { kFlat, kGraph, kTiered };
-    (void)in_.take_unsigned();  // The bytes of one.
-    const uint64_t algorithm = in_.take_unsigned();
-    const bool has_graph = algorithm == kTiered && in_.take_unsigned() == kGraph;
-    if (!has_graph && algorithm != kFlat) {
-      found_.problem = "one has vectors that are neither FLAT nor HNSW";
+    enum : uint8_t { kFlat, kGraph, kTiered, kVamana };
+    skip_numbers(1);  // The bytes of one.
+    uint64_t algorithm = in_.take_unsigned();
+    if (algorithm == kTiered) {
+      algorithm = in_.take_unsigned();
+      skip_numbers(1);
+    }
+    if (algorithm == kVamana) {
+      skip_numbers(9);
+      (void)in_.take_double();
+      schema->emplace_back("SVS-VAMANA");
       return;
     }
-    if (has_graph) (void)in_.take_unsigned();
+    if (algorithm > kGraph) {
+      found_.problem = "one has vectors of an unknown algorithm";
+      return;
+    }
+    const bool has_graph = algorithm == kGraph;
+    // Older versions have INITIAL_CAP and BLOCK_SIZE, and no EPSILON.
+    const bool is_old = in_.version() < 25;
     schema->insert(
         schema->end(),
         {has_graph ? "HNSW" : "FLAT", has_graph ? "14" : "6", "TYPE",
          named("FLOAT32 FLOAT64 BFLOAT16 FLOAT16 INT8 UINT8", in_.take_unsigned()), "DIM", number(),
          "DISTANCE_METRIC", named("L2 IP COSINE", in_.take_unsigned())});
-    (void)in_.take_unsigned();  // Whether a document has several, which its path tells.
+    skip_numbers(1);  // Whether a document has several, which its path tells.
+    if (is_old) skip_numbers(has_graph ? 1 : 2);
     if (!has_graph) return;
-    schema->insert(schema->end(), {"M", number(), "EF_CONSTRUCTION", number(), "EF_RUNTIME",
-                                   number(), "EPSILON", format_double(in_.take_double())});
-    if (in_.version() >= 27) (void)in_.take_unsigned();
+    schema->insert(schema->end(),
+                   {"M", number(), "EF_CONSTRUCTION", number(), "EF_RUNTIME", number(), "EPSILON",
+                    is_old ? "0.01" : format_double(in_.take_double())});
+    if (in_.version() >= 27) skip_numbers(1);
   }
 
   void read_field(Command* schema) {
@@ -92,7 +108,7 @@ class RedisIndexReader {
       schema->insert(schema->end(), {"SEPARATOR", text()});
     } else if (type == "VECTOR") {
       read_vector(schema);
-    } else if (type == "GEOSHAPE") {
+    } else if (type == "GEOSHAPE" && in_.version() >= 23) {
       (void)in_.take_unsigned();
     }
     for (const auto& [bit, word] : kOptions) {
@@ -104,7 +120,7 @@ class RedisIndexReader {
     constexpr std::string_view kLanguages =
         "english arabic basque catalan chinese danish dutch finnish french german greek hindi "
         "hungarian italian indonesian irish lithuanian nepali norwegian portuguese romanian "
-        "russian spanish swedish tamil turkish";
+        "russian spanish swedish tamil turkish armenian serbian yiddish";
     command->insert(command->end(), {"ON", text()});
     add_list("PREFIX", command);
     for (const char* option : {"FILTER", "LANGUAGE_FIELD", "SCORE_FIELD", "PAYLOAD_FIELD"}) {

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // The definitions of indexes in RDB files, as the commands that make them. Redis has them in the
-// data of its module ft_index0, of which the versions 23 to 27 are read. Dyno writes the commands
+// data of its module ft_index0, of which the versions 21 to 27 are read. Dyno writes the commands
 // into an auxiliary field, which other servers ignore. Safe on any bytes.
 #pragma once
 

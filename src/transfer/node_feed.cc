@@ -3,6 +3,7 @@
 
 #include <unistd.h>
 
+#include <algorithm>
 #include <chrono>
 #include <thread>
 #include <utility>
@@ -31,7 +32,8 @@ std::filesystem::path spool_folder(const Config& config) {
 FeedLink::FeedLink(const TransferContext& context, ServerLink::GoesOn goes_on)
     : context_(context), goes_on_(std::move(goes_on)) {}
 
-std::string_view FeedLink::ask(NodeIndex node, Words words) {
+std::string_view FeedLink::ask(NodeIndex node, Words words,
+                               const std::function<bool()>& is_needed) {
   RingNode* ring = context_.ring;
   if (ring == nullptr || node == kNoNode || node == ring->self()) {
     own_reply_.clear();
@@ -42,7 +44,12 @@ std::string_view FeedLink::ask(NodeIndex node, Words words) {
   const std::string number = std::to_string(node);
   std::vector<std::string_view> request = {"TRANSFER", "FEED", number};
   request.insert(request.end(), words.begin(), words.end());
-  return call(request);
+  is_awaited_ = [&] {
+    return ring->view()->nodes[node].state != NodeState::kDown && (!is_needed || is_needed());
+  };
+  const std::string_view reply = call(request);
+  is_awaited_ = nullptr;
+  return reply;
 }
 
 std::optional<std::string> FeedLink::indexes() {
@@ -55,7 +62,7 @@ std::string_view FeedLink::call(Words request) {
   if (!link_ || !link_->error().empty()) {
     // The sources are told of the end also when it was asked for.
     link_.emplace([this, end_us = int64_t{0}]() mutable {
-      if (goes_on_()) return true;
+      if (goes_on_() && (!is_awaited_ || is_awaited_())) return end_us = 0, true;
       if (end_us == 0) end_us = monotonic_us() + 200'000;
       return monotonic_us() < end_us;
     });
@@ -65,11 +72,16 @@ std::string_view FeedLink::call(Words request) {
   return reply ? *reply : failure_ = "-ERR " + link_->error() + "\r\n";
 }
 
-NodeFeed::NodeFeed(const TransferContext& context, ServerLink::GoesOn goes_on)
+NodeFeed::NodeFeed(const TransferContext& context, ServerLink::GoesOn goes_on, FeedOptions options)
     : context_(context), goes_on_(std::move(goes_on)), link_(context, goes_on_) {
-  feed_.emplace(Feed::Host{[this] { return FeedPlan::of(context_.ring); },
-                           [this](NodeIndex node, Words words) { return link_.ask(node, words); },
-                           goes_on_});
+  const auto plan = [this] { return FeedPlan::of(context_.ring); };
+  const auto ask = [this, plan](NodeIndex node, Words words) {
+    return link_.ask(node, words, [&] {
+      return std::ranges::count(plan().sources, node, &FeedPlan::Source::node) != 0;
+    });
+  };
+  if (options.is_gentle) pace_.emplace();
+  feed_.emplace(Feed::Host{plan, ask, goes_on_, std::move(options)});
 }
 
 std::optional<std::string> NodeFeed::changed_libraries() {
@@ -78,10 +90,16 @@ std::optional<std::string> NodeFeed::changed_libraries() {
   return dump_functions(*function_registry().current());
 }
 
-std::string NodeFeed::write_instant(FileSink& file, const Instant& instant) {
-  if (FeedPlan::has_older_nodes(context_.ring)) {
-    return "the datacenter has nodes of an earlier release, which cannot be followed";
+std::string NodeFeed::reach_instant(const Feed::Sink& sink) {
+  if (FeedPlan::has_older_nodes(context_.ring)) return kHasOlderNodes;
+  while (!feed_->is_whole()) {
+    if (!feed_->step(sink)) return feed_->error();
   }
+  instant_ms_ = feed_->latest_ms();
+  return "";
+}
+
+std::string NodeFeed::write_instant(FileSink& file, const Instant& instant) {
   ChangeFold fold(context_.executor.commands(), context_.executor.keyspace().hash_rule(),
                   instant.spool);
   std::string error;
@@ -97,11 +115,8 @@ std::string NodeFeed::write_instant(FileSink& file, const Instant& instant) {
     }
     return error;
   };
-  while (!feed_->is_whole()) {
-    if (!feed_->step(gather)) return feed_->error();
-  }
-  instant_ms_ = feed_->latest_ms();
-  if (!instant.later) feed_.reset();
+  if (std::string why = reach_instant(gather); !why.empty()) return why;
+  if (!instant.meanwhile) feed_.reset();
 
   const std::optional<std::string> commands = indexes();
   if (!commands) return kIndexesUnread;
@@ -111,7 +126,10 @@ std::string NodeFeed::write_instant(FileSink& file, const Instant& instant) {
   if (!commands->empty()) writer.add_aux(kIndexAuxName, *commands);
   writer.add_libraries(changed_libraries().value_or(""));
   for (const auto& [db, keys] : fold.values()) writer.expect(static_cast<uint64_t>(db), keys);
-  const auto goes_on = [&] { return feed_ ? keep_up(instant.later) : goes_on_(); };
+  const auto goes_on = [&] {
+    if (pace_) pace_->step();
+    return feed_ ? instant.meanwhile() : goes_on_();
+  };
   error = fold.finish(
       [&](int db, std::string_view key, const FeedValue& value) {
         return writer.add_key(static_cast<uint64_t>(db), key, value);
@@ -119,11 +137,12 @@ std::string NodeFeed::write_instant(FileSink& file, const Instant& instant) {
       [&](uint64_t) { return goes_on(); });
   if (error.empty()) error = writer.finish(goes_on);
   key_count_ = writer.key_count();
-  return feed_ && !feed_->error().empty() ? feed_->error() : error;
+  return error == kInterrupted && feed_ && !feed_->error().empty() ? feed_->error() : error;
 }
 
 bool NodeFeed::keep_up(const Feed::Sink& sink) {
   constexpr int64_t kOtherWorkUs = 20'000;
+  if (pace_) pace_->step();
   if (monotonic_us() < next_step_us_) return true;
   if (!feed_->step(sink)) return false;
   next_step_us_ = monotonic_us() + kOtherWorkUs;

@@ -12,6 +12,7 @@
 #include <string_view>
 
 #include "src/feed/feed.h"
+#include "src/os/gentle_pace.h"
 #include "src/transfer/plain_file.h"
 #include "src/transfer/server_link.h"
 #include "src/transfer/transfer_context.h"
@@ -20,6 +21,8 @@ namespace dyno {
 
 class RdbWriter;
 
+inline constexpr char kHasOlderNodes[] =
+    "the datacenter has nodes of an earlier release, which cannot be followed";
 inline constexpr char kIndexesUnread[] = "the definitions of indexes cannot be read";
 
 // Asks the nodes of the ring, by way of this one. Used by one thread.
@@ -27,8 +30,9 @@ class FeedLink {
  public:
   FeedLink(const TransferContext& context, ServerLink::GoesOn goes_on);
 
-  // See Feed::Host::ask.
-  [[nodiscard]] std::string_view ask(NodeIndex node, Words words);
+  // See Feed::Host::ask. A node that hangs is waited for only while it is up, and `is_needed`.
+  [[nodiscard]] std::string_view ask(NodeIndex node, Words words,
+                                     const std::function<bool()>& is_needed = {});
 
   // This node's reply to FT._DUMP; nothing after a failure.
   [[nodiscard]] std::optional<std::string> indexes();
@@ -38,6 +42,7 @@ class FeedLink {
 
   const TransferContext& context_;
   const ServerLink::GoesOn goes_on_;
+  std::function<bool()> is_awaited_;  // While another node is asked.
   std::optional<ServerLink> link_;
   ByteBuffer own_reply_;
   std::string failure_;
@@ -51,16 +56,20 @@ class NodeFeed {
     // Returns an error if such a key must not be there; unset: all may be.
     std::function<std::string()> judge_module = {};
     bool omits_modules = false;
-    // Gets the changes since the instant, while the file is being written. Unset: the feed ends.
-    Feed::Sink later = {};
+    // Is called often while the file is written, to keep_up(). False: the file is not wanted any
+    // more. Unset: the feed ends at the instant.
+    std::function<bool()> meanwhile = {};
     std::function<void(RdbWriter&)> at_instant = {};
   };
 
-  NodeFeed(const TransferContext& context, ServerLink::GoesOn goes_on);
+  // An RDB file needs a feed that keeps no slot.
+  NodeFeed(const TransferContext& context, ServerLink::GoesOn goes_on, FeedOptions options = {});
 
-  // Returns the error. REQUIRES: the file is empty. It is written only once the instant is there.
+  // The sink gets all changes up to the instant. Returns the error.
+  [[nodiscard]] std::string reach_instant(const Feed::Sink& sink);
+  // Instead of that. REQUIRES: the file is empty. It is written only once the instant is there.
   [[nodiscard]] std::string write_instant(FileSink& file, const Instant& instant);
-  // After that. Waits a moment unless there is much to fetch. Returns why the feed has ended.
+  // After either. Waits a moment unless there is much to fetch. Returns why the feed has ended.
   [[nodiscard]] std::string follow(const Feed::Sink& sink);
   // The same between other work, however often it is called. False: the feed has ended.
   [[nodiscard]] bool keep_up(const Feed::Sink& sink);
@@ -72,7 +81,7 @@ class NodeFeed {
   [[nodiscard]] bool may_try_again() const;
   [[nodiscard]] int64_t instant_ms() const { return instant_ms_; }
   [[nodiscard]] int64_t key_count() const { return key_count_; }
-  // REQUIRES: the instant had `later`.
+  // REQUIRES: the feed has not ended at the instant.
   [[nodiscard]] const Feed& feed() const { return *feed_; }
 
  private:
@@ -80,6 +89,7 @@ class NodeFeed {
   const ServerLink::GoesOn goes_on_;
   FeedLink link_;
   std::optional<Feed> feed_;
+  std::optional<GentlePace> pace_;
   std::optional<uint64_t> edition_;  // Of the libraries.
   int64_t next_step_us_ = 0;
   int64_t instant_ms_ = 0;

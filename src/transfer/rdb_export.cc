@@ -137,7 +137,7 @@ RdbExportResult export_instant(const TransferContext& context, FileSink& file,
                                const ServerLink::GoesOn& goes_on) {
   constexpr int kAttempts = 20;
   for (int attempt = 1;; ++attempt) {
-    NodeFeed feed(context, goes_on);
+    NodeFeed feed(context, goes_on, {.is_gentle = true});
     const std::string error =
         feed.write_instant(file, {context.config.rdb.format.load(), spool_folder(context.config)});
     if (!feed.may_try_again() || attempt == kAttempts || !goes_on()) {

@@ -332,6 +332,12 @@ def the_chart_checks_its_values(_):
     same(list(apart), ["requiredDuringSchedulingIgnoredDuringExecution"])
     service = next(m for m in manifests if m["kind"] == "Service")
     same([port["port"] for port in service["spec"]["ports"]], [6379, 6380])
+    manifests = render("--set", "backup.existingClaim=shared")
+    _, environment, _ = next(iter(pods_of(manifests).values()))
+    pod = manifests[-1]["spec"]["template"]["spec"]
+    same(pod["volumes"], [{"name": "backups", "persistentVolumeClaim": {"claimName": "shared"}}])
+    mount = {"name": "backups", "mountPath": environment["DYNO_BACKUP_PATH"]}
+    require(mount in pod["containers"][0]["volumeMounts"], "the claim is at backup.path")
 
 
 def start_api_server(engine):

@@ -7,10 +7,13 @@ import glob
 import os
 import re
 import shutil
+import signal
+import subprocess
 import tempfile
 import time
 import unittest
 
+import changing_ring
 import local_ring
 import moved_data
 from followed_data import (RING, Transfers, await_backup, must_restore, open_accounts,
@@ -30,8 +33,29 @@ def flip_byte(path, offset):
 
 
 def recorders(ring):
-    roles = [RingNode(node).info()["backup_role"] for node in ring.nodes]
+    roles = [node.process.poll() is None and RingNode(node).info()["backup_role"]
+             for node in ring.nodes]
     return [number for number, role in enumerate(roles) if role == "recorder"]
+
+
+def add_ballast(server, keys=3000):
+    """A smaller backup gets no sequel."""
+    with server.client() as client:
+        client.pipeline([["SET", "ballast:%d" % n, os.urandom(500)] for n in range(keys)])
+
+
+class OnSmallDisk(Dyno):
+    """It has a file system of its own in `mounted`."""
+
+    UNSHARE = ["unshare", "--mount", "--user", "--map-root-user"]
+    MOUNT = ["sh", "-c", 'mount -t tmpfs -o size=4m none "$0" && exec "$@"']
+
+    def __init__(self, mounted, *flags):
+        super().__init__(*flags)
+        self.mounted = mounted
+
+    def words(self):
+        return self.UNSHARE + self.MOUNT + [self.mounted] + super().words()
 
 
 class FolderTest(unittest.TestCase):
@@ -44,6 +68,14 @@ class FolderTest(unittest.TestCase):
 
     def chains(self):
         return sorted(map(os.path.dirname, glob.glob(self.backups + "/*/index")))
+
+    def full_backups(self):
+        return [chain for chain in self.chains() if glob.glob(chain + "/*.rdb")]
+
+    def require_restored(self, second, expected):
+        with Dyno() as target:
+            must_restore(self.backups, second, target)
+            require_same(all_data(target), expected)
 
     def listing(self):
         done = run_program("--list-backups", self.backups)
@@ -67,6 +99,18 @@ class FolderTest(unittest.TestCase):
 
 
 class InstantTest(FolderTest):
+    def test_a_file_seldom_changes_the_database(self):
+        """Each change costs an import a round trip."""
+        path = self.folder + "/dump.rdb"
+        with Dyno() as node, Dyno() as target, node.client() as client:
+            client.pipeline([words for n in range(6000)
+                             for words in (["SELECT", n % 2], ["SET", n, n])])
+            self.assertEqual(download(node, path).returncode, 0)
+            self.assertEqual(moved_data.import_file(target, path).returncode, 0)
+            self.assertEqual(target.must("DBSIZE"), 3000)
+            calls = re.search(rb"cmdstat_select:calls=(\d+)", target.must("INFO", "commandstats"))
+            self.assertLess(int(calls[1]), 600)
+
     def test_a_single_node(self):
         with Dyno("--dbfilename=dump.rdb", folder=self.folder) as node:
             open_accounts(node, ballast=20000)
@@ -145,6 +189,92 @@ class ChainTest(FolderTest):
             must_restore(self.backups, second, node, "--match", "do*")
             self.assertEqual(sorted(node.must("KEYS", "*")), [b"doc", b"other"])
             self.assertEqual(node.must("JSON.GET", "doc"), b'{"a":[1,2]}')
+
+    def test_the_second_of_a_crash_gives_its_last_instant(self):
+        with Dyno(self.setting) as node, Dyno() as target:
+            node.must("SET", "k", 1)
+            await_backup(node)
+
+            def has_stopped_in_a_second():
+                node.process.send_signal(signal.SIGCONT)
+                time.sleep(0.1)
+                node.process.send_signal(signal.SIGSTOP)
+                await_true("it stops", lambda: local_ring.is_stopped(node.process.pid))
+                with open(self.chains()[-1] + "/index", encoding="ascii") as index:
+                    ended_ms = int(re.findall(r"second (\d+)", index.read())[-1])
+                return self.seconds()[-1] == ended_ms // 1000
+
+            await_true(self.listing, has_stopped_in_a_second)
+            node.kill()
+            done = restore(self.backups, self.seconds()[-1], target)
+            self.assertRegex(done.stdout, r"1 keys as of \S+\.\d{3}Z, the last instant")
+
+    def test_what_changes_just_after_a_second_is_not_in_it(self):
+        with Dyno(self.setting) as node:
+            self.check_changes_after_a_second(node)
+
+    @heavy
+    def test_the_same_with_several_leaders(self):
+        with Ring(nodes=2, base=RING, options=[self.setting]) as ring:
+            self.check_changes_after_a_second(RingNode(ring.nodes[0]))
+
+    def check_changes_after_a_second(self, node):
+        with Dyno() as target, node.client() as client:
+            client.must("FUNCTION", "LOAD", LIBRARY % ("lib", "answer", 42))
+            client.must("FT.CREATE", "named", "SCHEMA", "name", "TEXT")
+            client.must("ACL", "SETUSER", "ann")
+            await_true("the index is noted", lambda: glob.glob(self.backups + "/*/indexes.*.resp"))
+            await_backup(node)
+            # Until the last round of a second is fetched, the next has begun.
+            second = int(client.must("TIME")[0])
+            while int(client.must("TIME")[0]) == second:
+                pass
+            client.pipeline([["FUNCTION", "FLUSH"], ["FT.DROPINDEX", "named"],
+                             ["ACL", "DELUSER", "ann"]])
+            await_backup(node)
+            must_restore(self.backups, second, target, "--users")
+            self.assertEqual(target.must("FCALL", "answer", 0), 42)
+            self.assertEqual(target.must("FT._LIST"), [b"named"])
+            self.assertIn(b"ann", target.must("ACL", "USERS"))
+
+    @heavy
+    def test_a_flush_while_the_first_file_is_written(self):
+        with Ring(nodes=2, base=RING) as ring, Dyno() as target:
+            node = RingNode(ring.nodes[0])
+            add_ballast(node, 60000)
+            node.must("FT.CREATE", "named", "SCHEMA", "name", "TEXT")
+            ring.options.append(self.setting)
+            ring.kill(ring.nodes[-1])
+            ring.start(ring.nodes[-1])
+            while not any(map(os.path.getsize, glob.glob(self.backups + "/*/*.rdb"))):
+                time.sleep(0.001)
+            time.sleep(0.1)
+            node.must("FLUSHALL")
+            await_true("it is listed",
+                       lambda: "FLUSHALL" in run_program("--list-backups", self.backups).stdout)
+            must_restore(self.backups, "before-flush", target)
+            self.assertEqual(target.must("DBSIZE"), 60000)
+            self.assertEqual(target.must("FT._LIST"), [b"named"])
+
+    @heavy
+    def test_a_full_disk_harms_nothing(self):
+        words = OnSmallDisk.UNSHARE + OnSmallDisk.MOUNT + [self.backups, "true"]
+        if subprocess.run(words, capture_output=True, check=False).returncode != 0:
+            self.skipTest("no mounts of one's own")
+        with OnSmallDisk(self.backups, self.setting) as node:
+            self.backups = "/proc/%d/root%s" % (node.process.pid, self.backups)
+            with open(self.backups + "/other", "wb") as file:
+                file.write(bytes(3 << 20))
+            node.must("SET", "k", 1)
+            before, at_first = await_backup(node), all_data(node)
+            add_ballast(node, 2500)
+            await_true(node.info, lambda: "No space" in node.info().get("backup_error", ""))
+            node.must("SET", "k", 2)
+            self.require_restored(before, at_first)
+            os.remove(self.backups + "/other")
+            self.require_restored(await_backup(node), all_data(node))
+            await_true(node.info, lambda: node.info()["backup_is_failing"] == "0")
+            self.require_restored(before, at_first)
 
     def test_damage_and_other_times_are_refused(self):
         with Dyno(self.setting) as node, Dyno() as target:
@@ -228,9 +358,9 @@ class ChainTest(FolderTest):
 
     @heavy
     def test_every_second_is_one_instant_while_nodes_die(self):
-        with DiskRing(nodes=2, base=RING, options=[self.setting]) as ring:
+        with DiskRing(nodes=2, base=[], options=[self.setting]) as ring:
             nodes = [RingNode(node) for node in ring.nodes]
-            open_accounts(nodes[0])
+            open_accounts(nodes[0], ballast=6000)
             first = await_backup(nodes[0])
             with Transfers(*(node.port for node in nodes), scripts=True) as load:
                 for turn in range(4):
@@ -245,12 +375,127 @@ class ChainTest(FolderTest):
                     await_backup(survivor)
         seconds = [second for second in self.seconds() if second >= first]
         self.assertGreater(len(self.chains()), 3)
+        self.assertLess(len(self.full_backups()), 3)
         for second in seconds:
             done = run_program("--restore", self.backups, "--time", second, "--to",
                                self.folder + "/dump.rdb")
             self.assertEqual(done.returncode, 0, done.stderr)
             self.require_file_of_one_instant()
         print("%d seconds of %d were restored" % (len(seconds), seconds[-1] - first + 1))
+
+
+class SequelTest(FolderTest):
+    def test_the_recorder_and_leader_dies(self):
+        with Ring(base=[], options=[self.setting]) as ring:
+            node = RingNode(ring.nodes[-1])
+            ring.await_leader(ring.nodes[0], "k")
+            add_ballast(node)
+            fill(node, 400)
+            node.must("FT.CREATE", "named", "SCHEMA", "name", "TEXT")
+            await_backup(node)
+            full = self.full_backups()
+            # No mark of the backup has these yet.
+            node.must("DEL", *("ballast:%d" % n for n in range(50)))
+            ring.kill(ring.nodes[0])
+            fill(node, 400, seed=3)
+            second = await_backup(node)
+            self.require_restored(second, all_data(node))
+            self.assertEqual(self.full_backups(), full)
+            copied = re.findall(r'copied_slots="(\d+)', "".join(map(ring.log, ring.nodes[1:])))
+            self.assertLess(int(copied[-1]), 1000)
+
+        sequels = glob.glob(self.backups + "/*/sequel")
+        with Dyno() as target:
+            for path in sequels:
+                flip_byte(path, 200)
+            self.assertIn("sequel: it is damaged", restore(self.backups, second, target).stderr)
+            for path in sequels:
+                flip_byte(path, 200)
+            must_restore(self.backups, "latest", target)
+            self.assertEqual(target.must("FT._LIST"), [b"named"])
+            target.must("FLUSHALL")
+            for chain in full:
+                shutil.rmtree(chain)
+            self.assertIn("which is missing", restore(self.backups, second, target).stderr)
+            self.assertEqual(target.must("DBSIZE"), 0)
+
+    @heavy
+    def test_all_types_through_restarts_hangs_and_moves(self):
+        with changing_ring.ChangingRing([self.setting], base=RING) as ring:
+            node = RingNode(ring.nodes[-1])
+            add_ballast(node)
+            await_backup(node)
+            full, first, states = self.full_backups(), ring.nodes[0], {}
+
+            def restart():
+                ring.start(first)
+                ring.await_normal(ring.nodes)
+
+            def grow():
+                ring.join("rack0", "rack1", "rack2")
+                ring.await_changed()
+
+            def stop():
+                first.process.terminate()
+                first.process.wait()
+
+            steps = [lambda: ring.kill(first), restart, lambda: ring.pause(first),
+                     lambda: ring.resume(first), stop, restart, grow]
+            for step in steps:
+                with WritingLoad(node) as load:
+                    load.await_rounds(3)
+                    step()
+                    load.await_rounds(20)
+                    await_backup(node)
+                states[await_backup(node)] = all_data(node)
+            for second, expected in states.items():
+                self.require_restored(second, expected)
+            self.assertEqual(self.full_backups(), full)
+
+    @heavy
+    def test_a_line_stays_until_a_full_backup_replaces_it(self):
+        options = [self.setting, "--backup-keep=1"]
+        with Ring(base=[], options=options) as ring:
+            node = RingNode(ring.nodes[-1])
+            add_ballast(node)
+            await_backup(node)
+            ring.kill(ring.nodes[0])
+            await_true("a sequel", lambda: self.chains()[-1] not in self.full_backups())
+            line = self.chains()
+            self.require_restored(await_backup(node), all_data(node))
+            for each in ring.nodes[1:]:
+                RingNode(each).must("CONFIG", "SET", "backup.interval", 3)
+            await_true("the line goes", lambda: not set(line) & set(self.chains()))
+
+    @heavy
+    def test_a_directory_comes_back(self):
+        with Ring(base=[], options=[self.setting]) as ring:
+            nodes = [RingNode(node) for node in ring.nodes]
+            add_ballast(nodes[0])
+            await_backup(nodes[0])
+            full = self.full_backups()
+            os.rename(self.backups, self.backups + ".away")
+            await_true("all have tried",
+                       lambda: all(each.info()["backup_role"] == "failing" for each in nodes))
+            fill(nodes[0], 200)
+            os.rename(self.backups + ".away", self.backups)
+            self.require_restored(await_backup(nodes[0]), all_data(nodes[0]))
+            self.assertEqual(self.full_backups(), full)
+            await_true("the alarm ends",
+                       lambda: all(each.info()["backup_is_failing"] == "0" for each in nodes))
+
+    @heavy
+    def test_a_line_whose_first_chain_is_removed_begins_anew(self):
+        with Ring(base=[], options=[self.setting]) as ring:
+            node = RingNode(ring.nodes[-1])
+            add_ballast(node)
+            await_backup(node)
+            ring.kill(ring.nodes[0])
+            await_true("a sequel", lambda: self.chains()[-1] not in self.full_backups())
+            for chain in self.full_backups():
+                shutil.rmtree(chain)
+            await_true("it stands alone again", self.full_backups)
+            self.require_restored(await_backup(node), all_data(node))
 
 
 if __name__ == "__main__":

@@ -8,6 +8,8 @@
 #include <string>
 #include <vector>
 
+#include "src/feed/slot_digests.h"
+
 namespace dyno {
 namespace {
 
@@ -29,7 +31,8 @@ struct TwoSources {
     REQUIRE(order.add(0, std::move(first), 0));
     REQUIRE(order.add(1, std::move(second), 0));
     std::string passed;
-    REQUIRE(order.end_round([&](int64_t, std::string_view changes) {
+    REQUIRE(order.end_round([&](const FeedUnit& unit) {
+      std::string_view changes = unit.changes;
       while (const auto change = FeedChange::take(&changes)) passed += change->body;
       passed += '|';
       return true;
@@ -39,6 +42,25 @@ struct TwoSources {
 
   UnitOrder order{2};
 };
+
+TEST_CASE("unit order: the digest of a slot does not overtake a transaction that it covers") {
+  const auto in_slot = [](const std::string& bytes) {
+    std::string_view rest = bytes;
+    FeedUnit unit = FeedUnit::take(&rest).value();
+    std::string notes;
+    SlotDigests::Note{.slot = 7, .digest = 1}.append_to(&notes);
+    unit.notes = notes;
+    std::string noted;
+    unit.append_to(&noted);
+    return noted;
+  };
+  TwoSources feed;
+  CHECK(feed.round(in_slot(unit_at(1, "a1", 1)) + in_slot(unit_at(2, "b1")) + unit_at(3, "c1"),
+                   unit_at(4, "d1", 1))
+            .empty());
+  CHECK(feed.round().empty());
+  CHECK(feed.round() == "c1|a1b1d1|");
+}
 
 TEST_CASE("unit order: units go by their times, also across rounds") {
   TwoSources feed;
