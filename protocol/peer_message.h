@@ -109,6 +109,8 @@ enum class MessageKind : uint8_t {
   kTransactionQuestion = 108,
   kTransactionAnswer = 109,
 
+  kBusy = 115,  // No body. The sender lives, but sends no heartbeats for now.
+
   // See client_messages.h.
   kListeners = 120,
   kListenersKnown = 121,
@@ -178,6 +180,8 @@ class PeerDecoder {
   // they are treated like any other message.
   void allow_compressed();
   [[nodiscard]] const std::string& error() const { return error_; }
+  // How much has arrived of a message that is sent in parts.
+  [[nodiscard]] size_t partial_bytes() const { return parts_.size(); }
   // What the decoder keeps between messages: little, however large the messages it has returned.
   [[nodiscard]] size_t memory_bytes() const;
 

@@ -109,10 +109,22 @@ void Lane::hang_up(Now now, NodeIndex node, std::string reason) {
 
 size_t Lane::received(Now now, NodeIndex node, std::string_view bytes) {
   OwnLink& link = own_links_.at(node);
-  if (steward_ != nullptr && bytes.size() > link.unread_bytes) steward_->note_traffic(now, node);
+  const bool has_grown = bytes.size() > link.unread_bytes;
+  if (steward_ != nullptr && has_grown) steward_->note_traffic(now, node);
   const size_t taken = take_answers(now, node, link, bytes);
   link.unread_bytes = bytes.size() - taken;
+  if (has_grown && link.state == LinkState::kUp) {
+    note_arriving(now, node, *link.decoder, link.unread_bytes);
+  }
   return taken;
+}
+
+// Heartbeats and their answers wait behind a large message.
+void Lane::note_arriving(Now now, NodeIndex node, const PeerDecoder& decoder, size_t unread_bytes) {
+  constexpr size_t kLargeBytes = size_t{512} << 10;
+  if (steward_ != nullptr && decoder.partial_bytes() + unread_bytes > kLargeBytes) {
+    steward_->note_busy(now, node);
+  }
 }
 
 size_t Lane::take_answers(Now now, NodeIndex node, OwnLink& link, std::string_view bytes) {

@@ -242,6 +242,7 @@ class Lane {
     bool compresses = false;   // which begins when it has seen the welcome.
     std::unique_ptr<PeerDecoder> decoder;
     HeldMessages held;
+    size_t unread_bytes = 0;
   };
   // Streams outlive their links; only the latest incarnation of each is kept.
   struct Inbound {
@@ -294,6 +295,8 @@ class Lane {
   // REQUIRES: the link has a window. See WanWindow::update().
   void pace(Now now, NodeIndex node, OwnLink& link, size_t acked_bytes, bool was_full);
   void look_at_silence(Now now, NodeIndex node, OwnLink& link);
+  // Bytes have arrived from the node, of which the decoder has left some.
+  void note_arriving(Now now, NodeIndex node, const PeerDecoder& decoder, size_t unread_bytes);
   size_t take_answers(Now now, NodeIndex node, OwnLink& link, std::string_view bytes);
   Handled handle_own(Now now, NodeIndex node, OwnLink& link, const PeerMessage& message);
   bool handle_welcome(Now now, NodeIndex node, OwnLink& link, const PeerMessage& message);

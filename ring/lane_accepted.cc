@@ -93,7 +93,7 @@ size_t Lane::accepted(Now now, LinkId id, std::string_view bytes) {
         return bytes.size();
       }
       if (message.kind == MessageKind::kForward && is_of_other_rack(link)) ++forwards_;
-      if (waits && !HeldMessages::passes(message.kind)) {
+      if (waits && !link.held.is_passed_by(message.kind)) {
         link.held.push(now, message, /*tried=*/false);
         continue;
       }
@@ -115,6 +115,8 @@ size_t Lane::accepted(Now now, LinkId id, std::string_view bytes) {
     }
   }
   if (awaits_disk) ask_ahead(link.held);
+  const bool has_grown = bytes.size() > std::exchange(link.unread_bytes, rest.size());
+  if (has_grown && link.node != kNoNode) note_arriving(now, link.node, *link.decoder, rest.size());
   return bytes.size() - rest.size();
 }
 
@@ -184,6 +186,9 @@ std::string Lane::handle_accepted(Now now, LinkId id, AcceptedLink& link,
       if (good) coordinator_.handle_forward(now, id, message.id, forward);
       return good ? "" : bad();
     }
+    case MessageKind::kBusy:
+      if (steward_ != nullptr) steward_->note_busy(now, link.node);
+      return "";
     case MessageKind::kWithdraw:
       coordinator_.handle_withdraw(id, message.id);
       return "";

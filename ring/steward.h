@@ -116,6 +116,11 @@ class Steward {
   // The peer has opened a new link to this node.
   void greeted(NodeIndex node) { addresses_.greeted(node); }
   void note_traffic(Now now, NodeIndex from) { members_.detector.note_traffic(now, from); }
+  // The node lives, but its heartbeats are held up.
+  void note_busy(Now now, NodeIndex node) {
+    members_.detector.heard(now, node);
+    consensus_.note_busy(now, node);
+  }
   // Messages of the kinds that the steward handles. kBroken: the body is invalid.
   [[nodiscard]] static bool is_answer(MessageKind kind);
   [[nodiscard]] Handled handle_answer(Now now, NodeIndex from, const PeerMessage& message);

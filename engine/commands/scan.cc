@@ -310,6 +310,7 @@ void dbsize(Context& c) {
   if (!shown.are_all() && c.in_exec && !c.holds_all) {
     return c.error("ERR DBSIZE is not possible in a transaction or script of this ring");
   }
+  c.keyspace.sweep().await();
   c.reply.integer(count_keys(c, shown));
 }
 
@@ -331,30 +332,14 @@ bool read_flush_mode(Context& c, FlushMode* mode) {
   return true;
 }
 
-// Detaches whole tables under all locks, and frees them later.
-void flush_whole(Context& c, int db) {
-  if (!c.holds_all) c.keyspace.lock_all();
-  if (c.records()) {
-    int physical = db < 0 ? -1 : c.keyspace.physical_db(db);
-    if (!c.holds_all) c.effects->begin_command(c.now_ms);
-    c.effects->record({.kind = EffectKind::kFlush, .db = physical});
-  }
-  c.keyspace.flush(db, /*lazy=*/true);
-  if (c.holds_all) return;
-  if (c.records()) c.effects->commit();
-  c.keyspace.unlock_all();
-}
-
-// Answers the consumers that wait for a stream which is gone.
-void serve_after_flush(Context& c) {
+// The slots in which consumers wait for a stream that is gone. All slots are locked.
+std::vector<SlotIndex> slots_to_answer(Keyspace& keyspace) {
   std::vector<SlotIndex> changed;
   for (SlotIndex i = 0; i < kSlotCount; ++i) {
-    Slot& slot = c.keyspace.slot(i);
-    const SlotLock::Guard lock(slot.lock);
+    const Slot& slot = keyspace.slot(i);
     if (slot.side != nullptr && slot.side->has_changed()) changed.push_back(i);
   }
-  if (changed.empty()) return;
-  c.executor.run_under_locks(std::move(changed), /*all=*/false, c.now_ms, [] {});
+  return changed;
 }
 
 // Flushes a database, or all with -1. SYNC replies when the memory is free; without an option, the
@@ -363,16 +348,24 @@ void flush(Context& c, int db) {
   constexpr int64_t kUnsaidUs = 1000;
   FlushMode mode;
   if (!read_flush_mode(c, &mode)) return;
-  // Flush at once if effects are recorded, since an effect has a single stamp.
-  bool at_once = db < 0 || c.holds_all || c.records() || c.keyspace.is_alone(db);
-  at_once ? flush_whole(c, db) : c.keyspace.flush_in_steps(db);
-  stats().changes.add();
-  if (!c.holds_all) {
-    serve_after_flush(c);
-    if (mode == FlushMode::kSync) c.keyspace.reclaimer().finish();
-    if (mode == FlushMode::kUnsaid) static_cast<void>(c.keyspace.reclaimer().run(kUnsaidUs));
+  if (!c.holds_all) c.keyspace.lock_all();
+  if (c.records()) {
+    int physical = db < 0 ? -1 : c.keyspace.physical_db(db);
+    if (!c.holds_all) c.effects->begin_command(c.now_ms);
+    c.effects->record({.kind = EffectKind::kFlush, .db = physical});
   }
+  const bool is_counted = c.keyspace.defer_flush(db);
+  stats().changes.add();
   c.reply.ok();
+  if (c.holds_all) return c.keyspace.sweep().finish();
+  if (c.records()) c.effects->commit();
+  std::vector<SlotIndex> changed = slots_to_answer(c.keyspace);
+  c.keyspace.unlock_all();
+  if (!changed.empty()) c.executor.run_under_locks(std::move(changed), false, c.now_ms, [] {});
+  if (mode == FlushMode::kAsync) return;
+  if (mode == FlushMode::kSync || !is_counted) c.keyspace.sweep().await();
+  if (mode == FlushMode::kSync) return c.keyspace.reclaimer().finish();
+  static_cast<void>(c.keyspace.reclaimer().run(kUnsaidUs));
 }
 
 void flushdb(Context& c) {

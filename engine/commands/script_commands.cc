@@ -3,9 +3,9 @@
 // Scripts: EVAL, FCALL and their variants run a script to its end under the locks of the slots of
 // its KEYS, and commit its writes atomically, like those of a transaction. A script can use the
 // keys that it was given, and those with the same hash tag: others are not locked, and may be on
-// another node. If this node has all keys, a script may use any of them, under the locks of all
-// slots, unless its session forbids it (ScriptReach). A script over several nodes holds no slot,
-// and passes its commands to RemoteCalls; it may have begun at one of them (script_trace.h).
+// another node. If this node has all keys, a script may use any of them, and locks their
+// slots too, unless its session forbids it (ScriptReach). A script over several nodes holds no
+// slot, and passes its commands to RemoteCalls; it may have begun at one of them (script_trace.h).
 #include <algorithm>
 #include <optional>
 #include <string>
@@ -18,6 +18,7 @@
 #include "engine/execution/context.h"
 #include "engine/execution/executor.h"
 #include "engine/execution/key_locks.h"
+#include "engine/execution/lock_set.h"
 #include "engine/execution/permissions.h"
 #include "engine/script/lua_interpreter.h"
 #include "engine/script/script_keys.h"
@@ -88,6 +89,7 @@ class KeyCommands : public ScriptCommands {
   void note_progress() noexcept override {
     const int64_t threshold_ms = context_.limits.script_busy_ms;
     if (remote_ != nullptr) return;
+    if (is_given_up_soon()) (void)lock_also(std::nullopt);
     if (is_busy_ || threshold_ms == 0 || run_.elapsed_ms() < threshold_ms) return;
     is_busy_ = true;
     run_.count_as_long();
@@ -261,17 +263,31 @@ class KeyCommands : public ScriptCommands {
   // keys.
   [[nodiscard]] bool may_reach(std::optional<SlotIndex> slot) {
     if (!may_use_others()) return false;
-    script_.reaches_all.store(true);
     if (context_.holds_all) return true;
+    // Beyond that, it is quicker to lock all.
+    constexpr size_t kSlotsMax = 128;
+    if (slot && context_.locks->has_turn() && context_.locks->slots.size() < kSlotsMax) {
+      return lock_also(slot);
+    }
     // The script restarts with the locks of all slots, as do all its later runs.
+    script_.reaches_all.store(true);
     context_.begins_anew = may_begin_anew();
-    if (context_.begins_anew || !context_.executor.lock_also(context_, slot)) return false;
+    return !context_.begins_anew && lock_also(std::nullopt);
+  }
+
+  [[nodiscard]] bool lock_also(std::optional<SlotIndex> slot) {
+    if (!context_.executor.lock_also(context_, slot)) return false;
     if (is_busy_ && context_.holds_all) {
       mark_busy();
     } else if (is_busy_) {
       context_.keyspace.busy_slots().mark(*slot, busy_with());
     }
     return true;
+  }
+
+  [[nodiscard]] bool is_given_up_soon() const {
+    return time_to_lock_all_us(context_.session) == 0 && !context_.holds_all &&
+           context_.locks->has_turn() && may_use_others();
   }
 
   [[nodiscard]] bool may_begin_anew() const {

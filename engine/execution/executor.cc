@@ -243,7 +243,7 @@ void Executor::call(Context& context) {
   const ChangeBatch changes(keyspace_.tracker());
   uint64_t started = cycles();
   context.db = keyspace_.physical_db(context.session.db);
-  if (has_one_key(spec, context.args)) [[likely]] {
+  if (has_one_key(spec, context.args) && !context.session.takes_turn) [[likely]] {
     context.hashed = context.hash(context.args[1]);
     context.hashed_key = context.args[1];
     Slot& slot = keyspace_.slot(context.hashed.slot());
@@ -332,10 +332,9 @@ void Executor::gather_slots(const Context& context, const CommandSpec& spec, Arg
     locks->all = true;
   }
   if (locks->all || (spec.flags & kLocksItself)) return;
-  // Two such scripts could wait for each other when neither can begin anew, so they share a slot.
-  constexpr SlotIndex kTurnSlot = kSlotCount - 1;
-  if (spec.may_lock_more != nullptr && spec.may_lock_more(context, spec, args))
-    locks->add(kTurnSlot);
+  if (context.session.takes_turn ||
+      (spec.may_lock_more != nullptr && spec.may_lock_more(context, spec, args)))
+    locks->add(LockSet::kTurnSlot);
   static thread_local std::vector<int> indexes;
   indexes.clear();
   // If the arguments are malformed, the keys are unknown: the body, which answers with the error,

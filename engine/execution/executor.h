@@ -287,4 +287,8 @@ class Executor {
 // holds it back with the writes.
 [[nodiscard]] bool may_replicate(const CommandSpec& spec);
 
+// How long a script that may come to any key can do without the locks of all, in microseconds: see
+// Session::given_up_us.
+[[nodiscard]] int64_t time_to_lock_all_us(const Session& session);
+
 }  // namespace dyno

@@ -19,7 +19,9 @@ bool Executor::is_locked_out(Context& context) {
   std::vector<int> indexes;
   bool may_use_any = false;
   const auto add = [&](const CommandSpec& spec, Args args) {
-    may_use_any |= context.holds_all && (spec.flags & kRunsScript) != 0;
+    may_use_any |= (spec.flags & kRunsScript) != 0 &&
+                   (context.holds_all ||
+                    (spec.may_lock_more != nullptr && spec.may_lock_more(context, spec, args)));
     indexes.clear();
     if (!CommandTable::key_indexes(spec, args, &indexes)) return;
     for (const int at : indexes)

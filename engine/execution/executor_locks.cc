@@ -8,6 +8,8 @@
 
 #include "engine/execution/blocking.h"
 #include "engine/execution/executor.h"
+
+#include "engine/base/system_clock.h"
 #include "engine/execution/lock_set.h"
 #include "engine/keyspace/key_tracker.h"
 #include "protocol/check.h"
@@ -20,6 +22,15 @@ namespace {
 // behind it would run unguarded.
 bool gives_up_when_busy(const Context& context) {
   return context.spec != nullptr && context.spec->name != "WATCH";
+}
+
+bool refuse_late(Context& context) {
+  const int64_t given_up_us = context.session.given_up_us;
+  if (given_up_us == INT64_MAX || !gives_up_when_busy(context) || monotonic_us() < given_up_us) {
+    return false;
+  }
+  context.error("TRYAGAIN the request has waited too long");
+  return true;
 }
 
 }  // namespace
@@ -58,6 +69,10 @@ bool Executor::lock_for(Context& context, LockSet* locks) {
     const Keyspace::Locking locking = locks->lock(keyspace_, gives_up_when_busy(context));
     if (locking.has_waited) [[unlikely]] {
       if (refuse_busy(context, locking.busy_with)) return false;
+      if (refuse_late(context)) {
+        locks->unlock(keyspace_);
+        return false;
+      }
       look_at_clock(context);
     }
     int db = keyspace_.physical_db(context.session.db);
@@ -81,6 +96,10 @@ bool Executor::await_slot(Context& context, SlotIndex index) {
   if (!gives_up_when_busy(context)) {
     keyspace_.slot(index).lock.lock();
   } else if (refuse_busy(context, keyspace_.lock_unless_busy({&index, 1}).busy_with)) {
+    return false;
+  }
+  if (refuse_late(context)) {
+    keyspace_.slot(index).lock.unlock();
     return false;
   }
   look_at_clock(context);
@@ -111,6 +130,12 @@ int64_t Executor::wall_ms(const Context& context) const {
   return clock_ == nullptr ? context.now_ms : std::min(context.now_ms, clock_());
 }
 
+int64_t time_to_lock_all_us(const Session& session) {
+  constexpr int64_t kMarginUs = 100'000;
+  if (session.given_up_us == INT64_MAX) return INT64_MAX;
+  return std::max<int64_t>(session.given_up_us - kMarginUs - monotonic_us(), 0);
+}
+
 bool Executor::lock_also(Context& context, std::optional<SlotIndex> index) {
   // Only a script whose text is misleading meets another here. Then one gives up soon.
   constexpr int64_t kPatienceUs = 3'600'000'000;
@@ -121,9 +146,9 @@ bool Executor::lock_also(Context& context, std::optional<SlotIndex> index) {
   const Keyspace::OutOfOrder out_of_order(keyspace_);
   const int64_t patience_us = out_of_order.is_first() ? kPatienceUs : kDeadlockUs;
   LockSet added;
-  if (index) {
+  const int64_t left_us = time_to_lock_all_us(context.session);
+  if (index && keyspace_.slot(*index).lock.lock_within(std::min(patience_us, left_us))) {
     Slot& slot = keyspace_.slot(*index);
-    if (!slot.lock.lock_within(patience_us)) return false;
     if (slot.side == nullptr || slot.side->destination_slots().empty()) {
       locks.add(*index);
       locks.seal();
@@ -131,6 +156,8 @@ bool Executor::lock_also(Context& context, std::optional<SlotIndex> index) {
     }
     // Serving the clients that wait there may need any slot.
     added.add(*index);
+  } else if (index && patience_us <= left_us) {
+    return false;
   }
   locks.all = lock_others(locks, patience_us, &added);
   if (!locks.all) added.unlock(keyspace_);
@@ -141,10 +168,14 @@ bool Executor::lock_also(Context& context, std::optional<SlotIndex> index) {
 // Locks all slots that are in neither set, and adds them to the second.
 bool Executor::lock_others(const LockSet& held, int64_t patience_us, LockSet* added) {
   const std::vector<SlotIndex> first = added->slots;
+  std::vector<SlotIndex> taken;
   for (uint32_t i = 0; i < kSlotCount; ++i) {
     const auto index = static_cast<SlotIndex>(i);
     if (std::binary_search(held.slots.begin(), held.slots.end(), index)) continue;
     if (contains(first, index)) continue;
+    keyspace_.slot(index).lock.try_lock() ? added->add(index) : taken.push_back(index);
+  }
+  for (const SlotIndex index : taken) {
     if (!keyspace_.slot(index).lock.lock_within(patience_us)) return false;
     added->add(index);
   }

@@ -18,6 +18,10 @@ namespace dyno {
 
 // The slots that a command locks: a list of some, or a flag for all.
 struct LockSet {
+  // Scripts that may lock further slots could wait for each other, so they all lock this one. It is
+  // the first, so that they hold no other while they wait for it.
+  static constexpr SlotIndex kTurnSlot = 0;
+
   std::vector<SlotIndex> slots;  // Ascending, without duplicates, once sealed.
   bool all = false;
   std::vector<KeyHash> hashes;     // Of the keys, in the command's order.
@@ -34,6 +38,7 @@ struct LockSet {
     kept() = std::move(*this);
   }
   void add(SlotIndex slot) { slots.push_back(slot); }
+  [[nodiscard]] bool has_turn() const { return !slots.empty() && slots.front() == kTurnSlot; }
   void seal() {
     if (slots.size() < 2) return;
     if (slots.size() == 2) {

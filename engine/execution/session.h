@@ -106,7 +106,12 @@ struct Session {
   bool owns_locks = false;  // Its commands are those of the transaction that has locked their keys.
   RemoteCalls* remote_calls = nullptr;  // If set, its scripts run their commands through this.
   ScriptTrace* script_trace = nullptr;  // If set, its script is recorded, or replayed.
+  // Those wait for scripts that may yet come to any key, and have begun before the locks.
+  bool takes_turn = false;
   Attempts attempts;
+  // Monotonic. From then on, the node that has forwarded its command may have told the client that
+  // the outcome is unknown, and later writes must not come before it.
+  int64_t given_up_us = INT64_MAX;
 
   // Memory was over maxmemory when the last command began; set only while there is a limit.
   bool lacks_memory = false;

@@ -5,6 +5,7 @@
 
 #include <algorithm>
 #include <optional>
+#include <utility>
 
 #include "engine/base/fixed_draws.h"
 #include "engine/base/stats.h"
@@ -95,11 +96,6 @@ int Keyspace::client_db(int physical_db) const {
 }
 
 void Keyspace::swap_dbs(int a, int b) {
-  const std::lock_guard lock(flushes_mutex_);
-  for (SteppedFlush* each : flushes_) {
-    if (each->db != a && each->db != b) continue;
-    while (each->next < kSlotCount) flush_slot(slots_[each->next++], physical_db(each->db));
-  }
   databases_->note_use(std::max(a, b));
   const int physical_a = physical_db(a);
   swaps_.of(a)[place_in_group(a)].store(a ^ physical_db(b), std::memory_order_relaxed);
@@ -199,7 +195,9 @@ Keyspace::Locking Keyspace::lock_all_unless_busy() {
 }
 
 void Keyspace::unlock_all() {
-  for (uint32_t i = 0; i < kSlotCount; ++i) slots_[i].lock.unlock();
+  // So many are swept in some milliseconds.
+  constexpr int64_t kFewKeys = 10'000;
+  sweep_.release(sweep_.has_work() && key_count() + std::exchange(flushed_keys_, 0) > kFewKeys);
 }
 
 bool Keyspace::is_alone(int db) const {
@@ -210,48 +208,48 @@ bool Keyspace::is_alone(int db) const {
 }
 
 void Keyspace::flush(int db, bool lazy) {
-  if (db >= 0 && !is_alone(db)) {
-    int physical = physical_db(db);
-    for (uint32_t i = 0; i < kSlotCount; ++i) flush_slot(slots_[i], physical);
-  } else {
-    int64_t entries = 0;
-    auto tables = std::make_unique<EntryTable[]>(kSlotCount);
-    for (uint32_t i = 0; i < kSlotCount; ++i) {
-      Slot& slot = slots_[i];
-      if (slot.side != nullptr) {
-        slot.side->note_flush();
-        slot.side->touch_if([&](int watched_db, std::string_view key) {
-          uint32_t position = position_in_slot(hash(key).inner, watched_db);
-          return slot.table.find(position, {key, watched_db}) != nullptr;
-        });
-      }
-      entries += slot.table.size();
-      tables[i].steal(slot.table);
-      slot.deadline_count = 0;
-      deadlines_->clear(static_cast<SlotIndex>(i));
-      cold_counts_[i].store(0, std::memory_order_relaxed);
-    }
-    if (cold_ != nullptr) cold_->forget_all();
-    if (paged_ != nullptr) paged_->forget_all();
-    forget_counts(database_end());
-    observers_.tell_change_of_all();
-    reclaimer_->give(std::move(tables), entries);
-  }
+  defer_flush(db);
+  sweep_.finish();
   if (!lazy) reclaimer_->finish();
 }
 
-void Keyspace::flush_in_steps(int db) {
-  SteppedFlush own{db};
-  std::unique_lock listed(flushes_mutex_);
-  flushes_.push_back(&own);
-  listed.unlock();
-  for (SlotIndex i = 0; i < kSlotCount; ++i) {
-    const SlotLock::Guard lock(slots_[i].lock);
-    if (own.next != i) break;
-    flush_slot(slots_[own.next++], physical_db(db));
+bool Keyspace::defer_flush(int db) {
+  if (db >= 0 && !is_alone(db)) {
+    sweep_.defer([this, physical = physical_db(db)](SlotIndex index) {
+      flush_slot(slots_[index], physical);
+    });
+    return false;
   }
-  listed.lock();
-  std::erase(flushes_, &own);
+  struct Taken {
+    std::unique_ptr<EntryTable[]> tables = std::make_unique<EntryTable[]>(kSlotCount);
+    int64_t entries = 0;
+    uint32_t slots = 0;
+  };
+  // Otherwise there is nothing to do that would take long.
+  const bool has_other_work = sweep_.has_work();
+  sweep_.defer([this, taken = std::make_shared<Taken>()](SlotIndex index) {
+    Slot& slot = slots_[index];
+    if (slot.side != nullptr) {
+      slot.side->note_flush();
+      slot.side->touch_if([&](int watched_db, std::string_view key) {
+        uint32_t position = position_in_slot(hash(key).inner, watched_db);
+        return slot.table.find(position, {key, watched_db}) != nullptr;
+      });
+    }
+    taken->entries += slot.table.size();
+    taken->tables[index].steal(slot.table);
+    slot.deadline_count = 0;
+    deadlines_->clear(index);
+    cold_counts_[index].store(0, std::memory_order_relaxed);
+    if (++taken->slots == kSlotCount) reclaimer_->give(std::move(taken->tables), taken->entries);
+  });
+  flushed_keys_ = key_count();
+  if (!has_other_work) sweep_.finish();
+  if (cold_ != nullptr) cold_->forget_all();
+  if (paged_ != nullptr) paged_->forget_all();
+  forget_counts(database_end());
+  observers_.tell_change_of_all();
+  return true;
 }
 
 void Keyspace::touch(const Slot& slot, int physical_db, std::string_view key, uint64_t by) const {
@@ -268,7 +266,7 @@ void Keyspace::set_tracker(KeyTracker* tracker) {
 }
 
 void Keyspace::flush_slot(Slot& slot, int physical_db,
-                          const std::function<bool(const Entry&)>& spares) {
+                          const std::function<bool(const Entry&)>& spares, bool is_told) {
   DYNO_CHECK(slot.lock.is_locked());
   if (physical_db >= 0 && !databases_->may_have(index_of(slot), physical_db)) return;
   if (slot.side != nullptr) slot.side->note_flush();
@@ -282,7 +280,9 @@ void Keyspace::flush_slot(Slot& slot, int physical_db,
   });
   for (Entry* entry : going) {
     uint32_t position = EntryTraits::position(entry);
-    remove_and_touch(slot, position, slot.table.find(position, {entry->key(), entry->db()}));
+    uint64_t* word = slot.table.find(position, {entry->key(), entry->db()});
+    is_told&& slot.side == nullptr ? remove(slot, position, word)
+                                   : remove_and_touch(slot, position, word);
   }
 }
 

@@ -28,6 +28,7 @@
 #include "engine/keyspace/slot_databases.h"
 #include "engine/keyspace/slot_deadlines.h"
 #include "engine/keyspace/slot_lock.h"
+#include "engine/keyspace/slot_sweep.h"
 #include "engine/keyspace/table.h"
 #include "protocol/token_range.h"
 
@@ -127,7 +128,9 @@ class Keyspace {
   // returns whether it had to wait.
   bool lock(std::span<const SlotIndex> slots);
   void lock_all();
+  // Slots with deferred work stay locked until that is done.
   void unlock_all();
+  [[nodiscard]] SlotSweep& sweep() { return sweep_; }
   // The same two, but they give up at a slot that a long script holds. No slot is locked then.
   struct Locking {
     bool has_waited = false;
@@ -157,15 +160,15 @@ class Keyspace {
   // Empties the client's database `db`, or all with -1. All slots are locked by the caller. With
   // `lazy` the memory is freed in slices afterwards, else before flush() returns.
   void flush(int db, bool lazy);
-  // Empties it slot by slot, so that no command waits for all of it. Concurrent writes may survive,
-  // as if they had come afterwards. No slot is locked by the caller.
-  void flush_in_steps(int db);
+  // The same as deferred work, with `lazy`. The counts of keys are right at once if it returns
+  // true.
+  bool defer_flush(int db);
   // Only the client's database `db` has keys, so that flush() costs the same for any size.
   [[nodiscard]] bool is_alone(int db) const;
   // Removes the keys of one physical database, or of all with -1, from one locked slot; except
-  // those for which spares() is true.
+  // those for which spares() is true. `is_told`: the observers have heard of a change of all.
   void flush_slot(Slot& slot, int physical_db,
-                  const std::function<bool(const Entry&)>& spares = nullptr);
+                  const std::function<bool(const Entry&)>& spares = nullptr, bool is_told = false);
 
   // Inserts the entry of a key that does not exist; returns its word. The slot is locked.
   uint64_t* insert(Slot& slot, uint32_t position, Entry* entry);
@@ -269,6 +272,8 @@ class Keyspace {
 
   HashRule hash_rule_;
   SlotArray<Slot> slots_;
+  SlotSweep sweep_{{slots_.begin(), slots_.end()}};
+  int64_t flushed_keys_ = 0;  // They are no longer counted, and have yet to be swept.
   std::unique_ptr<SlotDeadlines> deadlines_;
   std::unique_ptr<SlotDatabases> databases_ = std::make_unique<SlotDatabases>();
   std::unique_ptr<std::atomic<uint32_t>[]> cold_counts_;
@@ -277,13 +282,6 @@ class Keyspace {
   DatabaseGroups<Swaps> swaps_;
   std::atomic<int64_t> keeps_expired_until_ms_{0};
   std::atomic<int64_t> expiry_limit_ms_{INT64_MAX};
-  // Calls of flush_in_steps(). A swap of their database does the rest of their work.
-  struct SteppedFlush {
-    int db;
-    SlotIndex next = 0;  // Changed under the lock of that slot.
-  };
-  std::mutex flushes_mutex_;  // After the locks of slots.
-  std::vector<SteppedFlush*> flushes_;
   std::unique_ptr<BusySlots> busy_slots_ = std::make_unique<BusySlots>();
   std::unique_ptr<Reclaimer> reclaimer_;
   Pager* pager_ = nullptr;

@@ -11,6 +11,7 @@ engine_sources += files(
   'slot_draw.cc',
   'slot_lock.cc',
   'slot_side.cc',
+  'slot_sweep.cc',
   'table.cc',
   'unreadable_keys.cc',
   'value.cc',

@@ -72,6 +72,10 @@ class SlotLock {
   }
   // Some thread holds the lock, or did a moment ago.
   [[nodiscard]] bool is_locked() const { return state_.load(std::memory_order_relaxed) != kFree; }
+  // For the holder: another thread waits for it, or has.
+  [[nodiscard]] bool is_awaited() const {
+    return state_.load(std::memory_order_relaxed) == kHeldWithSleepers;
+  }
 
  private:
   static constexpr uint32_t kFree = 0;

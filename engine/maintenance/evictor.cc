@@ -177,6 +177,8 @@ bool Evictor::evict_until(int64_t limit, int64_t patience_us) {
       progress = true;
       continue;
     }
+    // What a flush has removed is about to be freed.
+    if (executor_.keyspace().sweep().is_running()) return true;
     // Several at a time, since summing over all threads costs more than evicting a small key.
     for (int i = 0; i < 8; ++i) {
       if (!can_evict || !evict_one(now_ms, patience_us)) return false;

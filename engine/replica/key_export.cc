@@ -254,7 +254,9 @@ std::vector<NamedKey> replicated_keys(Replica& replica, SlotIndex index, int db)
 }
 
 std::vector<NamedKey> counting_keys(Replica& replica, SlotIndex index, int db) {
-  if (!replica.slot(index).has_counters()) return {};
+  ReplicaSlot& slot = replica.slot(index);
+  slot.may_have_counters = slot.may_have_counters && slot.has_counters();
+  if (!slot.may_have_counters) return {};
   std::vector<NamedKey> keys;
   for_each_replicated_key(replica, index, [&](int key_db, std::string_view name) {
     if ((db < 0 || key_db == db) && replica.has_counters(index, key_db, name)) {

@@ -56,6 +56,7 @@ KeyState::~KeyState() {
     record_->awaits_collection = false;
     if (record_->deadline_ms < 0) record_->deadline_stamp = 0;
   }
+  slot_.may_have_counters |= record_->counters != nullptr;
   const bool is_kept = record_ != &scratch_;
   auto [word, notes] = as_row();
   if (word != 0 || !is_worth_keeping()) {

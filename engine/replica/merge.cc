@@ -122,6 +122,7 @@ void FrameMerge::run() {
         merge_key(delta, keyspace.hash(delta.key));
       } else if (all) {
         replica.flush(flush_of(delta), now_ms);
+        if (deltas.size() > 1) keyspace.sweep().finish();
       }
     }
   };
@@ -195,6 +196,7 @@ bool FrameMerge::merge_facts(const Delta& delta, KeyHash hash) {
   if (replica.history_count() != 0) remember(replica, delta, key);
   for (const Fact& fact : delta.facts) {
     if (key.has_refused(fact)) refused.push_back(&fact);
+    if (fact.kind == FactKind::kPatch) replica.note_patch(fact.stamp);
   }
   return key.has_lost_state();
 }

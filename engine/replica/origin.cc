@@ -362,19 +362,20 @@ void Origin::record(const Effect& effect) {
   }
   p.close();
   const KeyHash hash = replica_.keyspace().hash(effect.key);
-  if (!record_plain(effect, hash) && !record_plain_increment(effect, hash) &&
-      !record_plain_field(effect, hash)) {
+  if (!record_plain(effect, hash) && !record_plain_sum(effect, hash) &&
+      !record_plain_increment(effect, hash) && !record_plain_field(effect, hash)) {
     KeyState state(replica_, hash.slot(), effect.db, effect.key);
     Write(replica_, effect, hash, state).run();
   }
 }
 
-bool Origin::record_plain(const Effect& effect, KeyHash hash) {
+bool Origin::record_plain(const Effect& effect, KeyHash hash, bool is_sum) {
   Pending& p = pending();
   const bool is_value = effect.kind == EffectKind::kString && !effect.keeps_deadline;
   if (!is_value && (effect.kind != EffectKind::kDeadline || p.stamp == 0)) return false;
   PlainString state(replica_, hash.slot(), effect.db, effect.key);
   if (!state.is_plain() || !replica_.slot(hash.slot()).is_adopted) return false;
+  if (is_sum && state.is_timed()) return false;
   if (!is_value && (state.stamp() != p.stamp || state.is_timed())) return false;
   if (!is_value && effect.position < 0) return true;
   if (!is_value && effect.position <= stamp_ms(p.stamp)) return false;
@@ -394,12 +395,20 @@ bool Origin::record_plain(const Effect& effect, KeyHash hash) {
   return true;
 }
 
+bool Origin::record_plain_sum(const Effect& effect, KeyHash hash) {
+  if (effect.kind != EffectKind::kIncrement || !replica_.is_sole_writer(hash.token)) return false;
+  Effect value = effect;
+  value.kind = EffectKind::kString;
+  return record_plain(value, hash, /*is_sum=*/true);
+}
+
 bool Origin::record_plain_increment(const Effect& effect, KeyHash hash) {
   if (effect.kind != EffectKind::kIncrement || !effect.before.empty()) return false;
   Pending& p = pending();
   PlainCounter state(replica_, hash.slot(), effect.db, effect.key);
   if (!state.is_plain(p.now_ms) || state.is_new() != effect.is_new || effect.amount.part != 0 ||
-      !replica_.slot(hash.slot()).is_adopted) {
+      !replica_.slot(hash.slot()).is_adopted ||
+      (state.is_new() && replica_.is_sole_writer(hash.token))) {
     return false;
   }
   const Stamp stamp = p.stamp_after(replica_.clock(), state.latest());

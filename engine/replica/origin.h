@@ -8,6 +8,7 @@
 //   1 MB, and at a flush, all begin anew. A replica may get only the first ones, if the node dies.
 //   So frames end between elements, and what must not happen alone comes last: the end of the
 //   deadline of counters, and the removal of items that are pushed again.
+//   A sole writer (FrameSink) begins no counter: it records the result of an increment.
 //   A write that replaces a counter states which increments it had seen.
 //   A deadline that passes while a command writes under it is moved behind the command's stamp.
 //   A patch of a string travels as the whole string if that has at most kWholeStringBytes, else as
@@ -55,7 +56,9 @@ class Origin final : public EffectRecorder {
   // The key's state, which stays open until the command turns to another key, or ends.
   [[nodiscard]] KeyState& open(int db, std::string_view key);
   // Records the effect if it is part of a SET of a plain string (plain_string.h).
-  [[nodiscard]] bool record_plain(const Effect& effect, KeyHash hash);
+  [[nodiscard]] bool record_plain(const Effect& effect, KeyHash hash, bool is_sum = false);
+  // The same for a sole writer's increment of such a string.
+  [[nodiscard]] bool record_plain_sum(const Effect& effect, KeyHash hash);
   // The same for a whole number that is added to a plain counter (plain_counter.h).
   [[nodiscard]] bool record_plain_increment(const Effect& effect, KeyHash hash);
   // The same for a field (plain_field.h), and for a push (plain_list.h).

@@ -38,16 +38,16 @@ void Origin::Write::set_string() {
   SharedCounter* counter = state_->counter(Type::kString, {});
   Stamp prev = counter != nullptr ? counter->base().stamp : state_->base;
   if (!state_->is_live || state_->type != Type::kString) prev = 0;
+  const bool keeps_deadline = effect_.keeps_deadline || effect_.kind == EffectKind::kIncrement;
   // Without a clear, so that a deadline which another rack sets meanwhile applies.
-  if (effect_.keeps_deadline && state_->is_live && !state_->lapsed &&
-      state_->type == Type::kString) {
+  if (keeps_deadline && state_->is_live && !state_->lapsed && state_->type == Type::kString) {
     return put_value(effect_.element, stamp, prev);
   }
   // The deadline of an earlier key of that name, which was emptied or expired, is not kept.
   int64_t deadline_ms = state_->is_live ? state_->deadline_ms : -1;
   clear(stamp);
   put_value(effect_.element, stamp, prev);
-  if (!effect_.keeps_deadline || deadline_ms < 0) return;
+  if (!keeps_deadline || deadline_ms < 0) return;
   state_.set_deadline(stamp, deadline_ms);
   emit({.kind = FactKind::kDeadline, .stamp = stamp, .number = deadline_ms});
 }
@@ -73,6 +73,7 @@ void Origin::Write::patch_string() {
   Fact fact{.kind = FactKind::kPatch, .stamp = stamp, .prev = prev, .value = effect_.element};
   fact.number = effect_.position;
   emit(fact);
+  replica_.note_patch(stamp);
   if (replica_.log() != nullptr) pending().rewrites.note_patch(effect_.db, effect_.key, fact);
 }
 
@@ -222,6 +223,7 @@ void Origin::Write::increment(Type type, std::string_view element) {
   Stamp latest = state_->gone_stamp(type, element);
   if (type == Type::kHash) latest = std::max(latest, field_deadline_stamp());
   SharedCounter* const known = state_->counter(type, element);
+  if (known == nullptr && replica_.is_sole_writer(hash_.token)) return put_sum(type, nullptr);
   if (known != nullptr) {
     latest = std::max(latest, known->latest());
   } else if (!effect_.is_new) {
@@ -229,7 +231,7 @@ void Origin::Write::increment(Type type, std::string_view element) {
   }
   Stamp stamp = stamp_after(latest);
   const Actor actor = replica_.actor_for(known, stamp);
-  if (known != nullptr && !known->can_add(actor, effect_.amount)) return put_sum(type, *known);
+  if (known != nullptr && !known->can_add(actor, effect_.amount)) return put_sum(type, known);
   claim(type, stamp);
   SharedCounter& counter = known != nullptr ? *known : make_counter(type, element);
   Total total;
@@ -279,10 +281,11 @@ void Origin::Write::put_field_sum() {
 }
 
 // Records an increment as a write of its result.
-void Origin::Write::put_sum(Type type, const SharedCounter& counter) {
+void Origin::Write::put_sum(Type type, const SharedCounter* counter) {
   if (type == Type::kHash) return put_field_sum();
   if (type == Type::kZSet) return put_element(type, FactKind::kScore);
-  const Stamp prev = counter.latest();
+  if (counter == nullptr) return set_string();
+  const Stamp prev = counter->latest();
   put_value(effect_.element, stamp_after(prev), prev);
 }
 

@@ -117,7 +117,7 @@ class Origin::Write {
   [[nodiscard]] Amount rounded_amount(Type type, std::string_view element,
                                       const SharedCounter& counter, Actor actor);
   void put_field_sum();
-  void put_sum(Type type, const SharedCounter& counter);
+  void put_sum(Type type, const SharedCounter* counter);
   void write_back(Type type, std::string_view element, const SharedCounter& counter);
   void insert_item();
   void insert_in_middle(size_t position);

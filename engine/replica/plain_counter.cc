@@ -129,6 +129,7 @@ void PlainCounter::store(Stamp stamp) {
   record.type_stamp = std::max(record.type_stamp, stamp);
   record.latest = std::max(record.latest, stamp);
   if (is_new()) record.deadline_stamp = stamp;
+  slot_.may_have_counters = true;
   BriefRecord* const old =
       ReplicaSlot::is_brief(row_.word) ? ReplicaSlot::brief(row_.word) : nullptr;
   const BriefRecord* brief = nullptr;

@@ -300,6 +300,7 @@ Digest Replica::digest(SlotIndex index) {
 
 Digest Replica::recomputed_digest(SlotIndex index) {
   std::lock_guard lock(keyspace().slot(index).lock);
+  DYNO_CHECK(slots_[index].may_have_counters || !slots_[index].has_counters());
   Digest sum;
   for (const NamedKey& key : replicated_keys(*this, index, -1)) {
     KeyState state(*this, index, key.db, key.name);

@@ -46,6 +46,9 @@ class FrameSink {
   virtual void emit(Token token, Stamp stamp, std::string_view frame) = 0;
   // Sends a flush to every node that shares keys with this one.
   virtual void emit_everywhere(Stamp stamp, std::string_view frame) = 0;
+  // The running command writes the token in a log, and no other data center has it. So no write
+  // is concurrent with it, other than those of weaker levels.
+  [[nodiscard]] virtual bool is_sole_writer(Token /*token*/) const { return false; }
   // Those were all frames of a command, whose slots are still locked. Must call `store`, which puts
   // them on the disk.
   virtual void commit(const std::function<void()>& store) { store(); }
@@ -188,6 +191,10 @@ class Replica {
   [[nodiscard]] const std::vector<TokenRange>& ranges() const { return ranges_; }
   void set_sink(FrameSink* sink) { sink_ = sink; }
   [[nodiscard]] FrameSink* sink() { return sink_; }
+  // See FrameSink. A node without a sink is the only one.
+  [[nodiscard]] bool is_sole_writer(Token token) const {
+    return sink_ == nullptr || sink_->is_sole_writer(token);
+  }
   void set_log(FrameLog* log) { log_ = log; }
   // Null if nothing is persisted.
   [[nodiscard]] FrameLog* log() { return log_; }
@@ -264,10 +271,17 @@ class Replica {
 
   // --- Flushes. They change under the locks of all slots, so any one lock lets them be read.
 
-  // Drops everything that the flush covers, tombstones included. All slots are locked.
+  // Drops everything that the flush covers, tombstones included, as deferred work
+  // (slot_sweep.h). All slots are locked.
   void flush(Flush flush, int64_t now_ms);
   // The same for a command that flushes on this node, and drops the keys from the data set itself.
   void forget_flushed(int db, Stamp stamp);
+  // A string is patched at the stamp. Any thread.
+  void note_patch(Stamp stamp) {
+    for (Stamp last = last_patch_.load();
+         last < stamp && !last_patch_.compare_exchange_weak(last, stamp);) {
+    }
+  }
   // Takes the flushes that an earlier process knew. REQUIRES: there are no keys yet.
   void restore_flushes(FlushMap flushes);
   // Forgets those of other tokens than these, also in the log. Returns whether there were any.
@@ -323,9 +337,8 @@ class Replica {
   using FlushKey = std::function<void(const NamedKey& key, KeyHash hash, Stamp before)>;
   using DropEntries = std::function<void(SlotIndex index)>;
   // Notes the flush, and calls flush_key() for its keys. Where most keys of a slot leave no trace,
-  // it forgets those at once instead, and then calls drop_entries(). All of `emptied` are such.
-  void raise_floors(const Flush& flush, const Keyspace::SlotBits& emptied,
-                    const FlushKey& flush_key, const DropEntries& drop_entries);
+  // it forgets those at once instead, and then calls drop_entries().
+  void raise_floors(const Flush& flush, FlushKey flush_key, DropEntries drop_entries);
   // Forgets the state of all other keys of the slot.
   void keep_only(SlotIndex index, const std::vector<NamedKey>& keys);
   void release(uint64_t word);
@@ -357,6 +370,7 @@ class Replica {
   std::atomic<uint32_t> last_history_{0};
   std::atomic<uint32_t> losses_{0};
   std::atomic<Stamp> collected_{0};
+  std::atomic<Stamp> last_patch_{0};
   std::atomic<Stamp> horizon_{0};
   std::atomic<uint32_t> types_had_{0};
   std::atomic<int64_t> lag_ms_{0};

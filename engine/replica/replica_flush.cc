@@ -42,17 +42,6 @@ int64_t spared_key_count(const Keyspace& keyspace, const Flush& flush) {
   return count;
 }
 
-// The slots of which that is known without a look at their entries.
-Keyspace::SlotBits emptied_slots(Replica& replica, const Flush& flush) {
-  Keyspace::SlotBits emptied;
-  if (spared_key_count(replica.keyspace(), flush) != 0) return emptied;
-  for (uint32_t i = 0; i < kSlotCount; ++i) {
-    const auto index = static_cast<SlotIndex>(i);
-    emptied[i] = empties(flush, index, replica.slot(index));
-  }
-  return emptied;
-}
-
 // The keys of the slot that the flush does not remove without a trace; nothing if they are more
 // than half.
 std::optional<std::vector<NamedKey>> few_staying(Replica& replica, SlotIndex index,
@@ -123,48 +112,43 @@ void Replica::release(uint64_t word) {
   delete record;
 }
 
-void Replica::raise_floors(const Flush& flush, const Keyspace::SlotBits& emptied,
-                           const FlushKey& flush_key, const DropEntries& drop_entries) {
-  const FlushMap before = flushes_;
+void Replica::raise_floors(const Flush& flush, FlushKey flush_key, DropEntries drop_entries) {
+  const int64_t spared = spared_key_count(keyspace(), flush);
+  const bool is_most = 2 * spared <= keyspace().key_count();
+  FlushMap before = flushes_;
   flushes_.raise(flush);
-  const auto flush_keys = [&](const std::vector<NamedKey>& keys) {
-    for (const NamedKey& key : keys) {
-      if (!flush.concerns(key.db)) continue;
-      const KeyHash hash = keyspace().hash(key.name);
-      if (!flush.contains(hash.token)) continue;
-      flush_key(key, hash, before.of_key(key.db, key.name, keyspace().hash_rule()));
-    }
-  };
-  const bool is_most = 2 * spared_key_count(keyspace(), flush) <= keyspace().key_count();
-  for (uint32_t i = 0; i < kSlotCount; ++i) {
-    const auto index = static_cast<SlotIndex>(i);
-    if (!flush.overlaps(tokens_of(index))) continue;
+  keyspace().sweep().defer([=, this, before = std::move(before)](SlotIndex index) {
+    if (!flush.overlaps(tokens_of(index))) return;
+    const auto flush_keys = [&](const std::vector<NamedKey>& keys) {
+      for (const NamedKey& key : keys) {
+        if (!flush.concerns(key.db)) continue;
+        const KeyHash hash = keyspace().hash(key.name);
+        if (!flush.contains(hash.token)) continue;
+        flush_key(key, hash, before.of_key(key.db, key.name, keyspace().hash_rule()));
+      }
+    };
     std::optional<std::vector<NamedKey>> staying;
-    if (emptied[i]) {
+    if (spared == 0 && empties(flush, index, slots_[index])) {
       staying.emplace();
     } else if (is_most) {
       staying = few_staying(*this, index, flush);
     }
-    if (!staying) {
-      flush_keys(replicated_keys(*this, index, flush.only_database()));
-      continue;
-    }
+    if (!staying) return flush_keys(replicated_keys(*this, index, flush.only_database()));
     flush_keys(*staying);
     keep_only(index, *staying);
     drop_entries(index);
-  }
+  });
 }
 
 void Replica::forget_flushed(int db, Stamp stamp) {
-  const Flush flush{.db = db, .stamp = stamp};
-  const auto forget = [&](const NamedKey& key, KeyHash hash, Stamp before) {
+  const auto forget = [this](const NamedKey& key, KeyHash hash, Stamp before) {
     KeyState state(*this, hash.slot(), key.db, key.name);
     state.follow_flush(before);
     state.drop_all();
     state.spend_counters();
     state.await_collection();
   };
-  raise_floors(flush, emptied_slots(*this, flush), forget, [](SlotIndex) {});
+  raise_floors({.db = db, .stamp = stamp}, forget, [](SlotIndex) {});
 }
 
 // With one stamp for all tokens, no key has to be hashed to find its own.
@@ -183,7 +167,7 @@ bool Replica::clip_flushes(std::span<const TokenRange> kept) {
 }
 
 bool Replica::has_flushed(const Flush& flush) {
-  const std::lock_guard lock(keyspace().slot(0).lock);
+  const std::lock_guard lock(keyspace().slot(kSlotCount - 1).lock);
   return flushes_.has(flush);
 }
 
@@ -192,9 +176,8 @@ void Replica::flush(Flush flush, int64_t now_ms) {
   if (std::ranges::all_of(ranges_, [&](TokenRange own) { return flush.covers(own); })) {
     flush.ranges = {kAllTokens};
   }
-  const Keyspace::SlotBits emptied = emptied_slots(*this, flush);
-  if (emptied.all()) keyspace().flush(-1, /*lazy=*/true);
-  const auto merge_key = [&](const NamedKey& key, KeyHash hash, Stamp before) {
+  const auto merge_key = [this, now_ms, stamp = flush.stamp](const NamedKey& key, KeyHash hash,
+                                                             Stamp before) {
     // Apart, since a merge first looks whether the deadline has passed, which the flush may end.
     KeyState(*this, hash.slot(), key.db, key.name).follow_flush(before);
     counts_.applied_facts.fetch_add(1, std::memory_order_relaxed);
@@ -204,17 +187,24 @@ void Replica::flush(Flush flush, int64_t now_ms) {
       KeyMerge merge(*this, key.db, key.name, hash, FrameOrigin::kState, now_ms, &unused);
       merge.rise();
       merge.finish();
-      needs_older = merge.state().record().may_build_on_older(flush.stamp);
+      needs_older = merge.state().record().may_build_on_older(stamp);
     }
     // A compaction that does not see the patches would drop the string that they change.
     if (needs_older) log_anew(hash.slot(), key.db, key.name, now_ms);
   };
-  const auto drop_entries = [&](SlotIndex index) {
-    keyspace().flush_slot(keyspace().slot(index), flush.only_database(), [&](const Entry& entry) {
-      return !flush.concerns(entry.db()) || row_of(index, entry.db(), entry.key()).word != 0;
-    });
+  const bool is_told = flush.covers(kAllTokens) && spared_key_count(keyspace(), flush) == 0;
+  const auto drop_entries = [this, flush, is_told](SlotIndex index) {
+    keyspace().flush_slot(
+        keyspace().slot(index), flush.only_database(),
+        [&](const Entry& entry) {
+          return !flush.concerns(entry.db()) || row_of(index, entry.db(), entry.key()).word != 0;
+        },
+        is_told);
   };
-  raise_floors(flush, emptied, merge_key, drop_entries);
+  raise_floors(flush, merge_key, drop_entries);
+  if (is_told) keyspace().observers().tell_change_of_all();
+  // What is logged anew has to reach the log before the flush does.
+  if (log_ != nullptr && last_patch_.load() >= flush.stamp) keyspace().sweep().finish();
 }
 
 }  // namespace dyno

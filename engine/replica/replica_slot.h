@@ -133,6 +133,7 @@ class ReplicaSlot {
   }
   void erase(uint64_t key_hash) { keys_.erase(key_hash); }
   [[nodiscard]] const KeyMap& keys() const { return keys_; }
+  // Looks at every key.
   [[nodiscard]] bool has_counters() const {
     return keys_.has_any([](uint64_t word, const KeyMap::Notes& notes) {
       return has_counters({word, notes});
@@ -243,6 +244,7 @@ class ReplicaSlot {
   // late. That the slot's writes have arrived then no longer shows that they are here. Never reset,
   // since nothing tells when all of it is back.
   bool has_lost_writes = false;
+  bool may_have_counters = false;  // It spares a flush has_counters().
 
  private:
   using Histories = std::map<uint64_t, KeyHistory>;

@@ -11,6 +11,8 @@ namespace {
 
 // An election or a move takes less.
 constexpr int64_t kLeaderlessUs = 2000 * kMicrosPerMs;
+// Between two turns of a node that was busy, or stopped.
+constexpr int64_t kLateUs = 250 * kMicrosPerMs;
 constexpr int kUndoCallsMax = 2 * kSlotCount;
 
 bool are_same_terms(const Leads& a, const Leads& b) {
@@ -213,6 +215,10 @@ void Consensus::link_down(NodeIndex node) {
   has_news_ |= leads_.erase(node) != 0;
 }
 
+void Consensus::note_busy(Now now, NodeIndex node) {
+  for (const auto& [id, member] : members_) member->note_busy(now, node);
+}
+
 Leads Consensus::own_leads() const {
   Leads leads;
   for (const auto& [id, member] : members_) {
@@ -307,8 +313,7 @@ std::vector<SharedDraft> Consensus::take_orphans() {
     return draft->state() != Draft::State::kAborted;
   });
   for (const SharedDraft& draft : orphans) {
-    SlotSet slots;
-    slots.insert_tokens(context_.store.tokens_in(draft->frames()));
+    const SlotSet slots = context_.store.slots_in(draft->frames());
     for (const auto& [id, member] : members_) {
       if (draft->touches(member->group().ranges)) member->lose_keys(slots);
     }
@@ -345,6 +350,7 @@ void Consensus::send(Now now, TransactionResolver::Messages messages) {
 std::vector<Consensus::Committed> Consensus::advance(Now now, const Facts& facts) {
   begin(now);
   is_due_ = false;
+  if (now_us_ != 0 && now.mono_us - now_us_ > kLateUs) note_busy(now, links_.self);
   now_us_ = now.mono_us;
   std::vector<Committed> committed;
   const std::vector<SharedDraft> orphans = take_orphans();

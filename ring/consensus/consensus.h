@@ -49,6 +49,8 @@ class Consensus {
   void follow(Now now, const Topology& before, bool is_filled);
   void link_up(NodeIndex node, uint64_t features);
   void link_down(NodeIndex node);
+  // See GroupMember.
+  void note_busy(Now now, NodeIndex node);
   void lose_keys();
   // Regularly, for each other node.
   void note_trust(Now now, NodeIndex node, bool is_trusted);
@@ -109,8 +111,8 @@ class Consensus {
   std::vector<Group> unswitched_;  // All groups from before that.
   std::map<GroupId, std::unique_ptr<GroupMember>> members_;
   std::map<NodeIndex, Leads> leads_;
-  std::map<NodeIndex, int64_t> distrusted_us_;  // Since when, of nodes that are up.
-  int64_t now_us_ = 0;
+  std::map<NodeIndex, int64_t> distrusted_us_;              // Since when, of nodes that are up.
+  int64_t now_us_ = 0;                                      // Of the last turn.
   std::map<GroupId, std::pair<uint64_t, uint64_t>> terms_;  // The last that was seen, and how many.
   std::map<GroupId, int64_t> served_us_;                    // When each group last had a leader.
   SharedTenures serving_;

@@ -33,7 +33,8 @@ void Draft::inherit(TransactionId id, SharedTenure tenure, SharedLogs& logs, Loc
 
 bool Draft::touches(std::span<const TokenRange> ranges) const {
   const std::lock_guard lock(mutex_);
-  return !is_inherited_ && std::ranges::any_of(tokens_, [&](Token token) {
+  if (is_inherited_ || tokens_.empty()) return !is_inherited_ && !frames_.empty();
+  return std::ranges::any_of(tokens_, [&](Token token) {
     const auto found = std::ranges::lower_bound(ranges, token, {}, &TokenRange::last);
     return found != ranges.end() && found->first <= token;
   });
@@ -46,8 +47,10 @@ void Draft::write(const Tenure::Written& written, const std::function<void()>& s
   const std::lock_guard lock(mutex_);
   DYNO_CHECK(state() == State::kOpen);
   if (stamp_ == 0) stamp_ = written.stamp;
+  const bool has_flush = written.tokens.empty() || (tokens_.empty() && !frames_.empty());
   frames_ += written.frames;
   tokens_.insert(tokens_.end(), written.tokens.begin(), written.tokens.end());
+  if (has_flush) tokens_.clear();
   (void)tenure_->write({.stamp = written.stamp, .records = records}, store);
 }
 

@@ -35,8 +35,9 @@ class DraftLocks {
  public:
   // Whether the transaction may still get an order that decides it.
   [[nodiscard]] virtual bool may_decide(TransactionId id) const = 0;
-  // Locks the tokens for it, whoever else has them.
-  [[nodiscard]] virtual LockPin seize(TransactionId id, std::span<const Token> tokens) = 0;
+  // Locks the tokens for it, or the whole node, whoever else has them.
+  [[nodiscard]] virtual LockPin seize(TransactionId id, std::span<const Token> tokens,
+                                      bool is_whole) = 0;
 
  protected:
   ~DraftLocks() = default;
@@ -96,7 +97,7 @@ class Draft {
   LockPin pin_;
   Stamp stamp_ = 0;
   std::string frames_;
-  std::vector<Token> tokens_;
+  std::vector<Token> tokens_;        // None beside frames: it has a flush.
   std::vector<TenureName> decider_;  // One, once it is prepared.
   std::vector<std::function<void()>> sends_;
 };

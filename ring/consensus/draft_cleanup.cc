@@ -49,9 +49,7 @@ void DraftCleanup::take(const SharedDraft& draft, bool is_current) {
     applier_.reject(draft->frames());
     return rejected_.push_back(draft);
   }
-  SlotSet slots;
-  slots.insert_tokens(store_.tokens_in(draft->frames()));
-  catch_up_.lack_locked(slots, draft->tenure().last());
+  catch_up_.lack_locked(store_.slots_in(draft->frames()), draft->tenure().last());
   locked_.push_back(draft);
 }
 

@@ -72,6 +72,14 @@ void Election::follow(Now now, NodeIndex leader) {
   step_down(now);
 }
 
+void Election::note_busy(Now now, NodeIndex node) {
+  const bool has_leader =
+      leader_ != kNoNode && leader_ != links_.self && leader_term_ == kept_.term;
+  if (!has_leader || part_ == Part::kCandidate || (node != leader_ && node != links_.self)) return;
+  step_down(now);
+  due_us_ = std::max(due_us_, now.mono_us + kPromiseUs);
+}
+
 Vote Election::handle_ballot(Now now, NodeIndex from, const Ballot& ballot) {
   const bool is_returned = ballot.returned_term != 0 && leader_term_ <= ballot.returned_term;
   const bool is_bound = leads() || (now.mono_us < promised_us_ && !is_returned &&

@@ -54,6 +54,8 @@ class Election {
   void handle_status(Now now, NodeIndex from, const LogStatus& status);
   // REQUIRES: the sender leads in term().
   void follow(Now now, NodeIndex leader);
+  // See GroupMember.
+  void note_busy(Now now, NodeIndex node);
   void note_whole_log() { kept_.has_forgotten = false; }
   [[nodiscard]] Vote handle_ballot(Now now, NodeIndex from, const Ballot& ballot);
   void handle_vote(Now now, NodeIndex from, const Vote& vote);

@@ -24,6 +24,9 @@ class EntryWriter {
   }
   [[nodiscard]] Receipt* receipt() const { return receipt_; }
 
+  [[nodiscard]] bool has_log_for(Token token) const {
+    return receipt_ != nullptr && receipt_->tenures()->of(token) != nullptr;
+  }
   // False: the frame is for no log, and has to go through the streams.
   [[nodiscard]] bool add(Token token, Stamp stamp, std::string_view frame);
   // It concerns all keys of the tenure's group.

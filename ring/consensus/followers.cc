@@ -22,7 +22,8 @@ Followers::Followers(Now now, const Group& group, const LogLinks& links, const E
     : group_(group), links_(links), log_(log), term_(term) {
   for (const NodeIndex node : group.members) {
     if (node == links.self) continue;
-    followers_.push_back({.node = node, .heard_us = now.mono_us, .next = log.last() + 1});
+    followers_.push_back(
+        {.node = node, .heard_us = now.mono_us, .busy_us = now.mono_us, .next = log.last() + 1});
   }
 }
 
@@ -32,6 +33,7 @@ void Followers::link_up(NodeIndex node) {
     if (each.node != node) continue;
     each = {.node = node,
             .heard_us = each.heard_us,
+            .busy_us = each.busy_us,
             .answered_us = each.answered_us,
             .answered_serial = each.serial,
             .next = log_.last() + 1,
@@ -40,11 +42,17 @@ void Followers::link_up(NodeIndex node) {
   }
 }
 
+void Followers::note_busy(Now now, NodeIndex node) {
+  for (Follower& each : followers_) {
+    if (node == each.node || node == links_.self) each.busy_us = now.mono_us;
+  }
+}
+
 void Followers::handle_appended(Now now, NodeIndex from, const Appended& answer) {
   const auto found = std::ranges::find(followers_, from, &Follower::node);
   if (found == followers_.end() || answer.serial > found->serial) return;
   Follower& follower = *found;
-  follower.heard_us = now.mono_us;
+  follower.heard_us = follower.busy_us = now.mono_us;
   follower.answered_us = std::clamp(answer.sent_us, follower.answered_us, now.mono_us);
   follower.answered_serial = std::max(follower.answered_serial, answer.serial);
   follower.rank = answer.rank;
@@ -74,7 +82,8 @@ bool Followers::has_room(const Follower& follower, uint64_t commit) const {
   return follower.next > log_.base() && follower.next <= log_.last() &&
          follower.serial - follower.answered_serial < most &&
          (!follower.is_matched ||
-          log_.bytes_between(follower.applied, std::min(commit, follower.next - 1)) <
+          // The entry that it is merging may be of any size.
+          log_.bytes_between(follower.applied + 1, std::min(commit, follower.next - 1)) <
               kUnmergedBytesMax);
 }
 
@@ -164,7 +173,7 @@ int64_t Followers::lease_us() const {
 }
 
 int64_t Followers::heard_us() const {
-  return by_majority(kNever, &Follower::heard_us);
+  return by_majority(kNever, &Follower::busy_us);
 }
 
 }  // namespace dyno

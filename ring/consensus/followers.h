@@ -33,6 +33,7 @@ class Followers {
     bool is_whole = false;
     uint16_t rank = LogLinks::kNoRank;
     int64_t heard_us = 0;
+    int64_t busy_us = 0;              // The same, or when its silence was last explained.
     int64_t answered_us = INT64_MIN;  // When the last message that it has answered was sent.
     uint64_t answered_serial = 0;
     // What it was sent. A serial counts bytes.
@@ -48,6 +49,8 @@ class Followers {
   Followers(Now now, const Group& group, const LogLinks& links, const EntryLog& log, uint64_t term);
 
   void link_up(NodeIndex node);
+  // See GroupMember.
+  void note_busy(Now now, NodeIndex node);
   // REQUIRES: it is of this term.
   void handle_appended(Now now, NodeIndex from, const Appended& answer);
   // Sends what is due. The last three: see Append.

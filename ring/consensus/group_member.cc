@@ -93,6 +93,10 @@ void GroupMember::link_up(NodeIndex node) {
   if (followers_) followers_->link_up(node);
 }
 
+void GroupMember::note_busy(Now now, NodeIndex node) {
+  followers_ ? followers_->note_busy(now, node) : election_.note_busy(now, node);
+}
+
 void GroupMember::handle_append(Now now, LinkId link, NodeIndex from, const Append& message) {
   // Its writes would take every clock along. The others elect another leader.
   if (!context_.store.observe(first_stamp_of(message.unix_ms))) return;
@@ -119,8 +123,8 @@ void GroupMember::handle_append(Now now, LinkId link, NodeIndex from, const Appe
     catch_up_.lack(nullptr, applier_.applied(), /*has_lost=*/false);
   }
   const bool is_refounded = changes.reset_at && *changes.reset_at < commit;
-  const bool salvages = is_refounded || (message.is_bereft && !changes.removed.empty());
-  drop(std::move(changes.removed), applied, salvages);
+  // Also if nothing is removed: a command may still write in the tenure that has just ended.
+  drop(std::move(changes.removed), applied, /*salvages=*/is_refounded || message.is_bereft);
   if (changes.has_all && applier_.applied() >= message.commit) applier_.note_seal(message.seal);
   if (changes.has_all) election_.note_whole_log();
   if (log_.last() >= message.last && log_.last_term() == message.term) leader_ms_ = message.unix_ms;
@@ -363,6 +367,9 @@ void GroupMember::advance(Now now, const Facts& facts, std::vector<SharedEntry>*
   if (followers_ && facts.seal > sealed_ && has_no_transactions()) {
     write_empty({.seal = sealed_ = facts.seal});
   }
+  // Its drafts are about to be undone, and a late command would build on what is left of their
+  // keys.
+  if (!followers_ && !context_.shared.drafts().of(group_.id).empty()) end_tenure();
   has_moved_ |= cleanup_.look(followers_ ? tenure_.get() : nullptr);
   save(now);
   cleanup_.undo();

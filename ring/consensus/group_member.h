@@ -64,6 +64,9 @@ class GroupMember {
   GroupMember& operator=(const GroupMember&) = delete;
 
   void link_up(NodeIndex node);
+  // The silence of that member is no sign of a failure. If it is this one, it may have missed the
+  // others. That only postpones elections: no lease is extended.
+  void note_busy(Now now, NodeIndex node);
   void handle_append(Now now, LinkId link, NodeIndex from, const Append& message);
   void handle_appended(Now now, NodeIndex from, const Appended& answer);
   void handle_ballot(Now now, LinkId link, NodeIndex from, const Ballot& ballot);

@@ -68,9 +68,7 @@ void LogApplier::reject(SharedEntry entry) {
 }
 
 void LogApplier::reject(std::string frames) {
-  SlotSet slots;
-  slots.insert_tokens(store_.tokens_in(frames));
-  if (store_.has_flush(frames)) slots.insert_all();
+  const SlotSet slots = store_.slots_in(frames);
   if (!slots.empty() && !is_planted(PlantedFault::kKeepsRejected)) {
     catch_up_.lack_undone(slots, std::max(applied_, log_.base()));
   }

@@ -38,6 +38,14 @@ bool Participant::join(const Tenures& tenures, std::span<const RequestKey> keys)
   return true;
 }
 
+bool Participant::join_all(const Tenures& tenures) {
+  std::vector<RequestKey> keys;
+  for (const SharedTenure& each : tenures.all) {
+    keys.push_back({.token = each->group().ranges.front().first});
+  }
+  return join(tenures, keys);
+}
+
 bool Participant::is_intact(const Tenures* tenures) const {
   const std::lock_guard lock(mutex_);
   return std::ranges::all_of(joined_, [tenures](const Joined& each) {

@@ -44,6 +44,8 @@ class Participant {
 
   // The keys are locked, in these tenures. False if one has none, or not that of earlier locks.
   [[nodiscard]] bool join(const Tenures& tenures, std::span<const RequestKey> keys);
+  // The same for all their keys.
+  [[nodiscard]] bool join_all(const Tenures& tenures);
   // Whether its locks still keep out all others. Its tenures must be among those that are given.
   [[nodiscard]] bool is_intact(const Tenures* tenures) const;
   [[nodiscard]] LockStanding standing(int64_t now_us, uint32_t epoch) const;

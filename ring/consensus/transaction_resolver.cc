@@ -28,9 +28,10 @@ TransactionResolver::TransactionResolver(SharedTenure tenure, const EntryLog& lo
   for (const auto& [id, each] : open_.all()) {
     if (each.kind == TransactionRecord::Kind::kWrote) write({TransactionRecord::Kind::kEnded, id});
     if (each.kind != TransactionRecord::Kind::kPrepared) continue;
-    std::vector<Token> tokens = store.tokens_in(each.frames);
+    const bool has_flush = store.has_flush(each.frames);
+    std::vector<Token> tokens = has_flush ? std::vector<Token>() : store.tokens_in(each.frames);
     const bool locks = logs_.locks() != nullptr && !is_planted(PlantedFault::kInheritsNoLocks);
-    LockPin pin = locks ? logs_.locks()->seize(id, tokens) : nullptr;
+    LockPin pin = locks ? logs_.locks()->seize(id, tokens, has_flush) : nullptr;
     Draft::inherit(id, tenure_, logs_, std::move(pin), each, std::move(tokens));
   }
 }

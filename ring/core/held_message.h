@@ -48,6 +48,7 @@ class HeldMessages {
     switch (kind) {
       case MessageKind::kHeartbeat:
       case MessageKind::kHeartbeatAnswer:
+      case MessageKind::kBusy:
       case MessageKind::kAck:
       case MessageKind::kClean:
       case MessageKind::kRefused:
@@ -80,6 +81,12 @@ class HeldMessages {
     }
   }
 
+  // The same for these held ones. Questions of repair may wait for the slot of a long command, and
+  // no request depends on them.
+  [[nodiscard]] bool is_passed_by(MessageKind kind) const {
+    const bool is_request = kind == MessageKind::kForward || kind == MessageKind::kWithdraw;
+    return passes(kind) || (is_request && questions_ == messages_.size());
+  }
   [[nodiscard]] bool empty() const { return messages_.empty(); }
   [[nodiscard]] bool is_full() const {
     return !empty() && bytes_ - messages_.front().body.size() >= kBytesMax;
@@ -90,6 +97,7 @@ class HeldMessages {
     messages_.push_back(
         {message.kind, message.flags, message.id, std::string(message.body), tried, now.mono_us});
     bytes_ += message.body.size();
+    questions_ += is_question(message.kind) ? 1 : 0;
   }
   // The first message, and whether it was tried before. Marks it as tried.
   [[nodiscard]] PeerMessage try_first(bool* tried) {
@@ -110,6 +118,7 @@ class HeldMessages {
   [[nodiscard]] int64_t since_us() const { return messages_.front().since_us; }
   void pop() {
     bytes_ -= messages_.front().body.size();
+    questions_ -= is_question(messages_.front().kind) ? 1 : 0;
     weight_ -= messages_.front().weight;
     if (seen_ != 0) --seen_;
     messages_.pop_front();
@@ -117,6 +126,12 @@ class HeldMessages {
   void clear() { *this = {}; }
 
  private:
+  [[nodiscard]] static bool is_question(MessageKind kind) {
+    return kind == MessageKind::kRanges || kind == MessageKind::kDigests ||
+           kind == MessageKind::kList || kind == MessageKind::kPull ||
+           kind == MessageKind::kLogQuestion;
+  }
+
   struct Message {
     MessageKind kind;
     uint8_t flags;
@@ -128,6 +143,7 @@ class HeldMessages {
   };
   std::deque<Message> messages_;
   size_t bytes_ = 0;
+  size_t questions_ = 0;
   size_t seen_ = 0;  // By look_ahead(), from the first on.
   size_t weight_ = 0;
 };

@@ -127,6 +127,12 @@ class Store {
     return std::ranges::any_of(split(frames, 0),
                                [](const Frame& each) { return each.tokens.empty(); });
   }
+  // All, if they have a flush.
+  [[nodiscard]] SlotSet slots_in(std::string_view frames) {
+    SlotSet slots;
+    for (const Frame& frame : split(frames, 0)) slots.insert_tokens(frame.tokens);
+    return slots;
+  }
   // Forgets their keys without a trace; for a flush, all keys and flushes of its tokens. False: it
   // is not done, and must be repeated.
   // Unless it `keeps_actor`, the node adds to counters as a new actor, since it has lost totals.

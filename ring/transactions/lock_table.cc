@@ -293,7 +293,7 @@ bool LockTable::may_decide(TransactionId id) const {
   return found != holders_.end() && !found->second.kept.expired();
 }
 
-LockPin LockTable::seize(TransactionId id, std::span<const Token> tokens) {
+LockPin LockTable::seize(TransactionId id, std::span<const Token> tokens, bool is_whole) {
   const Change change(*this);
   const auto [at, is_new] = holders_.try_emplace(id);
   Holder& holder = at->second;
@@ -304,6 +304,7 @@ LockPin LockTable::seize(TransactionId id, std::span<const Token> tokens) {
   for (const Token token : tokens) {
     if (locks_[token].holders.insert_or_assign(id, true).second) holder.tokens.push_back(token);
   }
+  if (is_whole) whole_.holders[id] = true;
   return pin(id, holder);
 }
 

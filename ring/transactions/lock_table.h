@@ -66,7 +66,8 @@ class LockTable final : public DraftLocks {
 
   // DraftLocks.
   [[nodiscard]] bool may_decide(TransactionId id) const override;
-  [[nodiscard]] LockPin seize(TransactionId id, std::span<const Token> tokens) override;
+  [[nodiscard]] LockPin seize(TransactionId id, std::span<const Token> tokens,
+                              bool is_whole) override;
 
   // Whether a command of no transaction has to wait.
   [[nodiscard]] bool holds_up(std::span<const Token> tokens, bool writes);

@@ -40,7 +40,9 @@ bool OrderRun::take_part(const Place& place, const Outbox::Run& run) {
   if (!participant_->is_intact(run.tenures.get()) && !is_planted(PlantedFault::kTrustsOldLocks)) {
     return false;
   }
-  if (order_.is_whole || order_.verb == Verb::kRenew) return true;
+  if (order_.verb == Verb::kRenew) return true;
+  // Only a flush comes with tenures.
+  if (order_.is_whole) return run.tenures == nullptr || participant_->join_all(*run.tenures);
   if (run.tenures == nullptr) return false;
   if (order_.verb == Verb::kPrepare) return order_.tenures.size() == 1;
   if (order_.verb == Verb::kDecide) return !participant_->standing(0, 0).groups.empty();

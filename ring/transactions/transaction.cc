@@ -483,11 +483,11 @@ void Transaction::step(Step step, std::function<void(LockReply)> then) {
   request.write = true;
   request.repeatable = false;
   // Other data centers get nothing of a draft.
-  request.level = step.is_whole ? Level::kDcOne : is_atomic_ ? Level::kDcQuorum : level_;
+  const bool is_withheld = is_atomic_ && (!step.is_whole || step.writes);
+  request.level = is_withheld ? Level::kDcQuorum : step.is_whole ? Level::kDcOne : level_;
   request.context += step.work.context;
   request.command = std::move(step.work.commands);
   ++counts_.round_trips;
-  const bool is_withheld = is_atomic_ && !step.is_whole;
   has_drafts_ |= step.writes && is_withheld;
   const bool lasts = step.writes && !is_withheld;
   const auto ended = std::make_shared<std::function<void(LockReply)>>(

@@ -215,9 +215,9 @@ std::string RingMonitor::report_for(NodeIndex to, const ReportWanted& wanted) {
   report.state_since_ms = std::max(report.started_ms, record_.events.changed_ms(self()));
   report.disk_error = recent.disk_error;
   for (const auto& [name, value] : recent.figures) report.figures.push_back({name, value});
-  const auto tasks = server_.ring() == nullptr ? std::vector<RingTask>() : server_.ring()->tasks();
+  auto tasks = server_.ring() == nullptr ? std::vector<RingTask>() : server_.ring()->tasks();
+  if (auto task = server_.index_keeper().task()) tasks.push_back(std::move(*task));
   for (const RingTask& task : tasks) report.tasks.push_back(reported_task(task));
-  if (const auto task = server_.index_keeper().task()) report.tasks.push_back(reported_task(*task));
   report.points = record_.history.after(self(), wanted.after_s);
   report.has_past = wanted.wants_past;
   std::string extensions;

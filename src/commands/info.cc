@@ -344,6 +344,7 @@ void add_latencystats(Server& server, std::string* text) {
 
 void add_keyspace(Server& server, bool may_lock, std::string* text) {
   Section s(text, "Keyspace");
+  server.keyspace().sweep().await();
   for (const auto& [db, counts] : count_own_keys_by_db(server.keyspace(), may_lock)) {
     if (counts.keys == 0) continue;
     s.add("db" + std::to_string(db), "keys=" + std::to_string(counts.keys) + ",expires=" +

@@ -260,7 +260,8 @@ void add_request_rows(std::vector<ConfigRow>& rows, Config& config) {
         .fallback = "2000",
         .change = ConfigChange::kLive,
         .number = bind(ring.timeout_ms),
-        .doc = "How long a request may wait for other nodes before it is answered with an error."},
+        .doc = "How long a request may wait for other nodes before it is answered with an error. "
+               "A large one gets a second more for each 10 MB."},
        {.name = "ring.refuse_cross_slot",
         .shape = flag(),
         .fallback = "no",

@@ -5,11 +5,13 @@
 #include <chrono>
 #include <utility>
 
+#include "engine/base/system_clock.h"
 #include "engine/script/script_run.h"
 #include "src/clients/long_commands.h"
 #include "src/network/client_placement.h"
 #include "src/network/network_thread.h"
 #include "src/os/named_thread.h"
+#include "src/peers/links/busy_signal.h"
 
 namespace dyno {
 namespace {
@@ -106,17 +108,21 @@ void LoopDrivers::watch() {
       if (running || turn != seen[i]) quiet_looks = 0;
       seen[i] = turn;
     }
-    look_at_crowd();
+    const size_t long_commands = count_long_commands();
+    look_at_crowd(long_commands >= kSparesMax);
+    if (BusySignal* signal = loops_.front()->busy_signal()) {
+      signal->look(monotonic_us(), long_commands != 0);
+    }
     lock.lock();
   }
 }
 
-void LoopDrivers::look_at_crowd() {
-  bool are_crowded = false;
-  {
-    std::lock_guard lock(mutex_);
-    are_crowded = threads_.size() - idle_ >= loops_.size() + kSparesMax;
-  }
+size_t LoopDrivers::count_long_commands() {
+  const std::lock_guard lock(mutex_);
+  return std::max(threads_.size() - idle_, loops_.size()) - loops_.size();
+}
+
+void LoopDrivers::look_at_crowd(bool are_crowded) {
   if (!LongCommands::set_crowded(are_crowded)) return;
   if (are_crowded && ++crowded_looks_ % kTryAgainLooks != 0) return;
   for (const auto& loop : loops_) loop->resume_paused();

@@ -32,7 +32,7 @@ class LoopDrivers {
   // With so many long commands beside the loops, further ones are held back.
   static constexpr size_t kSparesMax = 32;
 
-  // The watch also calls placement.measure().
+  // The watch also calls placement.measure(), and sends the signal of a busy node.
   LoopDrivers(std::span<const std::unique_ptr<NetworkThread>> loops, ClientPlacement& placement);
   ~LoopDrivers();
 
@@ -52,8 +52,9 @@ class LoopDrivers {
   void hand_out(Drive drive);
   void drive();
   void watch();
+  [[nodiscard]] size_t count_long_commands();
   // Tells LongCommands, and lets clients that were held back try again.
-  void look_at_crowd();
+  void look_at_crowd(bool are_crowded);
   // Until the watch notices that there are too many, each loop may begin another two.
   [[nodiscard]] size_t threads_max() const { return kSparesMax + 3 * loops_.size(); }
 

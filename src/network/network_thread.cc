@@ -99,6 +99,7 @@ void NetworkThread::join_ring(RingNode& node) {
   gate_ = std::make_unique<RingGate>(node, node.replica(), context_.executor, context_.config,
                                      lane_->lane(), *this, &node.locks(), &context_.search);
   lane_->set_gate(*gate_);
+  if (index_ == 0) busy_signal_.store(&lane_->busy_signal());
   news_ = &node.client_news();
   catalog_ = node.catalog();
   has_disk_or_ring_ = is_dormant_ = true;

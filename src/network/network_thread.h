@@ -41,6 +41,7 @@
 
 namespace dyno {
 
+class BusySignal;
 class DiskTier;
 class LaneDriver;
 class Replica;
@@ -81,6 +82,9 @@ class NetworkThread final : public LaneHost {
   void end();
   // Any thread. Odd while a command runs; changes with each command.
   [[nodiscard]] uint64_t turn() const { return turn_.load(std::memory_order_relaxed); }
+
+  // Any thread. Null unless it serves lane 0 of a ring.
+  [[nodiscard]] BusySignal* busy_signal() const { return busy_signal_.load(); }
 
   // Any thread: takes over a client that has just connected. A client with a `farewell` receives
   // only that, and is closed.
@@ -318,6 +322,7 @@ class NetworkThread final : public LaneHost {
   // Whose command runs, null for the lane's; read by the thread that takes over.
   Client* running_ = nullptr;
   NetworkStats stats_;
+  std::atomic<BusySignal*> busy_signal_{nullptr};
   std::unique_ptr<LaneDriver> lane_;  // Null on a node without a ring.
   std::unique_ptr<RingGate> gate_;    // Likewise.
   ClientNews* news_ = nullptr;        // Likewise.

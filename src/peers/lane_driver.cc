@@ -24,6 +24,8 @@ constexpr int64_t kConnectUs = 1000 * kMicrosPerMs;
 constexpr int64_t kGreetingUs = 2000 * kMicrosPerMs;
 // How long a link may merge in a turn while clients and other links wait.
 constexpr int64_t kMergeUs = 1000;
+// After so long, a turn begins no further round before the sockets are read.
+constexpr int64_t kLongTurnUs = 10 * kMicrosPerMs;
 constexpr int64_t kSlotRetryUs = 2 * kMicrosPerMs;
 constexpr int64_t kLookUs = 100 * kMicrosPerMs;
 constexpr int64_t kRefusalLogUs = 1000 * kMicrosPerMs;  // Between two lines of refused writes.
@@ -42,10 +44,6 @@ LogLevel level_of(const std::string& trouble) {
 
 }  // namespace
 
-Now ring_now() {
-  return {monotonic_us(), unix_time_ms()};
-}
-
 LaneDriver::LaneDriver(RingNode& node, LaneHost& thread, EventLoop& loop, uint16_t number,
                        Steward* steward)
     : node_(node),
@@ -62,8 +60,9 @@ LaneDriver::LaneDriver(RingNode& node, LaneHost& thread, EventLoop& loop, uint16
       lane_(std::make_unique<Lane>(*node.topology(), node.identity(), number,
                                    node.lane_options(hint_file_, log_.get()), store_, node.logs(),
                                    steward)),
-      runs_(node, thread, loop, *lane_, store_, log_.get(),
-            [this](LinkId id) { return unsent_on(id); }),
+      runs_({node.context(), node, node.replica(), node.logs(), node.locks(), node.held_watches(),
+             node.own_keys(), [&node] { return node.has_versions(); }},
+            thread, loop, *lane_, store_, log_.get(), [this](LinkId id) { return unsent_on(id); }),
       authentication_(node.context().config.peer) {
   figures_.peers.resize(lane_->topology().nodes().size());
   store_.set_support(node.type_support(), node.database_support());
@@ -123,7 +122,7 @@ void LaneDriver::watch_figures() {
 }
 
 int64_t LaneDriver::sleep_ms() const {
-  if (runs_.is_behind()) return 0;
+  if (runs_.is_behind() || is_cut_short_) return 0;
   int64_t next_us =
       std::min({lane_->next_timeout(), next_look_us_, gate_->next_look_us(), slot_retry_us_});
   const int64_t left_us = next_us - monotonic_us();
@@ -245,6 +244,7 @@ void LaneDriver::drop(PeerLink& link) {
   if (link.closed) return;
   link.closed = true;
   link.leave_loop();
+  busy_signal_.forget(link);
   auto take = [this](std::unique_ptr<PeerLink>& from) { closed_.push_back(std::move(from)); };
   switch (link.role) {
     case PeerLink::Role::kOwn: {
@@ -373,7 +373,9 @@ void LaneDriver::turn() {
   if (std::exchange(are_reads_due_, false)) tell_reads();
   if (lane_->coordinator().is_yielding()) thread_.move_waiters();
   gate_->begin_groups();
-  while (true) {
+  // Each round may merge a large frame, after which a heartbeat is due, and so another round.
+  const int64_t end_us = monotonic_us() + kLongTurnUs;
+  for (is_cut_short_ = false; !is_cut_short_;) {
     publish_written();
     Now now = ring_now();
     if (now.mono_us >= lane_->next_timeout()) lane_->handle_timeout(now);
@@ -383,12 +385,16 @@ void LaneDriver::turn() {
     act(box_);
     box_.clear();
     runs_.run_queued();
+    is_cut_short_ = monotonic_us() > end_us;
   }
+  if (is_cut_short_) (void)flush_links();
   gate_->flush_answered();
-  if (gate_->is_closed() && lane_->coordinator().owes_nothing() && thread_.has_delivered()) {
+  if (!is_cut_short_ && gate_->is_closed() && lane_->coordinator().owes_nothing() &&
+      thread_.has_delivered()) {
     has_closed_.store(true);
   }
   int64_t now_us = monotonic_us();
+  if (number_ == 0) busy_signal_.note_turn(now_us);
   if (now_us >= next_look_us_) look_around(now_us);
   closed_.clear();
   runs_.end_turn();
@@ -429,10 +435,13 @@ void LaneDriver::look_around(int64_t now_us) {
   // yet to see what happened meanwhile.
   const int64_t looked_us = std::exchange(next_look_us_, now_us + kLookUs) - kLookUs;
   std::vector<PeerLink*> late;
+  std::vector<BusySignal::Link*> up;
   for (auto& [node, link] : own_links_) {
     if (link->connecting && looked_us - link->since_us > kConnectUs) late.push_back(link.get());
+    if (lane_->is_linked(node)) up.push_back(link.get());
     link->shrink_buffers();
   }
+  busy_signal_.set_links(std::move(up));
   for (auto& [id, link] : accepted_) link->shrink_buffers();
   for (auto& link : greeting_) {
     if (looked_us - link->since_us > kGreetingUs) late.push_back(link.get());

@@ -27,6 +27,8 @@
 #include "src/config/config.h"
 #include "src/os/event_loop.h"
 #include "src/peers/host/lane_host.h"
+#include "src/peers/host/ring_now.h"
+#include "src/peers/links/busy_signal.h"
 #include "src/peers/links/link_authentication.h"
 #include "src/peers/links/peer_link.h"
 #include "src/peers/publication_funnel.h"
@@ -120,6 +122,7 @@ class LaneDriver {
 
   [[nodiscard]] Lane& lane() { return *lane_; }
   [[nodiscard]] RingStore& store() { return store_; }
+  [[nodiscard]] BusySignal& busy_signal() { return busy_signal_; }
   [[nodiscard]] RemoteRuns& runs() { return runs_; }
 
  private:
@@ -169,6 +172,7 @@ class LaneDriver {
   LaneGate* gate_ = nullptr;
   RemoteRuns runs_;
   bool is_awake_ = false;
+  bool is_cut_short_ = false;                       // The last turn has left work.
   std::vector<std::function<void()>> early_tasks_;  // Of run_here(), until then.
   Outbox box_;                                      // Empty between turns; keeps its buffers.
   SharedView view_;
@@ -186,6 +190,7 @@ class LaneDriver {
   std::map<NodeIndex, uint32_t> dials_;   // Attempts at a looked up address, by node.
   std::set<NodeIndex> wants_encryption_;  // Nodes that have just refused an unencrypted link.
   LinkAuthentication authentication_;
+  BusySignal busy_signal_;  // Of lane 0.
   LinkId next_link_ = 1;
   uint64_t closed_greetings_ = 0;
   int64_t next_warning_us_ = 0;  // For refused links: until then they are logged as verbose.
@@ -198,7 +203,5 @@ class LaneDriver {
   mutable std::mutex mutex_;
   LaneFigures figures_;  // Guarded by mutex_.
 };
-
-[[nodiscard]] Now ring_now();
 
 }  // namespace dyno

@@ -117,7 +117,7 @@ RingNode::RingNode(RingContext context, RingMembership membership, int lanes)
                              identity_.incarnation, digest_secret(context_.config))),
       replica_(own_replica_ != nullptr ? *own_replica_ : *context_.disks.replica()),
       origin_(replica_),
-      sink_(membership_.topology),
+      sink_(membership_.topology, membership_.self),
       held_watches_(context_.executor, identity_.claim.draw),
       loading_(monotonic_us(), /*has_peers=*/membership_.topology.nodes().size() > 1),
       was_being_filled_(kNodesMax) {

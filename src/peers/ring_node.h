@@ -27,7 +27,6 @@
 #include "src/os/resolver.h"
 #include "src/peers/figure_exchange.h"
 #include "src/peers/host/ring_context.h"
-#include "src/peers/host/ring_state.h"
 #include "src/peers/lane_driver.h"
 #include "src/peers/links/link_encryption.h"
 #include "src/peers/members/change_desk.h"
@@ -38,6 +37,7 @@
 #include "src/peers/members/loading.h"
 #include "src/peers/members/pull_tasks.h"
 #include "src/peers/members/shutdown_hold.h"
+#include "src/peers/news/news_link.h"
 #include "src/peers/serving/held_watches.h"
 #include "src/peers/serving/node_locks.h"
 #include "src/peers/store/backlog.h"
@@ -54,7 +54,7 @@ class CatalogKeeper;
 class ClientNews;
 class StewardStore;
 
-class RingNode final : public RingListener, public RingState {
+class RingNode final : public RingListener, public NewsHost {
  public:
   // REQUIRES: a membership of more than this node. `lanes` is the number of network threads.
   RingNode(RingContext context, RingMembership membership, int lanes);
@@ -66,10 +66,10 @@ class RingNode final : public RingListener, public RingState {
   // Tells the steward what the data on disk is known to contain. Call before the threads start.
   void begin_with(const Storage::Kept& kept);
 
-  [[nodiscard]] const RingContext& context() const { return context_; }
+  [[nodiscard]] const RingContext& context() const override { return context_; }
   [[nodiscard]] SharedTopology topology() const override { return view()->epoch; }
   [[nodiscard]] NodeIndex self() const override { return membership_.self; }
-  [[nodiscard]] const Identity& identity() const { return identity_; }
+  [[nodiscard]] const Identity& identity() const override { return identity_; }
   [[nodiscard]] std::vector<uint64_t> ring_marks() const { return ring_identity_.marks(); }
   [[nodiscard]] uint32_t incarnation() const override { return identity_.incarnation; }
   [[nodiscard]] LaneOptions lane_options(HintDisk& disk, LogDisk* log) const;
@@ -147,8 +147,12 @@ class RingNode final : public RingListener, public RingState {
   // For RING STATUS: by node of the view.
   [[nodiscard]] std::vector<NodeStatus> statuses(const View& view) const;
   [[nodiscard]] std::vector<GroupReport> groups(const View& view) const;
-  // What the level of the ring's reads, or writes, means here.
-  [[nodiscard]] LevelRule rule_of(const View& view, bool write) const;
+  [[nodiscard]] LevelRule rule_of(const View& view, bool write) const override;
+  [[nodiscard]] uint64_t detours() const override { return figures().counts.failed_over; }
+  void post(std::function<void()> task) override { lane_of(0).run_here(std::move(task)); }
+  [[nodiscard]] bool offer(NodeIndex node, std::string_view messages) override {
+    return lane_of(0).offer(node, messages);
+  }
   // Any thread; up to a tenth of a second old.
   [[nodiscard]] std::vector<RingTask> tasks() const;
   // What the steward knows, as text; up to a tenth of a second old.

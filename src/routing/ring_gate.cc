@@ -30,7 +30,7 @@ RingGate::RingGate(const RingState& ring, Replica& replica, Executor& executor,
       cross_(locks == nullptr
                  ? nullptr
                  : std::make_unique<CrossOwner>(ring, lane, home, executor, config, *locks,
-                                                specials_, planner_, in_flight_)),
+                                                specials_, planner_, in_flight_, search)),
       moved_(home, executor.commands(), planner_, in_flight_, cross_.get()),
       batcher_(lane, planner_, replies_, in_flight_),
       pops_(home, config, planner_, replies_, in_flight_, cross_.get()),
@@ -44,6 +44,7 @@ RingGate::RingGate(const RingState& ring, Replica& replica, Executor& executor,
   if (search == nullptr) return;
   searches_ = std::make_unique<RingSearches>(RingSearches::Parts{
       *search, ring, config, home, planner_, replies_, in_flight_, waits_.alarms()});
+  wide_.set_searches(*searches_);
 }
 
 RingGate::~RingGate() = default;
@@ -109,10 +110,6 @@ Take RingGate::take(Client& client, Args args, std::string_view bytes, const Key
     return park(client);
   if (searches_ != nullptr && spec->group == search::kSearchGroup) {
     return searches_->take(client, *spec, args);
-  }
-  if (searches_ != nullptr && special == Special::kFlush) {
-    if (const Take taken = searches_->take_before_flush(client, args); taken != Take::kHere)
-      return taken;
   }
   if (special != Special::kNone) return take_special(client, special, command);
   return runs_script ? router_.take_keyless_script(client, command) : Take::kHere;

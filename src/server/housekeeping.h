@@ -39,8 +39,8 @@ class Housekeeping final : public Chores {
   void join_ring(RingNode& ring) { ring_.set(&ring); }
 
   // As Evictor::make_room(), but a node of a ring evicts only while it may write, and puts that off
-  // during a backlog (src/peers/store/backlog.h). A durable node puts it off while it mends its files, or
-  // its log is full.
+  // during a backlog (src/peers/store/backlog.h). A durable node puts it off while it mends its
+  // files, or its log is full.
   [[nodiscard]] bool make_room();
   [[nodiscard]] bool evict_on() override;
   [[nodiscard]] bool expire(uint32_t begin_slot, uint32_t end_slot, int64_t now_ms,

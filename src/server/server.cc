@@ -124,7 +124,11 @@ Server::Server(Config& config, ConfigTable& config_table, Limits& limits, Comman
       [](void* housekeeping) { return static_cast<Housekeeping*>(housekeeping)->make_room(); },
       &housekeeping_);
   evictor_.set_other_bytes(
-      [](void* budget) { return static_cast<MemoryBudget*>(budget)->evicting_bytes(); }, &memory_);
+      [](void* budget) {
+        return static_cast<MemoryBudget*>(budget)->evicting_bytes() -
+               search::Backlog::all_leaving_bytes();
+      },
+      &memory_);
 }
 
 // If run() has failed at the start, the disk's threads still run, and use the network threads.
@@ -307,6 +311,7 @@ void Server::shut_down(bool now) {
 }
 
 int Server::serve(ServerCompanion& companion) {
+  keyspace_.sweep().set_aside([this](auto task) { sweeping_.post(std::move(task)); });
   LoopDrivers drivers(threads_.all(), threads_.placement());
   drivers.start();
   PageKeeper page_keeper(threads_.all());
@@ -351,6 +356,7 @@ int Server::serve(ServerCompanion& companion) {
   ScriptRun::end_all();
   for (const auto& thread : threads_.all()) thread->stop();
   drivers.join();
+  keyspace_.sweep().await();
   // Completes the writes that replies still wait for.
   disks_.stop();
   for (const auto& thread : threads_.all()) thread->end();

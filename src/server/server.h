@@ -34,6 +34,7 @@
 #include "src/network/network_threads.h"
 #include "src/network/open_files.h"
 #include "src/os/late_pointer.h"
+#include "src/os/side_thread.h"
 #include "src/os/systemd.h"
 #include "src/server/command_reporter.h"
 #include "src/server/housekeeping.h"
@@ -178,6 +179,7 @@ class Server final : public CommandObserver {
   CommandTable commands_;
   Acl acl_;
   Keyspace keyspace_;
+  SideThread sweeping_{"sweep"};
   Executor executor_;
   Evictor evictor_;
   MemoryBudget memory_;

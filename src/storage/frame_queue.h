@@ -34,7 +34,10 @@ class FrameQueue {
     if (starts_.empty() || replaced || bytes_.size() - starts_.back().offset >= kBatchBytes) {
       starts_.push_back({bytes_.size(), replaced});
     }
-    for (std::string_view frame : frames) bytes_.append(frame);
+    for (std::string_view frame : frames) {
+      bytes_.append(frame);
+      if (frame.size() > kLargeBytes) large_bytes_ += frame.size();
+    }
   }
   // Appends the batches of another queue, from its batch `first` on.
   void append(const FrameQueue& other, size_t first = 0) {
@@ -47,12 +50,15 @@ class FrameQueue {
   void clear(size_t kept_bytes_max) {
     bytes_.clear();
     starts_.clear();
+    large_bytes_ = 0;
     if (bytes_.capacity() > kept_bytes_max) std::string().swap(bytes_);
   }
 
   // A queue without bytes is not empty if it replaces a slot.
   [[nodiscard]] bool empty() const { return starts_.empty(); }
   [[nodiscard]] size_t byte_count() const { return bytes_.size(); }
+  // Of what it takes until it is written. A large frame is copied whole, several times at once.
+  [[nodiscard]] size_t memory_bytes() const { return bytes_.size() + kCopies * large_bytes_; }
   [[nodiscard]] size_t batch_count() const { return starts_.size(); }
   [[nodiscard]] Batch batch(size_t index) const {
     const Start& start = starts_[index];
@@ -61,6 +67,9 @@ class FrameQueue {
   }
 
  private:
+  static constexpr size_t kLargeBytes = size_t{2} << 20;
+  static constexpr size_t kCopies = 7;
+
   struct Start {
     size_t offset = 0;
     std::optional<SlotIndex> replaced;
@@ -68,6 +77,7 @@ class FrameQueue {
 
   std::string bytes_;
   std::vector<Start> starts_;
+  size_t large_bytes_ = 0;
 };
 
 }  // namespace dyno

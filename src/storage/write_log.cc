@@ -146,9 +146,9 @@ void WriteLog::enqueue(std::span<const std::string_view> frames,
     }
     for (std::string_view frame : frames) appended_ += frame.size();
     thread_position = appended_;
-    queued_.store(queue_.byte_count(), std::memory_order_relaxed);
+    queued_.store(queue_.memory_bytes(), std::memory_order_relaxed);
     wake = ++appends_ == awaited_appends_;
-    if (is_waiting_ || (is_gathering_ && queue_.byte_count() >= gather_bytes_)) {
+    if (is_waiting_ || (is_gathering_ && queue_.memory_bytes() >= gather_bytes_)) {
       wake = true;
       is_waiting_ = is_gathering_ = false;
     }
@@ -278,7 +278,7 @@ bool WriteLog::wait(std::unique_lock<std::mutex>& lock) {
   bool is_asked_for = replies_wait() && !failing;
   bool is_idle = queue_.empty() && !is_unsynced_ && !failing;
   bool gathers = queue_.empty() || !(is_asked_for || hurries_);
-  if (!stopping_ && queue_.byte_count() < gather_bytes_ && gathers) {
+  if (!stopping_ && queue_.memory_bytes() < gather_bytes_ && gathers) {
     bool wakes = is_idle || is_asked_for;
     is_waiting_ = wakes;
     is_gathering_ = true;

@@ -29,11 +29,25 @@ def python(program, module, ports):
     return cases_of(words(DEBIAN_PYTHON, program, ports))
 
 
+def conda_python(package):
+    """An interpreter with conda-forge's package, which is installed once."""
+    base = os.environ.get("XDG_CACHE_HOME") or os.path.expanduser("~/.cache")
+    target = os.path.join(base, "dyno-tests", "conda-" + package)
+    if not os.path.exists(os.path.join(target, "complete")):
+        install = ["micromamba", "create", "-qy", "-p", target, "-c", "conda-forge", package]
+        try:
+            subprocess.run(install, capture_output=True, timeout=180, check=True)
+        except (OSError, subprocess.SubprocessError) as error:
+            raise Skip("micromamba could not install %s: %s" % (package, error)) from None
+        with open(os.path.join(target, "complete"), "w", encoding="ascii"):
+            pass
+    return os.path.join(target, "bin", "python")
+
+
 def own_python(program, module, ports):
-    """For a library that Debian lacks: DYNO_TEST_PYTHON names an interpreter that has it."""
-    if not os.environ.get("DYNO_TEST_PYTHON"):
-        raise Skip("DYNO_TEST_PYTHON names no Python with %s, such as conda-forge's" % module)
-    return cases_of(words(os.environ["DYNO_TEST_PYTHON"], program, ports))
+    """For a library that Debian lacks. DYNO_TEST_PYTHON may name an interpreter that has it."""
+    interpreter = os.environ.get("DYNO_TEST_PYTHON") or conda_python(module)
+    return cases_of(words(interpreter, program, ports))
 
 
 def ruby(program, gem, ports):

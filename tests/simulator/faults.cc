@@ -339,8 +339,9 @@ void World::make_clock_fault() {
   set_clock(node, fault_random_.between(-2000, 2000));
 }
 
-// A real process follows such a clock, which falls behind by small steps (src/peers/members/clock_guard.h).
-// Afterwards it is right at once, or goes on from where it stood.
+// A real process follows such a clock, which falls behind by small steps
+// (src/peers/members/clock_guard.h). Afterwards it is right at once, or goes on from where it
+// stood.
 void World::freeze_clock(NodeIndex node) {
   if (processes_[node].frozen_ms) return;
   probe<"fault: clock frozen">();
@@ -358,8 +359,9 @@ void World::freeze_clock(NodeIndex node) {
   });
 }
 
-// Only a new process takes such a time (src/peers/members/clock_guard.h). A node that was ahead writes
-// nothing until the others have reached its time, and the ring must come to rest before the end.
+// Only a new process takes such a time (src/peers/members/clock_guard.h). A node that was ahead
+// writes nothing until the others have reached its time, and the ring must come to rest before the
+// end.
 void World::set_clock_far_off(NodeIndex node) {
   constexpr int64_t kBehindMsMax = 3'600'000;
   constexpr int64_t kAheadMsMax = 40'000;

@@ -119,6 +119,9 @@ class NodeEngine final : private FrameSink {
  private:
   void emit(Token token, Stamp stamp, std::string_view frame) override;
   void emit_everywhere(Stamp stamp, std::string_view frame) override;
+  [[nodiscard]] bool is_sole_writer(Token token) const override {
+    return topology_.dcs().size() == 1 && entries_.has_log_for(token);
+  }
   void commit(const std::function<void()>& store) override { entries_.commit(store); }
 
   EntryWriter entries_;

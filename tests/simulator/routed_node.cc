@@ -113,7 +113,11 @@ class RoutedNode::Thread final : public LaneHost {
     send(connection);
   }
   void disk_moved() override {
-    if (lane_.number() == 0) node_.retry_parked();
+    if (lane_.number() == 0) {
+      node_.retry_parked();
+      // The world's own requests may wait for the same locks.
+      world_.on(node_.node_, 0, [&world = world_, node = node_.node_] { world.disk_moved(node); });
+    }
     schedule();
   }
 

@@ -2,7 +2,8 @@
 //
 // Pops that wait for an element, in the queues of the real engine: until a push or a merge serves
 // them, their time is up, or their client goes. Some have no timeout, so that the ring never comes
-// to rest if it loses a withdrawal. What src/peers/serving/remote_runs_waits.cc does in a real process.
+// to rest if it loses a withdrawal. What src/peers/serving/remote_runs_waits.cc does in a real
+// process.
 #include <algorithm>
 #include <utility>
 

@@ -49,6 +49,7 @@ class ReplicaNode final : public FrameSink {
   void emit_everywhere(Stamp stamp, std::string_view frame) override {
     written.push_back({stamp, std::string(frame), {}});
   }
+  [[nodiscard]] bool is_sole_writer(Token /*token*/) const override { return is_sole; }
 
   std::string operator()(std::string_view line) {
     std::vector<std::string> words;
@@ -161,6 +162,7 @@ class ReplicaNode final : public FrameSink {
   Replica replica;
   Origin origin;
   std::vector<Written> written;
+  bool is_sole = false;
   // Brings back the values on disk that were asked for. If it is empty, the caller has to.
   std::function<void()> bring_back;
   // The slots that may hold something: all, unless the test knows better.

@@ -92,6 +92,7 @@ PeerSocket PeerLink::release() {
 }
 
 void PeerLink::watch() {
+  const std::lock_guard lock(mutex_);
   const bool has_unsent = unsent() != 0;
   const bool wants_room =
       connecting || (tls_ == nullptr ? has_unsent : tls_->wants_room(has_unsent));
@@ -110,6 +111,7 @@ void PeerLink::hold(bool held) {
 }
 
 bool PeerLink::receive() {
+  const std::lock_guard lock(mutex_);
   in.shrink(kKeptBytes);
   for (size_t total = 0; total < kTurnBytes;) {
     char* at = in.reserve(kPeerReadBytes);
@@ -137,6 +139,7 @@ std::string PeerLink::take_withheld() {
 }
 
 bool PeerLink::queue(std::string* bytes) {
+  const std::lock_guard lock(mutex_);
   if (withheld_) [[unlikely]] {
     withheld_->append(*bytes);
     return true;
@@ -154,7 +157,17 @@ bool PeerLink::queue(std::string* bytes) {
   return true;
 }
 
-bool PeerLink::flush() {
+size_t PeerLink::unsent() const {
+  const std::lock_guard lock(mutex_);
+  return out_.size() - sent_;
+}
+
+size_t PeerLink::output_memory_bytes() const {
+  const std::lock_guard lock(mutex_);
+  return out_.capacity();
+}
+
+bool PeerLink::send_some() {
   if (tls_ != nullptr && !tls_->resume()) return false;
   while (!connecting && unsent() != 0) {
     const char* next = out_.data() + sent_;
@@ -166,9 +179,23 @@ bool PeerLink::flush() {
     sent_ += static_cast<size_t>(sent);
     recently_out_ += static_cast<size_t>(sent);
   }
+  return true;
+}
+
+bool PeerLink::flush() {
+  const std::lock_guard lock(mutex_);
+  if (!send_some()) return false;
   shrink_output(kKeptBytes);
   watch();
   return true;
+}
+
+// What stays unsent makes flush() fail likewise.
+void PeerLink::interject(std::string_view bytes) {
+  const std::lock_guard lock(mutex_);
+  if (withheld_) return;
+  out_.append(bytes);
+  (void)send_some();
 }
 
 void PeerLink::shrink_output(size_t kept_bytes) {
@@ -178,6 +205,7 @@ void PeerLink::shrink_output(size_t kept_bytes) {
 }
 
 void PeerLink::shrink_buffers() {
+  const std::lock_guard lock(mutex_);
   constexpr size_t kFarMore = 4;
   in.shrink(std::clamp(kFarMore * std::exchange(recently_in_, 0), kPeerReadBytes, kKeptBytes));
   shrink_output(std::max(kFarMore * std::exchange(recently_out_, 0), kPeerReadBytes));

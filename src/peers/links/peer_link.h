@@ -8,6 +8,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <memory>
+#include <mutex>
 #include <optional>
 #include <string>
 #include <vector>
@@ -16,6 +17,7 @@
 #include "ring/core/outbox.h"
 #include "src/os/event_loop.h"
 #include "src/os/tls_stream.h"
+#include "src/peers/links/busy_signal.h"
 #include "src/peers/links/link_proof.h"
 
 namespace dyno {
@@ -27,7 +29,7 @@ struct PeerSocket {
   std::shared_ptr<LinkProof> proof = {};
 };
 
-class PeerLink : public LoopMember {
+class PeerLink final : public LoopMember, public BusySignal::Link {
  public:
   // Output that the kernel has not taken yet. A peer that is further behind loses its link at the
   // next message. Other limits apply before: a window for streams, and one for replies, whose last
@@ -51,8 +53,10 @@ class PeerLink : public LoopMember {
   [[nodiscard]] std::string take_withheld();
   // Sends what the socket takes. False when the connection is over.
   [[nodiscard]] bool flush();
-  [[nodiscard]] size_t unsent() const { return out_.size() - sent_; }
-  [[nodiscard]] size_t output_memory_bytes() const { return out_.capacity(); }
+  // REQUIRES: it is greeted.
+  void interject(std::string_view bytes) override;
+  [[nodiscard]] size_t unsent() const;
+  [[nodiscard]] size_t output_memory_bytes() const;
   // Frees empty buffers that are far larger than what has passed since the last call.
   void shrink_buffers();
   // There is output that the socket may take.
@@ -91,6 +95,7 @@ class PeerLink : public LoopMember {
  private:
   // Makes the loop watch for the events that the link waits for.
   void watch();
+  [[nodiscard]] bool send_some();
   void shrink_output(size_t kept_bytes);
 
   EventLoop& loop_;
@@ -100,6 +105,7 @@ class PeerLink : public LoopMember {
   bool held_ = false;
   uint32_t events_ = 0;
   std::optional<std::string> withheld_;
+  mutable std::recursive_mutex mutex_;  // For the output and the TLS session.
   std::string out_;
   size_t sent_ = 0;  // Of out_.
   size_t recently_in_ = 0;

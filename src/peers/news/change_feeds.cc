@@ -19,7 +19,7 @@ constexpr int64_t kFeedSilenceUs = 2000 * kMicrosPerMs;
 
 }  // namespace
 
-ChangeFeeds::ChangeFeeds(RingNode& ring)
+ChangeFeeds::ChangeFeeds(NewsHost& ring)
     : ring_(ring), self_(ring.self()), sessions_(ring.identity().claim.draw), is_live_(kNodesMax) {}
 
 NodeIndex ChangeFeeds::nearest(const Group& group, const View& view) const {
@@ -53,7 +53,7 @@ ChangeFeeds::Sources ChangeFeeds::sources_at(Place place, const View& view) cons
   // At DC_ONE, a read that the nearest owner does not answer goes to another, with no other view.
   const auto is_other = [this](const Source& source) { return source.node != self_; };
   if (place == Place::kNearest && std::ranges::any_of(sources.by_group, is_other)) {
-    sources.detours = ring_.figures().counts.failed_over;
+    sources.detours = ring_.detours();
   }
   return sources;
 }

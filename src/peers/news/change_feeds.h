@@ -28,7 +28,7 @@
 
 namespace dyno {
 
-class RingNode;
+class NewsHost;
 
 class ChangeFeeds {
  public:
@@ -37,7 +37,7 @@ class ChangeFeeds {
   // A client that begins to track waits so long for the feeds.
   static constexpr int64_t kStartUs = 500 * kMicrosPerMs;
 
-  explicit ChangeFeeds(RingNode& ring);
+  explicit ChangeFeeds(NewsHost& ring);
 
   // Whether the clients will hear when what they read at the node changes. `place` is how their
   // level has led to it: such nodes are sources from now on.
@@ -82,7 +82,7 @@ class ChangeFeeds {
   void restart(NodeIndex node, bool is_late);
   void stop_all();
 
-  RingNode& ring_;
+  NewsHost& ring_;
   const NodeIndex self_;
   uint64_t sessions_;
   uint32_t epoch_ = 0;

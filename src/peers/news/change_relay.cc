@@ -14,7 +14,7 @@ void ChangeRelay::note_change(std::string_view key, bool is_by_command, uint64_t
   constexpr size_t kUnsentBytesMax = size_t{4} << 20;
   if (is_by_command && skips_commands_.load()) return;
   const std::lock_guard lock(mutex_);
-  if (unsent_.empty()) ring_.lane_of(0).run_here([this] { flush(); });
+  if (unsent_.empty()) ring_.post([this] { flush(); });
   unsent_.bytes += key.size() + sizeof(unsent_.keys[0]);
   unsent_.is_all |= unsent_.bytes > kUnsentBytesMax;
   if (!unsent_.is_all) unsent_.keys.push_back({std::string(key), is_by_command, by});
@@ -22,7 +22,7 @@ void ChangeRelay::note_change(std::string_view key, bool is_by_command, uint64_t
 
 void ChangeRelay::note_change_of_all() {
   const std::lock_guard lock(mutex_);
-  if (unsent_.empty()) ring_.lane_of(0).run_here([this] { flush(); });
+  if (unsent_.empty()) ring_.post([this] { flush(); });
   unsent_.is_all = true;
 }
 

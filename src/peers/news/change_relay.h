@@ -17,11 +17,11 @@
 
 namespace dyno {
 
-class RingNode;
+class NewsHost;
 
 class ChangeRelay final : public Tracking::Relay {
  public:
-  explicit ChangeRelay(RingNode& ring) : ring_(ring) {}
+  explicit ChangeRelay(NewsHost& ring) : ring_(ring) {}
 
   void note_change(std::string_view key, bool is_by_command, uint64_t by) override;
   void note_change_of_all() override;
@@ -51,7 +51,7 @@ class ChangeRelay final : public Tracking::Relay {
   void flush();
   void follow_audience();
 
-  RingNode& ring_;
+  NewsHost& ring_;
   std::map<NodeIndex, Audience> audience_;
   std::atomic<bool> skips_commands_{false};  // All of the audience has all keys.
 

@@ -4,12 +4,12 @@
 #include <utility>
 
 #include "engine/base/system_clock.h"
-#include "src/peers/ring_node.h"
+#include "src/peers/news/news_link.h"
 
 namespace dyno {
 
 void ClientNews::received(Outbox::Figures message) {
-  ring_.lane_of(0).run_here([this, message = std::move(message)] {
+  ring_.post([this, message = std::move(message)] {
     const NodeIndex from = message.from;
     const auto take = [&](auto body, auto& part) {
       if (read_body(message.body, &body)) part.received(from, body);
@@ -25,7 +25,7 @@ void ClientNews::received(Outbox::Figures message) {
 }
 
 void ClientNews::await(std::function<void()> then) {
-  ring_.lane_of(0).run_here([this, then = std::move(then)] {
+  ring_.post([this, then = std::move(then)] {
     feeds_.begin(*ring_.view());
     waiting_.push_back({census_.flush(), monotonic_us() + ChangeFeeds::kStartUs, then});
     release();

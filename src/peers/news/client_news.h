@@ -16,11 +16,11 @@
 
 namespace dyno {
 
-class RingNode;
+class NewsHost;
 
 class ClientNews {
  public:
-  explicit ClientNews(RingNode& ring)
+  explicit ClientNews(NewsHost& ring)
       : ring_(ring), census_(ring), relay_(ring), feeds_(ring), sender_(ring), receiver_(ring) {}
 
   // Any thread, like the next two.
@@ -42,7 +42,7 @@ class ClientNews {
 
   void release();
 
-  RingNode& ring_;
+  NewsHost& ring_;
   ListenerCensus census_;
   ChangeRelay relay_;
   ChangeFeeds feeds_;

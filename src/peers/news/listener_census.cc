@@ -14,7 +14,7 @@ constexpr int64_t kCensusPatienceUs = 1000 * kMicrosPerMs;
 
 }  // namespace
 
-ListenerCensus::ListenerCensus(RingNode& ring) : ring_(ring), channels_(ring.context().channels) {
+ListenerCensus::ListenerCensus(NewsHost& ring) : ring_(ring), channels_(ring.context().channels) {
   // In Redis Cluster, each node counts its own.
   if (ring.context().config.ring.redis_cluster) return;
   channels_.set_observer(this);
@@ -32,7 +32,7 @@ std::set<ListenerCensus::Name> ListenerCensus::own_names() const {
 }
 
 ListenerNews ListenerCensus::news_of(const std::set<Name>& names, bool is_whole) const {
-  ListenerNews news{ring_.incarnation(), number_, is_whole, {}};
+  ListenerNews news{ring_.identity().incarnation, number_, is_whole, {}};
   for (const auto& [kind, name] : names) {
     news.counts.push_back(
         {static_cast<uint8_t>(kind), name, static_cast<uint32_t>(channels_.listeners(kind, name))});
@@ -42,7 +42,7 @@ ListenerNews ListenerCensus::news_of(const std::set<Name>& names, bool is_whole)
 
 void ListenerCensus::note_change(ChannelKind kind, std::string_view name) {
   const std::lock_guard lock(mutex_);
-  if (changed_.empty()) ring_.lane_of(0).run_here([this] { flush(); });
+  if (changed_.empty()) ring_.post([this] { flush(); });
   changed_.emplace(kind, name);
 }
 
@@ -97,7 +97,7 @@ void ListenerCensus::received(NodeIndex from, const ListenerNews& news) {
 
 void ListenerCensus::received(NodeIndex from, const ListenersKnown& known) {
   Reader& reader = readers_[from];
-  if (known.incarnation != ring_.incarnation()) return;
+  if (known.incarnation != ring_.identity().incarnation) return;
   if (known.number > reader.known) reader.whole_due_us = monotonic_us() + kCensusPatienceUs;
   reader.known = known.number;
 }

@@ -21,11 +21,11 @@
 
 namespace dyno {
 
-class RingNode;
+class NewsHost;
 
 class ListenerCensus final : public Channels::Observer {
  public:
-  explicit ListenerCensus(RingNode& ring);
+  explicit ListenerCensus(NewsHost& ring);
 
   void note_change(ChannelKind kind, std::string_view name) override;
   // Sends the changes so far. Returns the number of the state that has them.
@@ -59,7 +59,7 @@ class ListenerCensus final : public Channels::Observer {
   void set_counted(Table& table, bool is_counted);
   [[nodiscard]] bool may_count(const View& view, NodeIndex node) const;
 
-  RingNode& ring_;
+  NewsHost& ring_;
   Channels& channels_;
   uint64_t number_ = 0;
   std::map<NodeIndex, Reader> readers_;

@@ -20,7 +20,7 @@ constexpr int64_t kRedirectSilencesMax =
 void RedirectReceiver::received(NodeIndex from, const Invalidations& message) {
   if (from >= ring_.topology()->nodes().size()) return;
   Tracking& tracking = ring_.context().tracking;
-  InvalidationsTaken taken{message.session, ring_.incarnation()};
+  InvalidationsTaken taken{message.session, ring_.identity().incarnation};
   if (message.incarnation != 0 && message.incarnation != taken.incarnation) {
     return send_news(ring_, from, MessageKind::kInvalidationsTaken, taken);
   }

@@ -14,11 +14,11 @@
 
 namespace dyno {
 
-class RingNode;
+class NewsHost;
 
 class RedirectReceiver {
  public:
-  explicit RedirectReceiver(RingNode& ring) : ring_(ring) {}
+  explicit RedirectReceiver(NewsHost& ring) : ring_(ring) {}
 
   void received(NodeIndex from, const Invalidations& message);
   void look();
@@ -35,7 +35,7 @@ class RedirectReceiver {
 
   void drop_all(const Sender& sender);
 
-  RingNode& ring_;
+  NewsHost& ring_;
   std::map<NodeIndex, Sender> senders_;
 };
 

@@ -18,7 +18,7 @@ NodeIndex node_of_listener(uint64_t listener) {
 
 }  // namespace
 
-RedirectSender::RedirectSender(RingNode& ring)
+RedirectSender::RedirectSender(NewsHost& ring)
     : ring_(ring), self_(ring.self()), sessions_(ring.identity().claim.draw) {
   ring.context().tracking.set_redirects(this);
 }
@@ -32,7 +32,7 @@ bool RedirectSender::is_elsewhere(uint64_t listener) const {
 }
 
 void RedirectSender::introduce(uint64_t listener) {
-  ring_.lane_of(0).run_here([this, listener] {
+  ring_.post([this, listener] {
     const NodeIndex node = node_of_listener(listener);
     Link& link = link_to(node);
     send_news(ring_, node, MessageKind::kInvalidations,
@@ -42,7 +42,7 @@ void RedirectSender::introduce(uint64_t listener) {
 
 void RedirectSender::pass_on(uint64_t listener, std::vector<std::string> keys) {
   const std::lock_guard lock(mutex_);
-  if (unsent_.empty()) ring_.lane_of(0).run_here([this] { flush(); });
+  if (unsent_.empty()) ring_.post([this] { flush(); });
   Unsent& unsent = unsent_[node_of_listener(listener)];
   unsent.bytes += sizeof(unsent.items[0]);
   for (const std::string& key : keys) unsent.bytes += sizeof(std::string) + key.size();

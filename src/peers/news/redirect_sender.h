@@ -22,14 +22,14 @@
 
 namespace dyno {
 
-class RingNode;
+class NewsHost;
 
 class RedirectSender final : public Tracking::Redirects {
  public:
   static constexpr int64_t kRollCallUs = 250'000;
   static constexpr int kUnansweredMax = 12;
 
-  explicit RedirectSender(RingNode& ring);
+  explicit RedirectSender(NewsHost& ring);
   ~RedirectSender();
 
   [[nodiscard]] bool is_elsewhere(uint64_t listener) const override;
@@ -55,7 +55,7 @@ class RedirectSender final : public Tracking::Redirects {
   void flush();
   void give_up(NodeIndex node);
 
-  RingNode& ring_;
+  NewsHost& ring_;
   const NodeIndex self_;
   uint64_t sessions_;
   int64_t called_us_ = 0;

@@ -14,9 +14,11 @@
 #include "src/clients/key_slots.h"
 #include "src/clients/long_commands.h"
 #include "src/os/event_loop.h"
-#include "src/peers/ring_node.h"
+#include "src/peers/serving/held_watches.h"
+#include "src/peers/serving/node_locks.h"
 #include "src/peers/serving/request_text.h"
 #include "src/peers/serving/running_part.h"
+#include "src/peers/store/own_keys.h"
 #include "src/peers/store/written_frames.h"
 #include "src/storage/disk_tier.h"
 #include "src/storage/spill.h"
@@ -50,16 +52,16 @@ bool may_use_any_key(const CommandTable& commands, Args args) {
 
 }  // namespace
 
-RemoteRuns::RemoteRuns(RingNode& node, LaneHost& thread, EventLoop& loop, Lane& lane,
-                       RingStore& store, LogDisk* log, ReplyWindows::Unsent unsent)
-    : node_(node),
+RemoteRuns::RemoteRuns(Node node, LaneHost& thread, EventLoop& loop, Lane& lane, RingStore& store,
+                       LogDisk* log, ReplyWindows::Unsent unsent)
+    : node_(std::move(node)),
       thread_(thread),
       loop_(loop),
       lane_(lane),
       store_(store),
       log_(log),
       windows_(std::move(unsent)),
-      places_(node.context().executor) {}
+      places_(node_.context.executor) {}
 
 RemoteRuns::~RemoteRuns() = default;
 
@@ -117,7 +119,7 @@ void RemoteRuns::run_queued() {
 }
 
 size_t RemoteRuns::prefetch(std::span<const Outbox::Run> runs) {
-  KeyPrefetch keys(node_.replica());
+  KeyPrefetch keys(node_.replica);
   size_t taken = 0;
   do {
     for (const RequestKey& key : runs[taken].keys) {
@@ -167,14 +169,14 @@ void RemoteRuns::retry(std::unique_ptr<Job> job) {
   }
   job->progress.lock_epoch = 0;
   AwaitedValue& awaited = job->progress.awaited;
-  if (awaited.request != 0 && !node_.context().disks.spill()->is_reading(awaited)) awaited = {};
+  if (awaited.request != 0 && !node_.context.disks.spill()->is_reading(awaited)) awaited = {};
   if (!is_late && (awaited.request != 0 || has_to_wait(*job))) return park(std::move(job));
   current_ = std::move(job);
   try_current(is_late);
 }
 
 void RemoteRuns::note_needs(Job& job) {
-  const RingContext& context = node_.context();
+  const RingContext& context = node_.context;
   job.slots.clear();
   job.needs_memory = false;
   for_each_request(job.run.command, [&](Args args) {
@@ -187,14 +189,14 @@ void RemoteRuns::note_needs(Job& job) {
 }
 
 bool RemoteRuns::is_full() const {
-  const Spill* spill = node_.context().disks.spill();
-  Storage* storage = node_.context().disks.storage();
+  const Spill* spill = node_.context.disks.spill();
+  Storage* storage = node_.context.disks.storage();
   return (spill != nullptr && spill->is_over()) || (storage != nullptr && storage->log().is_full());
 }
 
 bool RemoteRuns::has_too_many_replies(size_t earlier_bytes) const {
   return std::cmp_greater(earlier_bytes + reply_bytes_,
-                          node_.context().config.ring.pending_bytes_max.load());
+                          node_.context.config.ring.pending_bytes_max.load());
 }
 
 bool RemoteRuns::is_out_of_time() const {
@@ -203,7 +205,7 @@ bool RemoteRuns::is_out_of_time() const {
 
 bool RemoteRuns::lacks_thread(const Job& job) const {
   if (away_count_ < kAwayMax && !LongCommands::are_crowded()) return false;
-  const RingContext& context = node_.context();
+  const RingContext& context = node_.context;
   bool needs_one = false;
   for_each_request(job.run.command, [&](Args args) {
     needs_one |= may_take_long(context.executor, args, /*in_multi=*/false);
@@ -223,12 +225,12 @@ void RemoteRuns::park_for_link(std::unique_ptr<Job> job) {
 }
 
 bool RemoteRuns::has_to_wait(const Job& job) const {
-  if (is_out_of_time() || barring_count_ != 0) return true;
-  const Spill* spill = node_.context().disks.spill();
+  if (is_out_of_time()) return true;
+  const Spill* spill = node_.context.disks.spill();
   // What it has waited for may be what fills memory: see Spill::holds_back().
   const bool needs_room = job.needs_memory && job.progress.attempts.disk_asks == 0;
   if (needs_room && spill != nullptr && spill->is_over()) return true;
-  Storage* storage = node_.context().disks.storage();
+  Storage* storage = node_.context.disks.storage();
   if (job.run.write && storage != nullptr && storage->log().is_full()) return true;
   const auto is_parked = [this](SlotIndex slot) { return parked_slots_.contains(slot); };
   return std::ranges::any_of(job.slots, is_parked) || lacks_thread(job);
@@ -245,18 +247,18 @@ void RemoteRuns::park(std::unique_ptr<Job> job) {
   // What it waits for may have arrived before the disk knew that it waits.
   thread_.await_disk();
   if (const uint64_t epoch = parked.progress.lock_epoch; epoch != 0) {
-    if (epoch != node_.locks().epoch()) thread_.disk_moved();
+    if (epoch != node_.locks.epoch()) thread_.disk_moved();
     return;
   }
   const AwaitedValue& awaited = parked.progress.awaited;
   const bool is_coming = awaited.request == 0 ? is_behind_ || is_full() || parked_.size() > 1 ||
                                                     LongCommands::are_crowded()
-                                              : node_.context().disks.spill()->is_reading(awaited);
+                                              : node_.context.disks.spill()->is_reading(awaited);
   if (!is_coming) thread_.disk_moved();
 }
 
 void RemoteRuns::try_current(bool is_late) {
-  if ((current_->order || node_.locks().has_any()) && !passes_locks(&is_late)) [[unlikely]]
+  if ((current_->order || node_.locks.has_any()) && !passes_locks(&is_late)) [[unlikely]]
     return;
   began_us_ = monotonic_us();
   if (!session_) session_ = make_session();
@@ -277,20 +279,18 @@ void RemoteRuns::try_current(bool is_late) {
   if (facts && job.order) apply_order(job.order->order(), session, &*facts);
   if (!facts) {
     session.reply.error("ERR the forwarded request cannot be read");
-  } else if (facts->only_node != kNoNode && facts->only_node != node_.self()) {
+  } else if (facts->only_node != kNoNode && facts->only_node != node_.ring.self()) {
     session.reply.error("TRYAGAIN the request is meant for another node");
   } else if (facts->switched && !serves_layout(*facts->switched)) {
     session.out.append(kMovedError);
   } else {
-    // Later requests could overtake it, and nobody knows which keys its scripts will use. A leader
-    // that stood still would be deposed, so there they wait instead.
-    attempt.keeps_loop = facts->scripts_reach_keys && job.run.tenures == nullptr;
-    job.bars_all = facts->scripts_reach_keys;
+    // A part of a transaction has its keys locked.
+    session.given_up_us = job.order ? kNever : job.run.begins_by_us;
     made.receipt.begin(job.run.tenures, job.run.ticket);
     if (job.order) job.order->begin(&made.receipt);
     const RunningPart part(job.order ? &job.order->order().id : nullptr, made.receipt);
     const WrittenFrames::InTenures scope(
-        &node_.logs().messages(), job.run.tenures ? &made.receipt : nullptr,
+        &node_.logs.messages(), job.run.tenures ? &made.receipt : nullptr,
         job.run.keeps_frames && made.receipt.participant() == nullptr);
     const bool is_step = job.order && job.order->order().verb == LockOrder::Verb::kStep;
     const int64_t began_ms = is_step ? unix_time_ms() : 0;
@@ -308,7 +308,7 @@ void RemoteRuns::try_current(bool is_late) {
   session.out.clear();
   session.shrink_buffers();
   made.frames = WrittenFrames::take();
-  if (facts && facts->switched && facts->switched != node_.own_keys().switched() &&
+  if (facts && facts->switched && facts->switched != node_.own_keys.switched() &&
       made.frames.empty() && !made.receipt.has_written()) {
     made.replies = kMovedError;
   }
@@ -330,7 +330,7 @@ void RemoteRuns::try_current(bool is_late) {
 }
 
 bool RemoteRuns::serves_layout(uint32_t switched) const {
-  const SharedView view = node_.view();
+  const SharedView view = node_.ring.view();
   return lane_.topology().document().switched == switched &&
          (!view->awaits_handoff || view->is_handoff_late);
 }
@@ -379,7 +379,6 @@ bool RemoteRuns::conclude(Job& job, Attempt attempt, std::unique_ptr<Client>& se
 void RemoteRuns::take_over() {
   spent_us_ += monotonic_us() - began_us_;
   ++away_count_;
-  barring_count_ += current_->bars_all ? 1 : 0;
   current_->away = {std::move(session_), store_.hold_watermark(), nullptr};
   note_needs(*current_);
   park(std::move(current_));
@@ -389,7 +388,6 @@ void RemoteRuns::take_over() {
 void RemoteRuns::take_back(Job& job, Attempt attempt) {
   Away away = *std::exchange(job.away, std::nullopt);
   --away_count_;
-  barring_count_ -= job.bars_all ? 1 : 0;
   const uint64_t run = job.run.run;
   for (SlotIndex slot : job.slots) {
     if (--parked_slots_.at(slot) == 0) parked_slots_.erase(slot);
@@ -425,15 +423,15 @@ void RemoteRuns::prepare(Client& session, const SessionFacts& facts, const Outbo
   session.is_reported_elsewhere = facts.is_reported;
   session.takes_only_local = run.tenures != nullptr;
   // The rack may have been divided since the request began.
-  const RangeSet& held = lane_.topology().node(node_.self()).held;
+  const RangeSet& held = lane_.topology().node(node_.ring.self()).held;
   const bool holds_all = held.size() == 1 && held.front() == kAllTokens && run.runs_all_keys;
+  session.takes_turn = session.owns_locks && held == RangeSet{kAllTokens};
   session.script_reach =
       facts.scripts_reach_keys && holds_all ? ScriptReach::kAll : ScriptReach::kNone;
-  session.permissions = facts.user.empty() ? nullptr : node_.context().acl.of_scripts(facts.user);
+  session.permissions = facts.user.empty() ? nullptr : node_.context.acl.of_scripts(facts.user);
   session.reply.set_version(facts.protocol);
-  session.part_of = facts.part_of.empty()
-                        ? nullptr
-                        : node_.context().executor.commands().find_name(facts.part_of);
+  session.part_of =
+      facts.part_of.empty() ? nullptr : node_.context.executor.commands().find_name(facts.part_of);
   session.note_reply = nullptr;
   if (run.ticket != 0) {
     session.note_reply = [ticket = run.ticket](Token token, std::string_view reply) {
@@ -447,7 +445,7 @@ void RemoteRuns::prepare(Client& session, const SessionFacts& facts, const Outbo
 
 void RemoteRuns::run_requests(Client& session, const SessionFacts& facts, const Job& job,
                               Attempt* attempt) {
-  Executor& executor = node_.context().executor;
+  Executor& executor = node_.context.executor;
   const Outbox::Run& run = job.run;
   // Read now, since the job may be away later.
   const size_t earlier_bytes = job.progress.replies.size();
@@ -520,10 +518,10 @@ void RemoteRuns::run_requests(Client& session, const SessionFacts& facts, const 
 }
 
 void RemoteRuns::run_command(Client& session, Args args, int64_t now_ms, Attempt* attempt) {
-  if (attempt->has_loop && !attempt->keeps_loop) [[likely]] {
+  if (attempt->has_loop) [[likely]] {
     attempt->has_loop = thread_.run_for_lane(session, args, now_ms);
   } else {
-    node_.context().executor.run(session, args, session.reply, now_ms);
+    node_.context.executor.run(session, args, session.reply, now_ms);
   }
 }
 
@@ -544,10 +542,10 @@ bool RemoteRuns::watches_hold(Client& session, const SessionFacts& facts, Attemp
 // See RING WATCH in commands/ring_commands.cc.
 bool RemoteRuns::is_unchanged(const WatchedVersion& watched) {
   if (watched.version == Version{}) return true;
-  const uint64_t elections = elections_of(node_.view()->leaders);
-  if (node_.held_watches().holds(watched.db, watched.key, watched.version, elections)) return true;
+  const uint64_t elections = elections_of(node_.ring.view()->leaders);
+  if (node_.held_watches.holds(watched.db, watched.key, watched.version, elections)) return true;
   if (!node_.has_versions()) return false;
-  const RequestKey key{watched.db, watched.key, node_.context().keyspace.hash(watched.key).token};
+  const RequestKey key{watched.db, watched.key, node_.context.keyspace.hash(watched.key).token};
   return store_.version(key, false).low == watched.version.low &&
          store_.latest(key) <= watched.version.high;
 }

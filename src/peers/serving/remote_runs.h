@@ -33,6 +33,7 @@
 
 #include <cstdint>
 #include <deque>
+#include <functional>
 #include <memory>
 #include <optional>
 #include <set>
@@ -47,6 +48,9 @@
 #include "ring/transactions/order_run.h"
 #include "src/clients/client.h"
 #include "src/peers/host/lane_host.h"
+#include "src/peers/host/ring_context.h"
+#include "src/peers/host/ring_now.h"
+#include "src/peers/host/ring_state.h"
 #include "src/peers/serving/kept_places.h"
 #include "src/peers/serving/reply_windows.h"
 #include "src/peers/serving/session_facts.h"
@@ -56,11 +60,26 @@
 namespace dyno {
 
 class EventLoop;
-class RingNode;
+class HeldWatches;
+class NodeLocks;
+class OwnKeys;
 
 class RemoteRuns {
  public:
-  RemoteRuns(RingNode& node, LaneHost& thread, EventLoop& loop, Lane& lane, RingStore& store,
+  // What the threads of the node share.
+  struct Node {
+    const RingContext& context;
+    const RingState& ring;
+    Replica& replica;
+    SharedLogs& logs;
+    NodeLocks& locks;
+    HeldWatches& held_watches;
+    const OwnKeys& own_keys;
+    // Whether WATCH goes by the versions of keys, and not by held watches.
+    std::function<bool()> has_versions;
+  };
+
+  RemoteRuns(Node node, LaneHost& thread, EventLoop& loop, Lane& lane, RingStore& store,
              LogDisk* log, ReplyWindows::Unsent unsent);
   ~RemoteRuns();
 
@@ -108,7 +127,6 @@ class RemoteRuns {
     size_t ran_bytes = 0;  // Of the requests that are done with.
     bool is_late = false;  // The remaining commands are refused.
     bool has_loop = true;
-    bool keeps_loop = false;  // However long it takes.
     Progress progress;
   };
   // What a run has while its thread is without the loop.
@@ -124,7 +142,6 @@ class RemoteRuns {
     std::optional<Away> away;
     std::optional<OrderRun> order;
     WaitPlace wait;
-    bool bars_all = false;  // While it is away, no other run begins.
     // These are set by note_needs().
     std::vector<SlotIndex> slots;
     bool needs_memory = false;
@@ -177,7 +194,7 @@ class RemoteRuns {
   void forget_blocked(uint64_t run);
   void served(uint64_t run, const std::shared_ptr<Waiter>& waiter);
 
-  RingNode& node_;
+  const Node node_;
   LaneHost& thread_;
   EventLoop& loop_;
   Lane& lane_;
@@ -188,7 +205,6 @@ class RemoteRuns {
   int64_t spent_us_ = 0;    // Likewise.
   int64_t began_us_ = 0;    // When current_ began to run.
   size_t away_count_ = 0;
-  size_t barring_count_ = 0;  // Of those, the ones with Job::bars_all.
   bool is_behind_ = false;
   std::unique_ptr<Client> session_;
   struct Blocked {

@@ -8,8 +8,7 @@
 
 #include "engine/base/system_clock.h"
 #include "engine/script/script_trace.h"
-#include "src/peers/lane_driver.h"
-#include "src/peers/ring_node.h"
+#include "src/peers/serving/node_locks.h"
 #include "src/peers/serving/remote_runs.h"
 #include "src/peers/serving/request_text.h"
 
@@ -37,7 +36,7 @@ std::string trial_of(const Executor& executor, std::string_view commands) {
 
 bool RemoteRuns::passes_locks(bool* is_late) {
   Job& job = *current_;
-  LockTable& table = node_.locks().table();
+  LockTable& table = node_.locks.table();
   const uint64_t epoch = table.epoch();
   const auto wait = [&] {
     job.progress.lock_epoch = epoch;
@@ -61,7 +60,7 @@ bool RemoteRuns::passes_locks(bool* is_late) {
   const OrderRun::Next next = job.order->admit(order_place(), *is_late, &job.run);
   if (next == OrderRun::Next::kWait) return wait();
   if (next == OrderRun::Next::kRun) {
-    if (order.prepares) job.run.command = trial_of(node_.context().executor, job.run.command);
+    if (order.prepares) job.run.command = trial_of(node_.context.executor, job.run.command);
     return true;
   }
   job.progress = {};
@@ -90,7 +89,7 @@ void RemoteRuns::try_script(Client& session, const SessionFacts& facts, Job& job
 bool RemoteRuns::has_lapsed(const Job& job, int64_t began_ms) {
   Participant* participant = job.order->participant();
   if (participant == nullptr) return false;
-  Keyspace& keyspace = node_.context().keyspace;
+  Keyspace& keyspace = node_.context.keyspace;
   int64_t earliest_ms = INT64_MAX;
   for (const RequestKey& key : job.run.keys) {
     const KeyHash hash = keyspace.hash(key.name);
@@ -105,7 +104,7 @@ bool RemoteRuns::has_lapsed(const Job& job, int64_t began_ms) {
 }
 
 OrderRun::Place RemoteRuns::order_place() {
-  return {node_.locks().table(),    node_.logs(),      store_, node_.self(),
+  return {node_.locks.table(),      node_.logs,        store_, node_.ring.self(),
           lane_.topology().epoch(), ring_now().mono_us};
 }
 

@@ -6,8 +6,6 @@
 
 #include "engine/base/system_clock.h"
 #include "engine/execution/blocking.h"
-#include "src/peers/lane_driver.h"
-#include "src/peers/ring_node.h"
 #include "src/peers/serving/remote_runs.h"
 
 namespace dyno {
@@ -39,7 +37,7 @@ void RemoteRuns::served(uint64_t run, const std::shared_ptr<Waiter>& waiter) {
     return;
   }
   if (found->second.session->waiter != waiter) return;
-  if (waiter->keys.size() > 1) node_.context().executor.leave_queues(waiter);
+  if (waiter->keys.size() > 1) node_.context.executor.leave_queues(waiter);
   std::string reply(waiter->reply.view());
   reply_bytes_ += reply.size();
   const bool is_served = !waiter->has_to_ask_again.load();
@@ -66,7 +64,7 @@ void RemoteRuns::end_wait(uint64_t run, bool may_keep_place) {
   const bool keeps_place = may_keep_place && wait.waits_on;
   if (!waiter->claim(keeps_place ? Waiter::kAway : Waiter::kClaimed)) return;
   keeps_place ? places_.keep(unix_time_ms(), wait.id, waiter)
-              : node_.context().executor.leave_queues(waiter);
+              : node_.context.executor.leave_queues(waiter);
   Reply reply(&waiter->reply, waiter->protocol);
   reply.null_array();
   forget_blocked(run);

@@ -11,6 +11,12 @@ namespace {
 // After so long, a look begins no further step of an unfinished slot.
 constexpr int64_t kUnfinishedUs = 2000;
 
+// It waits for none, since a flush has them all.
+bool is_locked_long(Replica& replica, SlotIndex slot) {
+  SlotLock& lock = replica.keyspace().slot(slot).lock;
+  return lock.is_locked() && !lock.guard_soon();
+}
+
 }  // namespace
 
 void Collector::look(Stamp horizon, int64_t unix_ms) {
@@ -24,7 +30,7 @@ void Collector::look(Stamp horizon, int64_t unix_ms) {
   const uint32_t count = kSlotCount / lanes_ / kLooksPerPass + 1;
   for (uint32_t i = 0; i < count && next_ < kSlotCount; ++i, next_ += lanes_) {
     const auto slot = static_cast<SlotIndex>(next_);
-    if (store_.is_taken(slot)) continue;
+    if (is_locked_long(replica_, slot)) continue;
     if (collects_ && replica_.collect(slot, horizon, unix_ms) && !unfinished_.contains(slot)) {
       turns_.push_back(slot);
       unfinished_.insert(slot);
@@ -50,7 +56,7 @@ void Collector::go_on_with_unfinished(Stamp horizon, int64_t unix_ms) {
   for (size_t left = turns_.size(); left > 0; --left) {
     const SlotIndex slot = turns_.front();
     turns_.pop_front();
-    if (store_.is_taken(slot) || replica_.collect(slot, horizon, unix_ms)) {
+    if (is_locked_long(replica_, slot) || replica_.collect(slot, horizon, unix_ms)) {
       turns_.push_back(slot);
     } else {
       unfinished_.erase(slot);

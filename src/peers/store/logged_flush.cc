@@ -9,14 +9,14 @@
 
 namespace dyno {
 
-bool log_flush(EntryWriter& entries, Stamp stamp, std::string_view frame) {
+bool log_flush(EntryWriter& entries, std::span<const TokenRange> held, Stamp stamp,
+               std::string_view frame) {
   Receipt* receipt = entries.receipt();
   if (receipt == nullptr) return false;
   std::vector<Delta> deltas;
   const bool is_read = read_frame(frame, &deltas).empty();
   DYNO_CHECK(is_read && !deltas.empty());
-  const RangeSet all = flush_of(deltas.front()).ranges;
-  RangeSet unlogged = all;
+  RangeSet unlogged = intersected(flush_of(deltas.front()).ranges, held);
   for (const SharedTenure& tenure : receipt->tenures()->all) {
     const RangeSet part = intersected(unlogged, tenure->group().ranges);
     if (part.empty()) continue;

@@ -3,14 +3,16 @@
 // A leader's flush in the logs of its groups.
 #pragma once
 
+#include <span>
 #include <string_view>
 
 #include "ring/consensus/entry_writer.h"
 
 namespace dyno {
 
-// Adds to each log the part of the flush that concerns its group. False: some of its tokens are in
-// none, so the streams have to get it at once, and it cannot be undone.
-[[nodiscard]] bool log_flush(EntryWriter& entries, Stamp stamp, std::string_view frame);
+// Adds to each log the part of the flush that concerns its group. False: some of the tokens that
+// the node holds are in none, so the streams have to get it at once, and it cannot be undone.
+[[nodiscard]] bool log_flush(EntryWriter& entries, std::span<const TokenRange> held, Stamp stamp,
+                             std::string_view frame);
 
 }  // namespace dyno

@@ -34,11 +34,10 @@ constexpr uint32_t kFramesPerLook = 4;
 // After a frame of this size the clock is read in any case.
 constexpr size_t kLargeFrameBytes = size_t{64} << 10;
 
-// A slot that stays locked for so long is taken by a long command. With less patience, a series of
-// short scripts would never let a merge have it. For a while after a wait in vain begins, no slot
-// is waited for: the command may have them all.
-constexpr int64_t kPatienceUs = 20'000;
-constexpr int64_t kImpatientUs = 80'000;
+// Slots are waited for so long in each period. With less patience, a series of short scripts would
+// never let a merge have one.
+constexpr int64_t kPatienceUs = 10'000;
+constexpr int64_t kPatiencePeriodUs = 50'000;
 
 // New data and flushes have stamps of the rack that writes them. Other facts may have the stamps of
 // what they remove, observe or delay.
@@ -97,11 +96,14 @@ bool RingStore::is_taken(SlotIndex slot) {
   if (!lock.is_locked()) [[likely]]
     return false;
   const int64_t now_us = monotonic_us();
-  if (now_us < impatient_until_us_ ? lock.guard_soon() : lock.guard_within(kPatienceUs)) {
-    return false;
+  if (now_us >= patient_again_us_) {
+    patient_again_us_ = now_us + kPatiencePeriodUs;
+    patience_us_ = kPatienceUs;
   }
-  if (now_us >= impatient_until_us_) impatient_until_us_ = now_us + kImpatientUs;
-  return true;
+  if (patience_us_ <= 0) return !lock.guard_soon();
+  const bool is_free = static_cast<bool>(lock.guard_within(patience_us_));
+  patience_us_ -= monotonic_us() - now_us;
+  return !is_free;
 }
 
 // Looks at all frames before any is merged: some of what a merge finds, it reports only once.

@@ -140,7 +140,7 @@ class RingStore : public Store {
   [[nodiscard]] bool awaits_slot() const { return awaits_slot_; }
   // The oldest stamp that note_written_at() was told since the last call; UINT64_MAX if none.
   [[nodiscard]] Stamp take_oldest_write() { return std::exchange(oldest_write_, UINT64_MAX); }
-  // Whether a long command has locked the slot. May wait 20 ms to find out.
+  // Whether a long command has locked the slot. May wait 10 ms to find out.
   [[nodiscard]] bool is_taken(SlotIndex slot);
 
   // While a long command of this lane runs on a thread that has left the loop, the ring does not
@@ -199,7 +199,8 @@ class RingStore : public Store {
   bool is_out_of_time_ = false;
   Stamp oldest_write_ = UINT64_MAX;
   bool awaits_slot_ = false;
-  int64_t impatient_until_us_ = 0;  // A slot was taken lately.
+  int64_t patience_us_ = 0;  // What is left of it in this period.
+  int64_t patient_again_us_ = 0;
   std::multiset<Stamp> holds_;
   Stamp clock_seen_ = 0;  // By the last watermark().
   Stamp watermark_limit_ = 0;

@@ -41,7 +41,9 @@ Store::Committed RingStore::apply_committed(std::string_view frames, Stamp stamp
   std::array<std::string_view, kPrefetched> next;
   while (!frames.empty() && done.taken < bytes_max) {
     size_t count = 0;
-    while (count < next.size() && !frames.empty()) next[count++] = take_frame(&frames);
+    for (size_t bytes = done.taken; count < next.size() && !frames.empty() && bytes < bytes_max;) {
+      bytes += (next[count++] = take_frame(&frames)).size();
+    }
     for (size_t i = 0, expected = 0; i < count; ++i) {
       if (i == expected)
         expected += std::max<size_t>(expect(std::span(next).subspan(i, count - i)), 1);
@@ -64,7 +66,7 @@ std::vector<Frame> RingStore::split(std::string_view frames, Stamp stamp) {
     std::string_view rest = take_frame(&frames);
     const std::string_view frame = rest;
     const std::string_view key = take_first_key(&rest);
-    const bool may_be_flush = key.empty() && read_frame(frame, &deltas_).empty();
+    const bool may_be_flush = read_flush_key(key) && read_frame(frame, &deltas_).empty();
     if (may_be_flush && std::ranges::any_of(deltas_, is_flush)) {
       joined.add_everywhere(stamp, frame);
       continue;

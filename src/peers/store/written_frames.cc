@@ -26,10 +26,13 @@ Written& written() {
 }  // namespace
 
 void WrittenFrames::follow(const Topology& topology) {
+  has_one_dc_.store(topology.dcs().size() == 1);
   for (uint32_t slot = 0; slot < kSlotCount; ++slot) {
     owner_sets_[slot].store(topology.owner_set(static_cast<SlotIndex>(slot)),
                             std::memory_order_relaxed);
   }
+  const std::lock_guard lock(mutex_);
+  held_ = topology.node(self_).held;
 }
 
 void WrittenFrames::emit(Token token, Stamp stamp, std::string_view frame) {
@@ -42,11 +45,16 @@ void WrittenFrames::emit(Token token, Stamp stamp, std::string_view frame) {
 
 void WrittenFrames::emit_everywhere(Stamp stamp, std::string_view frame) {
   Written& mine = written();
-  if (!log_flush(mine.entries, stamp, frame)) {
+  const std::lock_guard lock(mutex_);
+  if (!log_flush(mine.entries, held_, stamp, frame)) {
     mine.frames.add_everywhere(stamp, frame);
   } else if (mine.keeps_logged) {
     mine.logged.add_everywhere(stamp, frame);
   }
+}
+
+bool WrittenFrames::is_sole_writer(Token token) const {
+  return has_one_dc_.load(std::memory_order_relaxed) && written().entries.has_log_for(token);
 }
 
 void WrittenFrames::commit(const std::function<void()>& store) {

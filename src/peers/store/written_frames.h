@@ -6,6 +6,7 @@
 #pragma once
 
 #include <atomic>
+#include <mutex>
 #include <string_view>
 #include <vector>
 
@@ -40,13 +41,14 @@ class WrittenFrames final : public FrameSink {
     HeldPublications::Scope messages_;
   };
 
-  explicit WrittenFrames(const Topology& topology) { follow(topology); }
+  WrittenFrames(const Topology& topology, NodeIndex self) : self_(self) { follow(topology); }
 
   // Others may be writing: from epoch 1 on, streams check that joined keys have the same holders.
   void follow(const Topology& topology);
 
   void emit(Token token, Stamp stamp, std::string_view frame) override;
   void emit_everywhere(Stamp stamp, std::string_view frame) override;
+  [[nodiscard]] bool is_sole_writer(Token token) const override;
   void commit(const std::function<void()>& store) override;
 
   // That of the innermost InTenures of this thread; null if there is none.
@@ -62,7 +64,11 @@ class WrittenFrames final : public FrameSink {
   static void set_evicting(bool is_evicting);
 
  private:
+  const NodeIndex self_;
   std::vector<std::atomic<uint16_t>> owner_sets_ = std::vector<std::atomic<uint16_t>>(kSlotCount);
+  std::atomic<bool> has_one_dc_{false};
+  std::mutex mutex_;
+  RangeSet held_;  // Guarded by mutex_.
 };
 
 }  // namespace dyno

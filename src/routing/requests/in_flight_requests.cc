@@ -82,8 +82,7 @@ uint64_t InFlightRequests::begin(Receiver&& receiver, RoutedRequest&& request) {
   sent.only_node = request.facts.only_node;
   sent.deadline_us = kNever;
   if (request.blocks_us != kNever) {
-    sent.deadline_us =
-        now.mono_us + request.blocks_us + config_.ring.timeout_ms.load() * kMicrosPerMs;
+    sent.deadline_us = now.mono_us + request.blocks_us + timeout_us(request.command);
   }
   sent.keys = std::move(request.keys);
   sent.context = encode(request.facts);
@@ -92,10 +91,16 @@ uint64_t InFlightRequests::begin(Receiver&& receiver, RoutedRequest&& request) {
   return id;
 }
 
+// A large request gets the time that it needs to reach the replicas and their disks.
+int64_t InFlightRequests::timeout_us(std::string_view command) const {
+  constexpr int64_t kBytesPerUs = 10;
+  return config_.ring.timeout_ms.load() * kMicrosPerMs + std::ssize(command) / kBytesPerUs;
+}
+
 void InFlightRequests::send(Request request, uint64_t writer, Then then) {
   const Now now{monotonic_us(), unix_time_ms()};
   request.id = unanswered_.add();
-  request.deadline_us = now.mono_us + config_.ring.timeout_ms.load() * kMicrosPerMs;
+  request.deadline_us = now.mono_us + timeout_us(request.command);
   Unanswered& unanswered = *unanswered_.find(request.id);
   unanswered.receiver = Step{writer, writer == 0, std::move(then), /*is_plain=*/true};
   unanswered.since_us = request.write ? now.mono_us : kNever;

@@ -82,6 +82,8 @@ class InFlightRequests {
   [[nodiscard]] RequestTimes& times() { return times_; }
 
  private:
+  [[nodiscard]] int64_t timeout_us(std::string_view command) const;
+
   struct Step {
     uint64_t client;
     bool only_reads;

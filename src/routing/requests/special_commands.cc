@@ -41,6 +41,10 @@ SpecialCommands::SpecialCommands(const CommandTable& commands)
       {"RING|CONSISTENCY", Special::kLevels},
       {"INFO", Special::kInfo},
       {"TRANSFER|FEED", Special::kFeed},
+      {"FT.SEARCH", Special::kSearch},
+      {"FT.AGGREGATE", Special::kSearch},
+      {"FT.INFO", Special::kSearch},
+      {"FT.TAGVALS", Special::kSearch},
   };
   for (const auto& [name, special] : kSpecials) {
     const CommandSpec* spec = commands.find_name(name);

@@ -31,6 +31,7 @@ enum class Special : uint8_t {
   kLevels,
   kInfo,
   kFeed,
+  kSearch,
 };
 
 class SpecialCommands {

@@ -19,6 +19,7 @@
 #include "src/routing/requests/merged_replies.h"
 #include "src/routing/scatter/keyspace_info.h"
 #include "src/routing/scatter/ring_cursor.h"
+#include "src/routing/scatter/ring_searches.h"
 
 namespace dyno {
 namespace {
@@ -65,6 +66,7 @@ struct ClusterWideCommands::Wide {
   std::vector<NodeIndex> away = {};  // They have said so.
   int64_t moved_us = kNever;         // When a node first had another layout.
   std::string own_info = {};         // Of INFO: this node's reply.
+  bool drops_indexes = false;
 };
 
 Take ClusterWideCommands::take_wide(Client& client, Special special, Args args) {
@@ -87,11 +89,14 @@ Take ClusterWideCommands::take_wide(Client& client, Special special, Args args) 
   if (catches_up) {
     if (const Take taken = catch_up(client, rack.front(), last); taken != Take::kHere) return taken;
   }
-  if (is_all_here(rack) && cursor <= kNodeCursorMask &&
+  const bool drops_indexes =
+      is_flush && searches_ != nullptr && searches_->are_dropped_by(client, args);
+  if (is_all_here(rack) && cursor <= kNodeCursorMask && !drops_indexes &&
       (!is_flush || planner_.level_of(client, true) == Level::kDcOne)) {
     return is_flush ? Take::kHere : read_here(client);
   }
   Wide wide{client.id, replies_.add_place(client, false, {}), special, {args.begin(), args.end()}};
+  wide.drops_indexes = drops_indexes;
   is_flush ? flush(client, std::move(wide)) : ask_rack(client, rack, std::move(wide));
   // The rest of the client's pipeline might run here at once, ahead of this node's part.
   hold_pipeline(client);
@@ -143,9 +148,8 @@ void ClusterWideCommands::ask_rack(const Client& client, NodeSpan rack, Wide wid
   in_flight_.ask_all(
       client.id, std::move(requests), [this, wide, nodes, merging, is_info](const auto& replies) {
         if (repeats(wide, is_info ? NodeSpan() : nodes, replies)) return;
-        replies_.settle(
-            wide.client, wide.place,
-            is_info ? with_keyspace_of(wide.own_info, replies) : merged_reply(merging, replies));
+        settle(wide,
+               is_info ? with_keyspace_of(wide.own_info, replies) : merged_reply(merging, replies));
       });
 }
 
@@ -165,6 +169,13 @@ bool ClusterWideCommands::repeats(const Wide& wide, NodeSpan nodes,
     return true;
   }
   return false;
+}
+
+void ClusterWideCommands::settle(const Wide& wide, std::string reply) {
+  if (wide.drops_indexes && !is_error_reply(reply)) {
+    return searches_->drop_all(wide.client, wide.place, std::move(reply));
+  }
+  replies_.settle(wide.client, wide.place, std::move(reply));
 }
 
 void ClusterWideCommands::begin_again(Wide wide) {
@@ -371,7 +382,6 @@ void ClusterWideCommands::flush(const Client& client, Wide wide) {
 
 void ClusterWideCommands::flush_in_order(const Client& client, const Wide& wide,
                                          const std::vector<NodeIndex>& nodes) {
-  const ReplyPlace place = wide.place;
   const int64_t patience_ms = config_.ring.timeout_ms / 2;
   // A rack with a FENCED node may not acknowledge.
   std::vector<RackNumber> racks = planner_.near_racks();
@@ -389,11 +399,11 @@ void ClusterWideCommands::flush_in_order(const Client& client, const Wide& wide,
     if (repeats(wide, {}, replies)) return;
     const std::string reply = merged_reply(Merging::kAllOk, replies);
     const Client* found = replies_.find_client(id);
-    if (found == nullptr || is_error_reply(reply)) return replies_.settle(id, place, reply);
+    if (found == nullptr || is_error_reply(reply)) return settle(wide, reply);
     waits_.await_writes(*found, nodes, racks, patience_ms, [=, this](bool) {
-      if (!overlaps) return replies_.settle(id, place, reply);
+      if (!overlaps) return settle(wide, reply);
       waits_.alarms().set(monotonic_us() + 3 * FailureDetector::kHeartbeatUs,
-                          [=, this] { replies_.settle(id, place, reply); });
+                          [=, this] { settle(wide, reply); });
     });
   };
   std::vector<RoutedRequest> flushes;

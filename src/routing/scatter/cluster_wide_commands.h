@@ -43,6 +43,8 @@
 
 namespace dyno {
 
+class RingSearches;
+
 // Network thread only. Each take_...() REQUIRES that all earlier requests of the client are
 // answered.
 class ClusterWideCommands {
@@ -57,6 +59,9 @@ class ClusterWideCommands {
         replies_(replies),
         in_flight_(in_flight),
         waits_(waits) {}
+
+  // A flush that has succeeded then drops the indexes.
+  void set_searches(RingSearches& searches) { searches_ = &searches; }
 
   // DBSIZE, KEYS, SCAN, RANDOMKEY and the flushes.
   [[nodiscard]] Take take_wide(Client& client, Special special, Args args);
@@ -89,6 +94,7 @@ class ClusterWideCommands {
   [[nodiscard]] bool repeats(const Wide& wide, NodeSpan nodes,
                              const std::vector<std::string>& replies);
   void begin_again(Wide wide);
+  void settle(const Wide& wide, std::string reply);
   void scan_by_slots(const Client& client, NodeSpan rack, Wide wide, uint64_t cursor);
   void scan(const Client& client, NodeSpan rack, Wide wide);
   // The node that goes on with a cursor of the ring; kNoNode: none can.
@@ -126,6 +132,7 @@ class ClusterWideCommands {
   ClientReplies& replies_;
   InFlightRequests& in_flight_;
   ReplicaWaits& waits_;
+  RingSearches* searches_ = nullptr;
   size_t racks_asked_ = 0;
 };
 

@@ -296,6 +296,35 @@ class Undone(unittest.TestCase):
             ring.await_ready()
             self.assertEqual(ring.call(other, "MGET", a, b, new), [large, large, None])
 
+    def test_a_flush_is_undone_with_its_script_or_commits_with_it(self):
+        script = SPIN + """redis.call('FLUSHALL') redis.call('SET', KEYS[1], 'new')
+            redis.call('SET', KEYS[2], 'new') spin(tonumber(ARGV[1]))"""
+        with JudgedRing(nodes=2, mode="durable") as ring:
+            ring.await_ready()
+            keys = ring.keys_of(ring.nodes[0], 20) + ring.keys_of(ring.nodes[1], 20)
+            entry, other = ring.nodes[-1], ring.nodes[-2]
+            ring.call(other, "MSET", *[word for key in keys for word in (key, "old")])
+            before = ring.figure(entry, "ring_cross_owner_round_trips")
+            with ring.client(entry) as client:
+                client.send("EVAL", script, 2, keys[0], keys[-1], 100)
+                until(
+                    lambda: ring.figure(entry, "ring_cross_owner_round_trips") >= before + 7,
+                    "it has flushed and written",
+                )
+                ring.kill(entry)
+            until(lambda: isinstance(ring.call(other, "MGET", *keys), list), "the locks have ended")
+            self.assertEqual(ring.call(other, "MGET", *keys), [b"old"] * 40)
+            ring.start(entry)
+            ring.await_ready()
+            for expected in [b"old"] * 40, [b"new"] + [None] * 38 + [b"new"]:
+                ring.kill_at_once(ring.nodes)
+                for node in ring.nodes:
+                    ring.start(node)
+                ring.await_ready()
+                self.assertEqual(ring.call(other, "MGET", *keys), expected)
+                self.assertIsNone(ring.call(entry, "EVAL", script, 2, keys[0], keys[-1], 0))
+            self.assertEqual(ring.call(other, "DBSIZE"), 2)
+
     def test_no_key_expires_in_the_middle_of_a_script(self):
         script = SPIN + """redis.call('INCR', KEYS[2])
             if redis.call('EXISTS', KEYS[1]) == 0 then return redis.call('SET', KEYS[1], 'anew') end

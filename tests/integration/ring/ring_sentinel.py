@@ -106,7 +106,10 @@ class SentinelTest(unittest.TestCase):
 
             # Neither kind of subscriber hears what is meant for the other.
             ring.call(third, "PUBLISH", "news", "own")
-            self.assertEqual(application.read(), [b"pmessage", b"*", b"news", b"own"])
+            heard = application.read()
+            # The other node's message may have been on its way when the application subscribed.
+            heard = application.read() if heard[-1] == b"unheard" else heard
+            self.assertEqual(heard, [b"pmessage", b"*", b"news", b"own"])
             ring.kill(second)
             while (event := by_pattern.read())[2] != b"+sdown" or not is_about(event, second):
                 self.assertNotEqual(event[2], b"news")

@@ -13,6 +13,7 @@ import unittest
 import local_ring
 from local_ring import Ring
 from resp_client import encode
+from tally import heavy
 
 OPTIONS = ["--server-threads=1", "--ring-timeout=60s"]
 ENDLESS = "while true do end"
@@ -55,6 +56,96 @@ class TakeoverTest(unittest.TestCase):
                 self.assertIn(b"killed", slow.read_reply())
                 ring.assert_equal([taken, free])
                 self.assertEqual(other.must("GET", taken), b"meanwhile")
+
+    def test_at_the_default_level_a_script_delays_only_those_who_need_its_keys(self):
+        reads = "redis.call('GET', KEYS[1]) redis.call('GET', 'un' .. 'named') " + ENDLESS
+        with Ring(options=OPTIONS, base=[]) as ring:
+            leader, near, far = ring.nodes
+            ring.await_leader(leader, "taken")
+            for entry in leader, near:
+                with ring.client(entry) as slow, ring.client(far) as reader:
+                    slow.send("EVAL", reads, 1, "taken")
+                    await_long_ones(ring, leader, 1)
+                    reader.send("GET", "taken")
+                    # Behind a forwarded script, it waits without a thread.
+                    await_long_ones(ring, leader, 2 if entry is leader else 1)
+                    for node in ring.nodes:
+                        self.assertEqual(ring.call(node, "SET", "free", node.port), b"OK")
+                    kill_scripts(ring, leader)
+                    self.assertIn(b"killed", slow.read_reply())
+                    self.assertIsNone(reader.read_reply())
+                ring.await_true("it ends", lambda: not ring.figure(leader, "ring_long_commands"))
+
+    def test_a_script_that_its_client_has_given_up_comes_before_later_writes(self):
+        late = SLOW.replace("return redis.call('RPUSH', KEYS[1]", "redis.call('SET', 'la' .. 'te'")
+        with Ring(options=["--server-threads=1", "--ring-timeout=500ms"], base=[]) as ring:
+            leader, near, _ = ring.nodes
+            ring.await_leader(leader, "list")
+            self.assertRegex(ring.call(near, "EVAL", late, 1, "list", 1500), b"^UNKNOWN")
+            self.assertEqual(ring.call(leader, "SET", "late", "later"), b"OK")
+            self.assertEqual(ring.call(leader, "LLEN", "list"), 1)
+            self.assertEqual(ring.call(leader, "GET", "late"), b"later")
+
+    def test_so_does_one_that_waits_for_another_script_meanwhile(self):
+        late = """redis.call('SET', KEYS[1], 1) redis.call('LLEN', ARGV[1])
+                  redis.call('SET', ARGV[2], 1)"""
+        with Ring(options=["--server-threads=1", "--ring-timeout=500ms"], base=[]) as ring:
+            leader, near, _ = ring.nodes
+            ring.await_leader(leader, "list")
+            with ring.client(leader) as holder:
+                holder.send("EVAL", SLOW, 1, "list", 2000)
+                await_long_ones(ring, leader, 1)
+                ring.call(near, "EVAL", late, 1, "own", "list", "late")
+                self.assertEqual(ring.call(leader, "SET", "late", "later"), b"OK")
+                holder.read_reply()
+            self.assertEqual(ring.call(leader, "MGET", "own", "late")[1], b"later")
+
+    def test_a_script_sees_nothing_of_a_transaction_that_has_locked_its_undeclared_key(self):
+        with Ring(options=OPTIONS, base=[]) as ring:
+            leader, near, _ = ring.nodes
+            ring.await_leader(leader, "x")
+            ring.call(near, "FT.CREATE", "i", "PREFIX", 1, "doc", "SCHEMA", "a", "TAG")
+            steps = [("FT.SEARCH", "i", "*"), ("SET", "x", "half"), ("EVAL", SLOW, 1, "list", 500)]
+            steps = [("MULTI",), *steps, ("GET", "x"), ("SET", "x", "final"), ("EXEC",)]
+            with ring.client(near) as client:
+                client.send_raw(b"".join(map(encode, steps)))
+                while True:
+                    seen = ring.call(leader, "EVAL", "return redis.call('GET', 'x' .. '')", 0)
+                    if seen is not None:
+                        break
+                self.assertEqual(seen, b"final")
+                self.assertEqual(client.read_all(len(steps))[-1][3], b"half")
+
+    def test_a_flush_makes_room_at_once_and_is_one_push_at_a_follower(self):
+        with Ring(options=OPTIONS, base=[]) as ring:
+            leader, follower, _ = ring.nodes
+            ring.await_leader(leader, "x")
+            with ring.client(leader) as client, ring.client(follower, resp=3) as tracking:
+                client.pipeline([("SET", i, "v" * 500) for i in range(30_000)])
+                ring.await_true("it has all", lambda: tracking.call("DBSIZE") == 30_000)
+                tracking.must("CLIENT", "TRACKING", "ON", "BCAST")
+                client.must("CONFIG", "SET", "maxmemory", "12mb")
+                self.assertRegex(client.call("SET", "x", 1), b"^OOM")
+                replies = client.pipeline([("FLUSHALL", "ASYNC"), ("SET", "x", 1)])
+                self.assertEqual(replies, [b"OK", b"OK"])
+                ring.await_true("it has flushed", lambda: tracking.call("DBSIZE") == 1)
+                self.assertIn([b"invalidate", None], tracking.pushes)
+                self.assertLess(len(tracking.pushes), 10)
+
+    @heavy
+    def test_followers_hear_the_others_while_they_merge_one_large_entry(self):
+        with Ring(options=OPTIONS, base=[]) as ring:
+            leader, follower, _ = ring.nodes
+            ring.await_leader(leader, "large")
+            with ring.client(leader) as client, ring.client(follower) as other:
+                for first in range(0, 1_000_000, 5000):
+                    members = range(first, first + 5000)
+                    client.must("ZADD", "large", *[w for i in members for w in (i, "member%d" % i)])
+                client.must("ZREMRANGEBYRANK", "large", 1, -1)
+                other.must("CLIENT", "CONSISTENCY", "READ", "DC_ONE")
+                while other.must("ZCARD", "large") != 1:
+                    other.must("SET", "free", 1)
+                self.assertEqual(other.call("SET", "free", 2), b"OK")
 
     def test_at_a_quorum_later_commands_for_its_key_keep_their_order(self):
         with Ring(options=OPTIONS) as ring, ring.client(ring.nodes[0]) as client:

@@ -3,6 +3,7 @@
 """A server keeps its data unless it is told not to: through crashes, changes of its mode, and the
 procedures of Redis."""
 
+import contextlib
 import glob
 import os
 import resource
@@ -71,7 +72,9 @@ class DefaultTest(KeepTest):
             client.send("SET", "second", 1)
             await_true("it fails", lambda: node.info()["storage_failing_since"] != "0")
             self.assertEqual(node.stop(), 3)
-            self.assertRaises((Closed, OSError), client.read)
+            # It is refused if the periodic sync has met the full disk first.
+            with contextlib.suppress(Closed, OSError):
+                self.assertRegex(client.read(), b"^MISCONF")
             self.assertEqual(keys_of(node.start()), [b"first"])
 
     def test_a_directory_that_cannot_be_had_stops_the_start_with_both_remedies(self):

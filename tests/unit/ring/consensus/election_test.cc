@@ -133,6 +133,19 @@ TEST_CASE("members stand in the order of their ranks, and those that could serve
   CHECK(delay_us(3, true) < delay_us(1, false));
 }
 
+TEST_CASE_FIXTURE(Voter, "it does not stand while its leader is busy, but promises nothing more") {
+  election.follow(now, 1);
+  pass(Election::kPromiseUs);
+  election.note_busy(now, 2);
+  CHECK(election.next_timeout() == now.mono_us);
+  for (const NodeIndex busy : {NodeIndex{1}, links.self}) {
+    election.note_busy(now, busy);
+    CHECK(election.next_timeout() == now.mono_us + Election::kPromiseUs);
+    pass(Election::kPromiseUs);
+  }
+  CHECK(grants(2, ballot_of(6)));
+}
+
 TEST_CASE_FIXTURE(Voter, "an heir stands at once, but not by the order of a former leader") {
   election.follow(now, 1);
   election.handle_take_over(now, {kTerm - 1});

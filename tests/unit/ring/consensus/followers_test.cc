@@ -63,6 +63,16 @@ struct Pair : LogParts {
   bool has_all = false;
 };
 
+TEST_CASE_FIXTURE(Pair, "a busy follower counts as heard, and extends no lease") {
+  lead({});
+  exchange();
+  const int64_t lease_us = followers->lease_us();
+  pass(2000 * kMicrosPerMs);
+  followers->note_busy(now, 1);
+  CHECK(followers->heard_us() == now.mono_us);
+  CHECK(followers->lease_us() == lease_us);
+}
+
 TEST_CASE("any log becomes the leader's, and loses only what differs") {
   // Figure 7 of the paper on Raft, and a log without entries.
   const std::vector<std::pair<std::vector<uint64_t>, size_t>> logs = {

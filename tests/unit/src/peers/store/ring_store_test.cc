@@ -127,6 +127,15 @@ TEST_CASE("a late flush whose values do not fit into memory together is merged b
         writer.replica.flushes().pieces(0, kAllTokens));
 }
 
+TEST_CASE("a flush of some tokens is not taken for the write of a key") {
+  Fixture f;
+  FrameWriter frame;
+  write_flush({.db = 0, .stamp = 1, .ranges = {{0, kMiddle - 1}}}, &frame);
+  const std::string_view bytes = frame.finish();
+  CHECK(f.store().has_flush(bytes));
+  CHECK(f.store().slots_in(bytes).size() == kSlotCount);
+}
+
 TEST_CASE("keys that the node does not own are passed over, and nothing else of the frame") {
   Fixture f;
   const std::string own = f.key("k", true);
