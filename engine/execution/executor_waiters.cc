@@ -8,6 +8,7 @@
 #include "engine/base/error_counts.h"
 #include "engine/execution/blocking.h"
 #include "engine/execution/executor.h"
+#include "engine/execution/key_locks.h"
 #include "engine/execution/lock_set.h"
 #include "engine/execution/permissions.h"
 
