@@ -1,7 +1,6 @@
 # Sources of src/network/.
 dyno_server_sources += files(
   'client_placement.cc',
-  'forwarded_commands.cc',
   'listener.cc',
   'loop_drivers.cc',
   'network_thread.cc',
@@ -15,3 +14,4 @@ dyno_server_sources += files(
   'network_threads.cc',
   'open_files.cc',
 )
+subdir('loop')

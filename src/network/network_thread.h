@@ -34,8 +34,8 @@
 #include "src/clients/channels.h"
 #include "src/clients/client.h"
 #include "src/network/client_placement.h"
-#include "src/network/forwarded_commands.h"
-#include "src/network/network_context.h"
+#include "src/network/loop/forwarded_commands.h"
+#include "src/network/loop/network_context.h"
 #include "src/os/event_loop.h"
 #include "src/peers/host/lane_host.h"
 

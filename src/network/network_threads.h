@@ -11,7 +11,7 @@
 #include <vector>
 
 #include "src/network/client_placement.h"
-#include "src/network/network_context.h"
+#include "src/network/loop/network_context.h"
 #include "src/network/network_thread.h"
 
 namespace dyno {

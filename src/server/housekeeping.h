@@ -8,7 +8,7 @@
 
 #include "engine/maintenance/evictor.h"
 #include "engine/maintenance/expirer.h"
-#include "src/network/network_context.h"
+#include "src/network/loop/network_context.h"
 #include "src/os/late_pointer.h"
 #include "src/stats/recent_rates.h"
 

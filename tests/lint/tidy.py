@@ -58,7 +58,8 @@ ORDER = """
     src/peers/host src/peers/store src/peers/links src/peers/members src/peers/serving
     src/peers/news src/peers
     src/routing/requests src/routing/scatter src/routing/transactions src/routing
-    src/search src/network src/feed src/transfer src/backup src/server src/commands src/admin
+    src/search src/network/loop src/network
+    src/feed src/transfer src/backup src/server src/commands src/admin
     src
     bench/load bench/report bench
 """.split()

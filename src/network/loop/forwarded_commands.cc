@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "src/network/forwarded_commands.h"
+#include "src/network/loop/forwarded_commands.h"
 
 #include <utility>
 

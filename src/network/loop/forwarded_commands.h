@@ -10,7 +10,7 @@
 #include <vector>
 
 #include "src/clients/client.h"
-#include "src/network/network_context.h"
+#include "src/network/loop/network_context.h"
 #include "src/stats/audit_log.h"
 
 namespace dyno {
