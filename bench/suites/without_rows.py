@@ -35,7 +35,7 @@ TIME_SHARE, MEMORY_SHARE = 0.01, 0.001
 CONFIDENCE = 2.1
 COUNTED_KEYS, COUNTED_REQUESTS = 100_000, 320_000
 # From reading requests to sending replies. Work between requests depends on the time that passes.
-COUNTED_FUNCTION = "dyno::NetworkThread::serve()"
+COUNTED_FUNCTION = "dyno::RequestRunner::serve()"
 
 
 class WithoutRows:

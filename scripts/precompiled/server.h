@@ -3,5 +3,7 @@
 // Compiled once for the files of the server: see standard.h.
 
 #include "scripts/precompiled/standard.h"
+#include "src/acl/acl.h"
+#include "src/clients/tracking.h"
 #include "src/peers/ring_node.h"
-#include "src/server/server.h"
+#include "src/storage/disk_tier.h"

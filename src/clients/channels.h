@@ -4,7 +4,7 @@
 //
 // Messages are not stored: each is delivered at most once to every subscription that exists when it
 // is published. Under the lock, publish() only looks up the listeners. Their threads copy the
-// message to them, in the order of the calls to deliver() (network_thread_listeners.cc), so that a
+// message to them, in the order of the calls to deliver() (src/network/loop/pushes.h), so that a
 // listener gets the messages of one publisher in order. A client with subscriptions never moves to
 // another thread.
 #pragma once

@@ -206,12 +206,11 @@ class Client : public LoopMember, public Session {
   RequestParser parser;
   UserShare share;
 
-  bool awaits_reader = false;     // Its requests wait until it has read more of its replies.
-  bool is_backed_up = false;      // Has sent more than may run: further input stays in the socket.
-  size_t parsed = 0;              // Bytes of `in` that are parsed but not yet executed.
-  size_t reply_begun = 0;         // Where in `out` the reply of the running command begins.
-  bool parsed_last_full = false;  // The last parse stopped at a full batch, not at the input's end.
-  bool protocol_failed = false;   // The rest of `in` is not a request; parser.error() says why.
+  bool awaits_reader = false;    // Its requests wait until it has read more of its replies.
+  bool is_backed_up = false;     // Has sent more than may run: further input stays in the socket.
+  size_t parsed = 0;             // Bytes of `in` that are parsed but not yet executed.
+  size_t reply_begun = 0;        // Where in `out` the reply of the running command begins.
+  bool protocol_failed = false;  // The rest of `in` is not a request; parser.error() says why.
   // The client's long command runs on a thread that no longer drives the loop. Until that thread
   // hands the client back, other threads may only touch the four members that follow.
   bool detached = false;

@@ -109,7 +109,7 @@ Server::Server(Config& config, ConfigTable& config_table, Limits& limits, Comman
           IndexKeeper::Parts{config, log_, executor_, disks_, ring_})),
       threads_({config, log_, executor_, acl_, clients_, client_log_, pause_, channels_,
                 reporter_.monitors(), reporter_.stats(), reporter_.slow_log(), tracking_,
-                housekeeping_, replica_mode_, fence_, *index_keeper_}),
+                housekeeping_, replica_mode_, fence_, index_keeper_.get()}),
       listener_(config, log_, certificates_,
                 [this](AcceptedSocket socket) { accept_client(std::move(socket)); }),
       systemd_([this](const std::string& why) {

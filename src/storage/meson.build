@@ -1,10 +1,9 @@
 # Sources of src/storage/.
-dyno_server_sources += files(
+dyno_storage_sources = files(
   'disk_tier.cc',
   'foreign_flushes.cc',
   'hint_file.cc',
   'kept_values.cc',
-  'memory_budget.cc',
   'page_store.cc',
   'scratch_space.cc',
   'scratch_values.cc',
@@ -25,3 +24,4 @@ dyno_server_sources += files(
   'write_log.cc',
   'write_log_recovery.cc',
 )
+dyno_server_sources += dyno_storage_sources + files('memory_budget.cc')

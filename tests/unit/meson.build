@@ -186,6 +186,22 @@ unit_names = [
   'src/config/config_foreign',
   'src/config/config_value',
   'src/feed/unit_order',
+  'src/network/loop/blocked_clients',
+  'src/network/loop/buffer_limits',
+  'src/network/loop/client_sockets',
+  'src/network/loop/client_table',
+  'src/network/loop/command_turn',
+  'src/network/loop/deferred_replies',
+  'src/network/loop/disk_waits',
+  'src/network/loop/durable_replies',
+  'src/network/loop/maintenance',
+  'src/network/loop/pushes',
+  'src/network/loop/request_batch',
+  'src/network/loop/request_rules',
+  'src/network/loop/request_runner',
+  'src/network/loop/ring_handoff',
+  'src/network/loop/run_queue',
+  'src/network/loop/user_throttle',
   'src/os/control_group',
   'src/os/spare_time',
   'src/os/tls_stream',
@@ -291,6 +307,24 @@ program_parts = static_library(
   build_by_default: false,
   override_options: unoptimised,
 )
+# A network thread's parts, with the disk that they wait for. Most tests need not wait for these.
+loop_parts = static_library(
+  'loop_parts',
+  files(
+    '../../src/clients/client_registry.cc',
+    '../../src/clients/long_commands.cc',
+    '../../src/clients/tracking.cc',
+    '../../src/os/event_loop.cc',
+    '../../src/os/process_memory.cc',
+  ),
+  dyno_loop_sources,
+  dyno_storage_sources,
+  cpp_pch: dev_pch,
+  implicit_include_directories: false,
+  dependencies: tested_deps,
+  build_by_default: false,
+  override_options: unoptimised,
+)
 doctest_main = static_library(
   'doctest_main',
   '../support/doctest_main.cc',
@@ -309,17 +343,19 @@ unit_program = {
   'build_by_default': false,
   'override_options': unoptimised,
 }
+loop_program = unit_program + {'link_with': unit_program['link_with'] + [loop_parts]}
 if not get_option('dev')
   unit_sources = []
   foreach path : unit_names
     unit_sources += path + '_test.cc'
   endforeach
-  program = executable('unit_tests', unit_sources, kwargs: unit_program)
+  program = executable('unit_tests', unit_sources, kwargs: loop_program)
 endif
 foreach path : unit_names
   name = path.split('/')[-1]
   if get_option('dev')
-    program = executable(name + '_test', path + '_test.cc', kwargs: unit_program)
+    kind = path.startswith('src/network/') ? loop_program : unit_program
+    program = executable(name + '_test', path + '_test.cc', kwargs: kind)
   endif
   test(
     name,

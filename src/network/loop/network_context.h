@@ -55,7 +55,7 @@ struct NetworkContext {
   Chores& chores;
   const ReplicaMode& replica_mode;
   ResumeFence& fence;
-  SearchHost& search;
+  SearchHost* search;
 };
 
 }  // namespace dyno

@@ -1,0 +1,52 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Holds back a client's output until the write log has all that its replies depend on
+// (src/storage/write_log.h). Holds nothing on a node that is not durable.
+#pragma once
+
+#include <cstdint>
+#include <vector>
+
+#include "engine/base/replication.h"
+#include "src/clients/client.h"
+#include "src/network/loop/disk_waits.h"
+
+namespace dyno {
+
+class WriteLog;
+
+class DurableReplies {
+ public:
+  explicit DurableReplies(DiskWaits& disk) : disk_(disk) {}
+
+  // Null unless data outlives the process.
+  void follow(const WriteLog* log) { log_ = log; }
+  [[nodiscard]] bool is_on() const { return kHasReplication && log_ != nullptr; }
+
+  // No client waits for what the calling thread has written so far.
+  void skip_written();
+  // After a command of the client: if it wrote, its reply waits. REQUIRES: is_on().
+  void note_written(Client& client);
+  // The thread's position in the log, as of the last call of either.
+  [[nodiscard]] uint64_t position() const { return position_; }
+  // The client's reply depends on another thread's write: it waits for all writes so far.
+  void hold_for_others(Client& client) const;
+
+  // The disk has what the client's replies depend on.
+  [[nodiscard]] bool is_safe(const Client& client) const;
+  // Otherwise true, and the client is among the next take_held().
+  [[nodiscard]] bool holds(Client& client);
+  // For when the disk has moved: the clients whose output is to be tried again. Each is still
+  // `held` until the caller turns to it.
+  [[nodiscard]] std::vector<Client*> take_held();
+  // The client is closed.
+  void forget(Client& client) { std::erase(held_, &client); }
+
+ private:
+  DiskWaits& disk_;
+  const WriteLog* log_ = nullptr;
+  uint64_t position_ = 0;
+  std::vector<Client*> held_;
+};
+
+}  // namespace dyno

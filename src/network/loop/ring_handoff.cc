@@ -1,0 +1,74 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "src/network/loop/ring_handoff.h"
+
+#include <memory>
+#include <vector>
+
+#include "engine/base/error_counts.h"
+#include "src/clients/tracking.h"
+#include "src/peers/serving/request_text.h"
+
+namespace dyno {
+
+Take RingHandoff::take(const ParsedRequest& request, Args args) {
+  Client& client = *request.client;
+  Tracking& tracking = parts_.context.tracking;
+  std::string_view bytes = client.in.view().substr(0, request.size);
+  std::string with_true_name;
+  if (request.is_renamed) [[unlikely]] {
+    append_request(&with_true_name, {args.begin(), args.end()});
+    bytes = with_true_name;
+  }
+  const KeyHash* hash = request.prefetched ? &request.prefetch.hash : nullptr;
+  Tracking::ExecKeys queued;
+  if (client.tracks_keys) [[unlikely]]
+    queued = Tracking::keys_of_exec(client, args);
+  const std::vector<std::string> written = tracking.keys_to_write(client, args);
+  ForwardedCommands::Queue transaction;
+  if (client.in_multi) [[unlikely]]
+    transaction = forwarded_.queue_of(client, args);
+  const Take taken = parts_.gate.take(client, args, bytes, hash);
+  if (taken != Take::kTaken) return taken;
+  if (client.tracks_keys) [[unlikely]] {
+    tracking.note_read_elsewhere(client, args, queued, [&](std::string_view key) {
+      return parts_.is_followed(client, key);
+    });
+  }
+  if (!written.empty()) [[unlikely]]
+    tracking.note_write_elsewhere(client, written);
+  forwarded_.note_taken(client, args, bytes, std::move(transaction));
+  client.consume_request(request.size);
+  client.parsed -= request.size;
+  return taken;
+}
+
+// The reply waits until the nodes that are up have the command's change.
+void RingHandoff::await_catalog(Client& client) {
+  ClientHome& home = parts_.home;
+  std::string reply(client.out.view().substr(client.reply_begun));
+  client.out.truncate(client.reply_begun);
+  const ReplyPlace place = home.make_place();
+  place->silent = reply.empty();
+  client.pending.add(place, false, {});
+  hold_pipeline(client);
+  // A node that lacks a script says so itself, the replies of a transaction must not be lost, and
+  // a file that was written is this node's alone.
+  const std::string_view name = client.last_command->name;
+  const bool may_fail =
+      name != "EXEC" && name != "SCRIPT|LOAD" && name != "ACL|SAVE" && name != "CONFIG|REWRITE";
+  const auto settle = [&home, may_fail, id = client.id, reply = std::move(reply),
+                       weak = std::weak_ptr(place)](const std::string& trouble) {
+    const ReplyPlace kept = weak.lock();
+    if (kept == nullptr) return;
+    const std::string error = "CLUSTERDOWN the change was made, but " + trouble;
+    const bool fails = may_fail && !trouble.empty();
+    if (fails) count_error(error);
+    kept->settle(fails ? "-" + error + "\r\n" : reply);
+    home.hand_over_pending(id);
+  };
+  parts_.await_catalog([&home, settle](std::string trouble) {
+    home.post([settle, trouble = std::move(trouble)] { settle(trouble); });
+  });
+}
+
+}  // namespace dyno
