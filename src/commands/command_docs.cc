@@ -8,7 +8,7 @@
 namespace dyno {
 namespace {
 
-bool contains(std::string_view text, std::string_view part) {
+bool has_part(std::string_view text, std::string_view part) {
   return text.find(part) != std::string_view::npos;
 }
 
@@ -21,14 +21,14 @@ std::string type_of(std::string_view name) {
       name == "source" || name == "dst" || name == "src") {
     return "key";
   }
-  if (contains(name, "pattern")) return "pattern";
-  if (contains(name, "unix-time")) return "unix-time";
+  if (has_part(name, "pattern")) return "pattern";
+  if (has_part(name, "unix-time")) return "unix-time";
   for (auto part : {"score", "longitude", "latitude", "radius", "width", "height", "weight"}) {
-    if (contains(name, part)) return "double";
+    if (has_part(name, part)) return "double";
   }
   for (auto part : {"seconds", "count", "index", "offset", "start", "stop", "end", "num", "cursor",
                     "timeout", "rank", "len", "limit", "db", "bit", "client-id"}) {
-    if (contains(name, part)) return "integer";
+    if (has_part(name, part)) return "integer";
   }
   return "string";
 }

@@ -15,7 +15,7 @@ namespace {
 using Mode = Tracker::Mode;
 
 // What CLIENT TRACKING was given, in addition to Tracking::Options.
-struct Request {
+struct TrackingRequest {
   bool broadcasts = false;
   bool opts_in = false;
   bool opts_out = false;
@@ -49,7 +49,7 @@ bool read_redirect(Context& c, std::string_view text, uint64_t* redirect) {
   return false;
 }
 
-bool read_request(Context& c, Request* request) {
+bool read_request(Context& c, TrackingRequest* request) {
   for (size_t i = 3; i < c.args.size(); ++i) {
     const std::string_view word = c.args[i];
     const bool has_value = i + 1 < c.args.size();
@@ -74,7 +74,7 @@ bool read_request(Context& c, Request* request) {
 }
 
 // Why these options cannot be together, or not follow the client's present ones; else empty.
-std::string_view conflict(const Client& client, const Request& request) {
+std::string_view conflict(const Client& client, const TrackingRequest& request) {
   const Mode now = client.tracker == nullptr ? request.mode() : client.tracker->mode;
   if (!request.broadcasts && !request.options.prefixes.empty()) {
     return "ERR PREFIX option requires BCAST mode to be enabled";
@@ -98,7 +98,7 @@ std::string_view conflict(const Client& client, const Request& request) {
 
 void client_tracking(Context& c) {
   Client& client = client_of(c);
-  Request request;
+  TrackingRequest request;
   if (!read_request(c, &request)) return;
   if (is_word(c.args[2], "OFF")) {
     server_of(c).tracking().stop(client);

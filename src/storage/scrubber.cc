@@ -20,7 +20,7 @@ namespace dyno {
 namespace {
 
 constexpr int64_t kSecondUs = 1'000'000;
-constexpr int64_t kLookEveryUs = kSecondUs / 2;
+constexpr int64_t kScrubLookUs = kSecondUs / 2;
 // Reading files, and refusing writes, take a tenth of the time at most.
 constexpr int64_t kRestPerWork = 9;
 constexpr int64_t kBackoffMinUs = 5 * kSecondUs;
@@ -98,9 +98,9 @@ bool Scrubber::rest(int64_t duration_us) {
 void Scrubber::run(const std::function<bool()>& is_all_read) {
   int64_t scrubbed_us = monotonic_us();  // The start has read all files.
   // Nothing could be done about a suspicion yet.
-  while (!is_all_read() && rest(kLookEveryUs)) store_.set_suspect(false);
+  while (!is_all_read() && rest(kScrubLookUs)) store_.set_suspect(false);
   if (is_all_read()) (void)store_.folder().tidy_up();
-  while (rest(kLookEveryUs)) {
+  while (rest(kScrubLookUs)) {
     follow_suspicion();
     const int64_t interval_us = config_.scrub_interval_s * kSecondUs;
     if (interval_us == 0 || monotonic_us() - scrubbed_us < interval_us) continue;
@@ -168,7 +168,7 @@ void Scrubber::examine(const DataFile& file) {
     if (is_sure && obstacle.empty()) break;
     tell(&figures_.obstacle, obstacle, "a file on disk cannot be checked or mended yet");
     if (is_last) return;
-    (void)rest(kLookEveryUs);
+    (void)rest(kScrubLookUs);
   }
   const std::lock_guard lock(mutex_);
   figures_.damage.clear();
