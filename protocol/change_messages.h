@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // The messages by which nodes agree on the ring's document (ring/core/document.h), and carry out a
-// change of its members. Sent only to nodes that announce Feature::kChangesMembers.
+// change of its members.
 #pragma once
 
 #include <cstdint>

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // The messages by which nodes tell each other their figures, for operators. Nothing else depends on
-// them. All go with the flag kSkip on the sender's own link of lane 0, to nodes that announce
-// kTellsFigures. Their grammar is that of peer_message.h; times are Unix times.
+// them. All go with the flag kSkip on the sender's own link of lane 0.
+// Their grammar is that of peer_message.h; times are Unix times.
 #pragma once
 
 #include <cstdint>

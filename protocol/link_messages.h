@@ -8,42 +8,21 @@
 #include <string_view>
 #include <vector>
 
+#include "protocol/peer_version.h"
+
 namespace dyno {
 
 // Reads as "DYNO" in a dump.
 inline constexpr uint32_t kPeerMagic = 0x4f4e5944;
-// A node accepts peers of its own version and the two adjacent ones.
-inline constexpr uint16_t kPeerVersion = 1;
 
-// Bits of Hello::features: optional abilities of a node.
-enum Feature : uint64_t {
-  kRelays = 1,           // Passes on the batches in a kRelay.
-  kSumsRanges = 2,       // Answers kRanges.
-  kRestores = 4,         // Accepts kCompressed.
-  kTellsAddresses = 8,   // Only older versions look at it.
-  kDropsOld = 16,        // Drops its data when that is older than what other nodes have forgotten.
-  kTakesHints = 32,      // Has started with data, and does not serve yet.
-  kTellsDamage = 64,     // Keeps a key that it cannot send, and says so (kDamagedTag).
-  kKnowsStreams = 128,   // Merges the facts of streams.
-  kHasStreams = 256,     // Has had such facts, or has learnt that all nodes know them.
-  kHasPrimaries = 512,   // Knows the level DC_PRIMARY, and sends kPrimaryTag.
-  kKeepsCatalog = 1024,  // Has ring.scope = "ring", and exchanges kCatalog.
-  kLocksKeys = 2048,     // Takes part in transactions over several owners.
-
-  kReusesNumbers = 4096,      // Reads documents in which a member has a departed one's number.
-  kTellsFigures = 8192,       // Exchanges the messages of figure_messages.h.
-  kChangesMembers = 16384,    // Knows the messages of change_messages.h.
-  kTakesSparseLinks = 32768,  // Does not count on a link from each lane, and knows kPaceTag.
-
-  kKnowsFurtherDatabases = 1 << 24,  // Reads the numbers of all databases (database.h).
-  kHasFurtherDatabases = 1 << 25,    // Has had keys there, or has learnt that all nodes know them.
-
-  kKeepsLogs = uint64_t{1} << 32,  // Exchanges the messages of log_messages.h.
-
-  // As for streams, these and the eleven bits above each are for the types from number 8 on.
-  kKnowsFirstAddedType = uint64_t{1} << 40,
-  kHasFirstAddedType = uint64_t{1} << 52,
-};
+// Bits of Hello::flags. See PeerTraits.
+inline constexpr uint64_t kTakesHints = 32;
+inline constexpr uint64_t kKeepsCatalog = 1024;
+// Releases before 65b616d2 also call themselves version 1, but lack some of these bits. A node of
+// 65b616d2 has them all, and holds back from peers that do not.
+inline constexpr uint64_t kFlagsOfVersion1 = 0xeadf;
+// Lets such a node create streams before it has met all nodes.
+inline constexpr uint64_t kAllKnowStreams = 256;
 
 // The dialer's first message on a link. The acceptor answers with the same struct as a kWelcome, or
 // with a kRefusal.
@@ -60,7 +39,7 @@ struct Hello {
   uint16_t lane = 0;   // The dialer's lane that this link and its stream belong to.
   uint16_t lanes = 1;  // How many lanes the sender has.
   uint64_t topology = 0;
-  uint64_t features = 0;
+  uint64_t flags = 0;
   // In a welcome: the number of the frame that the acceptor expects next in the stream of this
   // incarnation and lane of the dialer; 0: it does not know the stream.
   uint64_t next = 0;
@@ -68,7 +47,7 @@ struct Hello {
 
   void visit(auto& codec) {
     codec(magic, version, cluster, hash_kind, hash_seed, dc, rack, tokens);
-    codec(incarnation, lane, lanes, topology, features, next);
+    codec(incarnation, lane, lanes, topology, flags, next);
     codec.rest(extensions);
   }
 };
@@ -84,12 +63,11 @@ struct Claim {
   void visit(auto& codec) { codec(draw, host, port, listed_host, listed_port); }
 };
 
-// Extension of a hello and a welcome: the fingerprints of the sender's list of nodes without its
-// last data center, without its last two, and so on.
-inline constexpr uint8_t kShorterListsTag = 129;
-struct ShorterLists {
-  std::vector<uint64_t> topologies;
-  void visit(auto& codec) { codec(topologies); }
+// Extension of a hello and a welcome: PeerTraits::ring_version. The tag 129 is retired.
+inline constexpr uint8_t kRingVersionTag = 181;
+struct ToldVersion {
+  uint16_t version = 0;
+  void visit(auto& codec) { codec(version); }
 };
 
 // Extension of a hello and a welcome: where the sender serves clients.
@@ -168,7 +146,7 @@ struct Horizons {
 
 // Extension of the answer to a heartbeat: when the sender's data began from nothing. See
 // ring/repair/completeness.h.
-inline constexpr uint8_t kBirthTag = 132;  // Earlier builds used 131 for something else.
+inline constexpr uint8_t kBirthTag = 132;  // 131 is retired.
 struct Birth {
   uint64_t stamp = 0;
   void visit(auto& codec) { codec(stamp); }

@@ -67,6 +67,7 @@
 namespace dyno {
 
 class RingIdentity;
+class RingVersion;
 class Steward;
 
 // Who this node is, and what must be equal on both sides of a link.
@@ -80,6 +81,8 @@ struct Identity {
   PlaceClaim claim;
   bool keeps_catalog = false;
   RingIdentity* ring = nullptr;  // Must outlive the lanes. Null: rings are told apart by name only.
+  RingVersion* version =
+      nullptr;  // Likewise. Null: it has kPeerVersion, and knows nothing of others.
 };
 
 struct LaneOptions {
@@ -223,10 +226,9 @@ class Lane {
     bool has_failed = false;   // The last attempt did: the node may be elsewhere.
     bool has_to_wait = false;  // The node is up, and may accept this one later.
     ProcessId process;         // Of the peer.
-    uint64_t features = 0;
     uint16_t lanes = 0;
     bool is_behind = false;           // The next hello brings it the document.
-    bool compresses = false;          // The peer is far away, and can read it.
+    bool compresses = false;          // The peer is far away.
     std::optional<WanWindow> window;  // Of the stream, if the peer is far away.
     std::unique_ptr<PeerDecoder> decoder;
     size_t hello_bytes = 0;   // Of a link on demand: its hello is still in the outbox.
@@ -238,8 +240,7 @@ class Lane {
     NodeIndex node = kNoNode;  // None before its hello.
     ProcessId process;
     uint16_t lane = 0;
-    bool can_restore = false;  // The peer is far away, and can read what is compressed,
-    bool compresses = false;   // which begins when it has seen the welcome.
+    bool compresses = false;  // The peer is far away, and has seen the welcome.
     std::unique_ptr<PeerDecoder> decoder;
     HeldMessages held;
     size_t unread_bytes = 0;

@@ -152,7 +152,7 @@ std::string Lane::handle_accepted(Now now, LinkId id, AcceptedLink& link,
     return handle_join(id, link, message);
   }
   if (link.node == kNoNode) return handle_hello(id, link, message);
-  link.compresses = link.can_restore;
+  link.compresses = options_.compresses_wan && is_far(link.node);
   auto bad = [&] { return "a broken " + std::string(kind_name(message.kind)); };
   auto result = [&](Handled handled) {
     not_yet_ = handled == Handled::kNotYet;

@@ -51,7 +51,7 @@ void Lane::install(Now now, const SharedTopology& topology) {
       hang_up(now, node, "it has another epoch");
     } else {
       write_message(MessageKind::kEpoch, 0, announced, &outbox_.to_nodes[node], kSkip);
-      gateways_.link_up(node, link.features, link.lanes);
+      gateways_.link_up(node, link.lanes);
     }
   }
   for (const NodeIndex node : added) {
@@ -82,9 +82,6 @@ std::string Lane::check_epoch(const Hello& hello, NodeIndex* node) const {
     return other + ": a node of another ring, as by a storage.path from a trial";
   }
   if (said.epoch == 0 && document.epoch == 0) return check_list(hello, node);
-  if (said.epoch == 0 && (hello.features & kChangesMembers) == 0) {
-    return other + ": the ring has changed its members, and needs a newer version";
-  }
   const bool has_ids = said.epoch != 0 && document.epoch != 0;
   if ((said.epoch == 0 ? hello.topology : said.founding) != document.founding ||
       (has_ids && said.ring_id != document.ring_id)) {

@@ -3,23 +3,23 @@
 // How a lane finds out who is at the other end of a link: where it dials, what both sides send
 // first, and which processes are refused. See lane.h and address_book.h.
 //
-// While a data center is being added, lists of nodes may differ by whole data centers at the end.
-//
 // A place belongs to one process. A younger process gets it at once if it listens where the older
 // one did, which was then restarted. From elsewhere, it gets the place only if the older one is
 // away, has not begun to serve, or is about to end. What one node has accepted, all accept.
 #include <algorithm>
 #include <utility>
 
-#include "protocol/contains.h"
 #include "ring/lane.h"
 #include "ring/membership/ring_identity.h"
+#include "ring/membership/ring_version.h"
 #include "ring/steward.h"
 
 namespace dyno {
 namespace {
 
 constexpr uint16_t kLanesMax = 1024;
+constexpr std::string_view kIsTooOld =
+    "a release before 65b616d2: upgrade all nodes to 65b616d2 first, and then to a later one";
 
 // `from` is the host at the other end. Returns what is wrong with the claim; empty: nothing.
 std::string read_claim(const Hello& hello, std::string_view from, PlaceClaim* claim) {
@@ -42,10 +42,30 @@ std::string read_claim(const Hello& hello, std::string_view from, PlaceClaim* cl
   return "";
 }
 
-// The hello was accepted.
-bool lacks_dcs(const Topology& topology, const Hello& hello) {
-  return hello.topology != topology.fingerprint() &&
-         contains(topology.fingerprints(), hello.topology);
+uint16_t own_version(const Identity& identity) {
+  return identity.version == nullptr ? kPeerVersion : identity.version->own();
+}
+
+// Returns why a node of the version `own` cannot talk to the sender; empty: it can.
+std::string check_version(const Hello& hello, uint16_t own) {
+  if (hello.version < own - 1 || hello.version > own + 1) {
+    return "protocol version " + std::to_string(hello.version) + ": expected one next to " +
+           std::to_string(own);
+  }
+  if (hello.version == kPeerVersion1 && (hello.flags & kFlagsOfVersion1) != kFlagsOfVersion1) {
+    return std::string(kIsTooOld);
+  }
+  ToldVersion told;
+  return read_extension(hello.extensions, kRingVersionTag, &told) ? "" : "a broken ring version";
+}
+
+PeerTraits traits_of(const Hello& hello) {
+  ToldVersion told;
+  (void)read_extension(hello.extensions, kRingVersionTag, &told);
+  return {.version = hello.version,
+          .ring_version = told.version,
+          .takes_hints = (hello.flags & kTakesHints) != 0,
+          .keeps_catalog = (hello.flags & kKeepsCatalog) != 0};
 }
 
 // The configured address, unless more is known.
@@ -96,19 +116,20 @@ void Lane::make_extensions() {
   if (clients.has_port()) append_extension(kServesTag, serves, &extensions_);
   SentinelPort sentinel{clients.sentinel_port};
   if (sentinel.port != 0) append_extension(kSentinelTag, sentinel, &extensions_);
-  ShorterLists lists{topology_.fingerprints()};
-  lists.topologies.pop_back();
-  if (!lists.topologies.empty()) append_extension(kShorterListsTag, lists, &extensions_);
   const RingDocument& document = topology_.document();
   MemberOf member{document.ring_id, document.founding, document.epoch, topology_.hash(),
                   identity_.self};
   if (document.epoch != 0) append_extension(kMemberTag, member, &extensions_);
   if (identity_.ring != nullptr) identity_.ring->append_to(&extensions_);
+  if (identity_.version == nullptr) return;
+  ToldVersion told{identity_.version->to_tell(topology_)};
+  append_extension(kRingVersionTag, told, &extensions_);
 }
 
 Hello Lane::own_hello(uint16_t lane, uint64_t next) const {
   const Topology::Node& own = topology_.node(identity_.self);
   Hello hello;
+  hello.version = own_version(identity_);
   hello.cluster = identity_.cluster;
   hello.hash_kind = static_cast<uint8_t>(identity_.hash.tokens);
   hello.hash_seed = announced_seed(identity_.hash);
@@ -119,14 +140,9 @@ Hello Lane::own_hello(uint16_t lane, uint64_t next) const {
   hello.lane = lane;
   hello.lanes = identity_.lanes;
   hello.topology = topology_.fingerprint();
-  hello.features = kRelays | kSumsRanges | kRestores | kTellsAddresses | kDropsOld | kTellsDamage;
-  hello.features |= store_.type_features();
-  hello.features |= kHasPrimaries | kLocksKeys | kTellsFigures;
-  hello.features |= kChangesMembers | kTakesSparseLinks | kReusesNumbers | kKeepsLogs;
-  hello.features |= kKnowsFurtherDatabases;
-  if (store_.may_have_further_databases()) hello.features |= kHasFurtherDatabases;
-  if (view_->takes_hints) hello.features |= kTakesHints;
-  if (identity_.keeps_catalog) hello.features |= kKeepsCatalog;
+  hello.flags = kFlagsOfVersion1 | kAllKnowStreams;
+  if (view_->takes_hints) hello.flags |= kTakesHints;
+  if (identity_.keeps_catalog) hello.flags |= kKeepsCatalog;
   hello.next = next;
   hello.extensions = extensions_;
   return hello;
@@ -136,10 +152,7 @@ Hello Lane::own_hello(uint16_t lane, uint64_t next) const {
 std::string Lane::check_hello(const Hello& hello, std::string_view from, NodeIndex* node,
                               PlaceClaim* claim) const {
   if (hello.magic != kPeerMagic) return "not a Dyno node";
-  if (hello.version < std::max(kPeerVersion - 1, 1) || hello.version > kPeerVersion + 1) {
-    return "protocol version " + std::to_string(hello.version) + ": expected one next to " +
-           std::to_string(kPeerVersion);
-  }
+  if (std::string why = check_version(hello, own_version(identity_)); !why.empty()) return why;
   if (hello.cluster != identity_.cluster) {
     return "cluster '" + std::string(hello.cluster) + "': expected '" + identity_.cluster + "'";
   }
@@ -158,23 +171,15 @@ std::string Lane::check_hello(const Hello& hello, std::string_view from, NodeInd
   return is_ours ? "" : "a node of another ring";
 }
 
-// Checks that both lists have the node at the other end, and all other nodes that they share, under
-// the same numbers.
+// Checks that both nodes have the same list, and finds the other one in it.
 std::string Lane::check_list(const Hello& hello, NodeIndex* node) const {
-  ShorterLists shorter;
-  if (!read_extension(hello.extensions, kShorterListsTag, &shorter)) return "broken lists of nodes";
-  const bool is_longer = contains(shorter.topologies, topology_.fingerprint());
-  if (!is_longer && !contains(topology_.fingerprints(), hello.topology)) {
+  if (hello.topology != topology_.fingerprint()) {
     return std::string(kOtherTopology) +
-           ": data centers, racks and tokens must be the same in all lists of nodes, but for data "
-           "centers that were added behind all others";
+           ": data centers, racks and tokens must be the same in all ring.seeds; a running ring "
+           "grows by ring.join";
   }
   *node = topology_.find(hello.dc, hello.rack, hello.tokens);
-  if (*node == kNoNode) {
-    return is_longer ? "a node of a data center that is not in this one's ring.seeds"
-                     : "a node that is not in the topology";
-  }
-  if (topology_.is_retired(*node)) return "a node of a data center that is retired";
+  if (*node == kNoNode) return "a node that is not in the topology";
   if (*node == identity_.self) return "a node that says to be this one";
   return "";
 }
@@ -226,9 +231,12 @@ bool Lane::handle_welcome(Now now, NodeIndex node, OwnLink& link, const PeerMess
   PlaceClaim claim;
   std::string why = check_hello(hello, link.address.host, &who, &claim);
   if (who != kNoNode && who != node) why = "another node than the one dialed";
+  // It has the data, so this node must not begin to serve without it.
+  if (why == kIsTooOld && steward_ != nullptr) steward_->turned_away(now, /*has_data=*/true);
+  const PeerTraits traits = traits_of(hello);
   StreamSender* sender = streams_.to(node);
   // A node of another data center gets what it has missed sooner from its neighbours.
-  const bool keeps_hints = (hello.features & kTakesHints) != 0 && !is_far(node);
+  const bool keeps_hints = traits.takes_hints && !is_far(node);
   // A new process gets nothing of other streams that have begun. What they removed must not come
   // by this one, if its tombstones may have been dropped early.
   const bool may_bring_back = hello.next == 0 && !keeps_hints && store_.is_crowded();
@@ -242,20 +250,19 @@ bool Lane::handle_welcome(Now now, NodeIndex node, OwnLink& link, const PeerMess
     hang_up(now, node, std::move(why));
     return true;
   }
-  link.features = hello.features;
   link.lanes = hello.lanes;
   if (sender != nullptr) begin_stream(now, node, link);
   link.state = LinkState::kUp;
   if (on_demand_.is_promised(node)) send_waiting(node);
   link.pause_us = options_.dial_again_first_us;
   link.process = {hello.incarnation, claim.draw};
-  outbox_.notes.push_back(PeerSeen{node, hello.incarnation, hello.lanes, std::move(claim),
-                                   link.address, lacks_dcs(topology_, hello), hello.features});
+  outbox_.notes.push_back(
+      PeerSeen{node, hello.incarnation, hello.lanes, std::move(claim), link.address, traits});
   coordinator_.link_up(now, node, hello.incarnation);
-  gateways_.link_up(node, link.features, link.lanes);
-  link.compresses = options_.compresses_wan && is_far(node) && (hello.features & kRestores) != 0;
+  gateways_.link_up(node, link.lanes);
+  link.compresses = options_.compresses_wan && is_far(node);
   link.decoder->allow_compressed();
-  if (steward_ != nullptr) steward_->link_up(now, node, hello.features);
+  if (steward_ != nullptr) steward_->link_up(now, node, traits);
   return true;
 }
 
@@ -306,7 +313,6 @@ std::string Lane::handle_hello(LinkId id, AcceptedLink& link, const PeerMessage&
   link.node = node;
   link.process = process;
   link.lane = hello.lane;
-  link.can_restore = options_.compresses_wan && is_far(node) && (hello.features & kRestores) != 0;
   link.decoder->allow_compressed();
   make_extensions();
   Hello welcome = own_hello(hello.lane, inbound.stream.next());
@@ -314,14 +320,8 @@ std::string Lane::handle_hello(LinkId id, AcceptedLink& link, const PeerMessage&
   // It is up, so the long pause is pointless.
   auto own = own_links_.find(node);
   if (own != own_links_.end() && own->second.state == LinkState::kIdle) wake_at(own->second, 0);
-  outbox_.notes.push_back(PeerSeen{node,
-                                   hello.incarnation,
-                                   hello.lanes,
-                                   std::move(claim),
-                                   {},
-                                   lacks_dcs(topology_, hello),
-                                   hello.features,
-                                   hello.lane});
+  outbox_.notes.push_back(PeerSeen{
+      node, hello.incarnation, hello.lanes, std::move(claim), {}, traits_of(hello), hello.lane});
   if (steward_ != nullptr) steward_->greeted(node);
   return "";
 }

@@ -22,7 +22,7 @@ OnDemandLinks::Step OnDemandLinks::look(Now now, NodeIndex node, Link link,
                                         const View::NodeView& seen, bool is_awaited) {
   Peer& peer = peers_[node];
   const bool is_down = seen.state == NodeState::kDown;
-  peer.is_sparse = lane_ != 0 && mesh_.is_sparse(node, seen.needs_all_links);
+  peer.is_sparse = lane_ != 0 && mesh_.is_sparse(node);
   if (std::exchange(peer.is_used, false) || is_awaited || !peer.is_sparse) {
     peer.used_us = now.mono_us;
   }

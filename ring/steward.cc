@@ -23,7 +23,7 @@ Steward::Steward(const Topology& topology, NodeIndex self, uint32_t incarnation,
       store_(store),
       levels_(options.levels),
       members_(topology_, self, {incarnation, options.claim.draw}, options.absence),
-      pace_(topology_, self, options.mesh, members_.reports),
+      pace_(topology_, self, options.mesh),
       addresses_(topology_, self, {incarnation, options.claim.draw}, options.claim),
       clocks_(topology_, self, options.may_leave_dc, members_),
       data_(topology_, self, options.anti_entropy.age, store.clock(), members_),
@@ -103,14 +103,13 @@ JoinAnswer Steward::answer_join(const Join& join) {
   return answer;
 }
 
-void Steward::link_up(Now now, NodeIndex node, uint64_t features) {
+void Steward::link_up(Now now, NodeIndex node, const PeerTraits& traits) {
   admission_.link_up(node);
   members_.detector.link_up(now, node);
   repairs_.allow_pulls_from(node);
-  repairs_.anti_entropy.link_up(now, node, features);
-  consensus_.link_up(node, features);
-  data_.bootstrap.greeted(node, (features & kTakesHints) != 0);
-  members_.absence.greeted(node, (features & kDropsOld) != 0);
+  repairs_.anti_entropy.link_up(now, node);
+  consensus_.link_up(node, traits.version);
+  data_.bootstrap.greeted(node, traits.takes_hints);
 }
 
 void Steward::link_down(Now now, NodeIndex node) {
@@ -167,8 +166,7 @@ void Steward::peer_seen(const PeerSeen& seen) {
   const ProcessId process{seen.incarnation, seen.claim.draw};
   const ProcessId known = members_.reports.of(seen.node).process;
   if (process < known || topology_.is_gone(seen.node)) return;
-  members_.reports.greeted(seen.node, seen.lanes, seen.features);
-  members_.reports.set_lacks_dcs(seen.node, seen.lacks_dcs);
+  members_.reports.greeted(seen.node, seen.lanes, seen.traits);
   members_.absence.came_back(seen.node);
   // A node that starts meets hundreds of sparse peers at once. The next round has a view for all.
   const bool can_wait = pace_.is_sparse(seen.node) && (process == known || known.incarnation == 0);

@@ -100,7 +100,7 @@ class Steward {
   void suggest(NodeIndex node, const PeerAddress& address) { addresses_.suggest(node, address); }
 
   // Called by lane 0, for its own links.
-  void link_up(Now now, NodeIndex node, uint64_t features);
+  void link_up(Now now, NodeIndex node, const PeerTraits& traits);
   void link_down(Now now, NodeIndex node);
   // All addresses of the node were tried.
   void dial_failed(NodeIndex node);

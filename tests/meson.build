@@ -34,7 +34,6 @@ tested_deps = [config_dep, planted_ring_dep]
 ring_store_parts = static_library(
   'ring_store_parts',
   files(
-    '../src/peers/store/feature_support.cc',
     '../src/peers/store/foreign_keys.cc',
     '../src/peers/store/key_indexes.cc',
     '../src/peers/store/logged_flush.cc',

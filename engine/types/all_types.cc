@@ -39,6 +39,7 @@ void enter(const DataType& type, ByNumber* types) {
   const auto number = static_cast<size_t>(type.type);
   DYNO_CHECK(number < types->size() && number != kTypeLimit && (*types)[number] == nullptr);
   DYNO_CHECK(!has_parts(type.type) || (type.format != nullptr && type.parts != nullptr));
+  DYNO_CHECK(is_added(type.type) == (type.peer_version > kPeerVersion1));
   (*types)[number] = &type;
 }
 
@@ -81,7 +82,7 @@ const DataType* type_of_group(CommandGroup group) {
 }
 
 bool may_create(Context& context, Type type) {
-  if (!context.records() || !has_parts(type)) return true;
+  if (!context.records() || !is_added(type)) return true;
   const std::string refusal = context.effects->type_refusal(type);
   if (!refusal.empty()) context.error(refusal);
   return refusal.empty();

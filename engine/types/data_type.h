@@ -9,6 +9,7 @@
 
 #include "engine/execution/command.h"
 #include "engine/keyspace/value.h"
+#include "protocol/peer_version.h"
 
 namespace dyno {
 
@@ -42,6 +43,8 @@ struct DataType {
   // Null: a value goes to disk as a whole if it has at most a megabyte, and else stays in memory.
   const PagingOps* paging = nullptr;  // paging_ops.h
   Module module = {};
+  // For a new type, the version after that of the last release: no older node can read it.
+  uint16_t peer_version = kPeerVersion1;
 };
 
 // Null if no type has that number.

@@ -54,16 +54,13 @@ class MemberWatch {
   }
   // Why its voters cannot agree on the document at present; empty if they can.
   [[nodiscard]] std::string obstacle_to(const RingDocument& wanted) const {
-    const uint64_t needed =
-        kChangesMembers | (wanted.reuses_numbers() ? kReusesNumbers : Feature{});
+    const uint16_t needed = wanted.reuses_numbers() ? kPeerVersion2 : kPeerVersion1;
     for (const NodeIndex node : voters_on(wanted)) {
       if (node == self_) continue;
-      const PeerReports::Report& report = members_.reports.of(node);
-      const char* why = !is_linked(node) ? " is down: start it, replace it, or REMOVE it"
-                        : (report.features & needed) != needed ? " runs an older version"
-                        : topology_.epoch() == 0 && report.lacks_dcs
-                            ? " lacks a data center in its ring.seeds"
-                            : nullptr;
+      const uint16_t version = members_.reports.of(node).traits.version;
+      const char* why = !is_linked(node)   ? " is down: start it, replace it, or REMOVE it"
+                        : version < needed ? " runs an older version"
+                                           : nullptr;
       if (why == nullptr) continue;
       return "all nodes must agree, but " + (*addresses_.shared())[node].dialed.front().text() +
              why;

@@ -185,7 +185,7 @@ void Consensus::look_at_peers() {
     const PeerReports::Report& report = membership_.reports.of(node);
     LogPeer& peer = links_.peers[node];
     peer.is_up = !membership_.is_down(node);
-    if (report.lanes != 0 && !peer.is_linked) peer.is_old = (report.features & kKeepsLogs) == 0;
+    if (report.lanes != 0 && !peer.is_linked) peer.is_old = report.traits.version < kPeerVersion2;
     peer.is_given_up = topology_.is_gone(node) || membership_.absence.is_given_up(node);
   }
 }
@@ -203,9 +203,9 @@ void Consensus::note_trust(Now now, NodeIndex node, bool is_trusted) {
   peer.is_distrusted = now.mono_us - since_us > kDistrustUs;
 }
 
-void Consensus::link_up(NodeIndex node, uint64_t features) {
+void Consensus::link_up(NodeIndex node, uint16_t version) {
   links_.peers[node].is_linked = true;
-  links_.peers[node].is_old = (features & kKeepsLogs) == 0;
+  links_.peers[node].is_old = version < kPeerVersion2;
   for (const auto& [id, member] : members_) member->link_up(node);
   tell_leads(node);
 }

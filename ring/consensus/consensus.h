@@ -47,7 +47,7 @@ class Consensus {
   void use_disk(RecordDisk& disk, const Records& records);
   // Another epoch is installed. `is_filled`: the node has taken part in the one before.
   void follow(Now now, const Topology& before, bool is_filled);
-  void link_up(NodeIndex node, uint64_t features);
+  void link_up(NodeIndex node, uint16_t version);
   void link_down(NodeIndex node);
   // See GroupMember.
   void note_busy(Now now, NodeIndex node);

@@ -93,12 +93,11 @@ bool CompareResponder::lacks(const RequestKey& key) const {
   return has_moved || store_.is_lost(key.name);
 }
 
-bool CompareResponder::covers_all_here(NodeIndex from, const Received& received) const {
+bool CompareResponder::covers_all_here(const Received& received) const {
   const auto is_passed_over = [this](NodeIndex node) {
     return node < replicas_.view().nodes.size() && !replicas_.view().nodes[node].is_awaited;
   };
-  return received.is_known && !replicas_.view().nodes[from].lacks_dcs &&
-         std::ranges::all_of(received.passed_over, is_passed_over);
+  return received.is_known && std::ranges::all_of(received.passed_over, is_passed_over);
 }
 
 Handled CompareResponder::handle_compare(LinkId link, NodeIndex from, uint64_t id,
@@ -114,7 +113,7 @@ Handled CompareResponder::handle_compare(LinkId link, NodeIndex from, uint64_t i
   const HeldExports::Reading reading =
       exports_.begin({compare.keys.size() == 1 ? TokenRange{token, token} : kAllTokens});
   Differences found{.complete = replicas_.view().nodes[from].complete};
-  if (covers_all_here(from, received)) found.received = std::move(received);
+  if (covers_all_here(received)) found.received = std::move(received);
   if (has_data() && compare.keys.size() <= kKeysPerCompareMax) {
     std::vector<RequestKey> keys;
     keys.reserve(compare.keys.size());

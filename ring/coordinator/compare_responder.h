@@ -39,7 +39,7 @@ class CompareResponder {
     return view.nodes[replicas_.self()].state > NodeState::kLoading && !view.is_superseded;
   }
   // Whether the asker counts the writes of all nodes from which this one takes any.
-  [[nodiscard]] bool covers_all_here(NodeIndex from, const Received& received) const;
+  [[nodiscard]] bool covers_all_here(const Received& received) const;
 
   const ReplicaSelector& replicas_;
   Store& store_;

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Which peers a node keeps all its links to. In a small ring, all. In a large one, its sharers, and
-// peers of versions that expect it. To the other, *sparse* peers it keeps only the link of lane 0,
+// Which peers a node keeps all its links to. In a small ring, all. In a large one, its sharers.
+// To the other, *sparse* peers it keeps only the link of lane 0,
 // with few heartbeats (ring/membership/heartbeat_pace.h), and the other lanes dial on demand
 // (ring/on_demand_links.h). Each node decides this for its own links, so two need not agree.
 #pragma once
@@ -35,10 +35,8 @@ class Mesh {
   }
 
   [[nodiscard]] bool is_large() const { return is_large_; }
-  // `needs_all_links`: see View::NodeView.
-  [[nodiscard]] bool is_sparse(NodeIndex node, bool needs_all_links) const {
-    return is_large_ && !needs_all_links && !topology_.overlap(self_, node) &&
-           !topology_.is_gone(node);
+  [[nodiscard]] bool is_sparse(NodeIndex node) const {
+    return is_large_ && !topology_.overlap(self_, node) && !topology_.is_gone(node);
   }
 
  private:

@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "engine/replica/delta/stamp.h"
+#include "protocol/peer_version.h"
 #include "ring/core/slot_set.h"
 #include "ring/core/topology.h"
 #include "ring/core/view.h"
@@ -22,9 +23,8 @@ struct PeerSeen {
   uint32_t incarnation = 0;
   uint16_t lanes = 1;
   PlaceClaim claim;
-  PeerAddress reached;     // Where this node dialed the peer; port 0: the peer dialed.
-  bool lacks_dcs = false;  // See View.
-  uint64_t features = 0;   // Bits of Feature.
+  PeerAddress reached;  // Where this node dialed the peer; port 0: the peer dialed.
+  PeerTraits traits = {};
   std::optional<uint16_t> dialer_lane = {};  // If the peer dialed.
 };
 // A stream brought a mark. For this node itself: a lane has handed over all its writes up to

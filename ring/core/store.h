@@ -278,10 +278,6 @@ class Store {
 
   // Tombstones take up much of the memory.
   [[nodiscard]] virtual bool is_crowded() const { return false; }
-  // The bits of Feature that say which data types this node knows, and may have.
-  [[nodiscard]] virtual uint64_t type_features() const { return kKnowsStreams; }
-  // See Feature::kHasFurtherDatabases.
-  [[nodiscard]] virtual bool may_have_further_databases() const { return false; }
 
   // A stamp at or above that of every write of this lane's thread that was handed to the ring, and
   // below that of every other write that the thread has run, runs or will run. Advances with time

@@ -71,12 +71,12 @@ std::string case_clash(const std::vector<NodeSpec>& specs) {
 }
 
 // Appends the data centers in their order.
-std::string order_dcs(const std::vector<NodeSpec>& nodes, const DataCenterPlan& plan,
+std::string order_dcs(const std::vector<NodeSpec>& nodes, const std::vector<std::string>& dc_order,
                       std::vector<std::string>* dcs) {
   std::set<std::string> names;
   for (const NodeSpec& node : nodes) names.insert(node.dc);
   for (const std::string& name :
-       plan.order.empty() ? std::vector(names.begin(), names.end()) : plan.order) {
+       dc_order.empty() ? std::vector(names.begin(), names.end()) : dc_order) {
     if (names.erase(name) == 0) {
       return "data center " + in_quotes(name) + ": expected one that has nodes, and each once";
     }
@@ -87,9 +87,9 @@ std::string order_dcs(const std::vector<NodeSpec>& nodes, const DataCenterPlan& 
 }
 
 // Numbers the nodes, each of which has all its tokens, and their racks.
-std::string found_ring(std::vector<NodeSpec> nodes, const DataCenterPlan& plan,
+std::string found_ring(std::vector<NodeSpec> nodes, const std::vector<std::string>& dc_order,
                        RingDocument* document) {
-  if (std::string why = order_dcs(nodes, plan, &document->dcs); !why.empty()) return why;
+  if (std::string why = order_dcs(nodes, dc_order, &document->dcs); !why.empty()) return why;
   const auto dc_of = [&dcs = document->dcs](const NodeSpec& node) {
     return static_cast<uint16_t>(std::ranges::find(dcs, node.dc) - dcs.begin());
   };
@@ -101,38 +101,29 @@ std::string found_ring(std::vector<NodeSpec> nodes, const DataCenterPlan& plan,
     if (racks.empty() || racks.back().dc != dc_of(node) || racks.back().name != node.rack) {
       racks.push_back({node.rack, dc_of(node)});
     }
-    const bool is_retired = contains(plan.retired, node.dc);
     document->members.push_back(
         {.name = node.dc + ":" + node.rack + ":" + std::to_string(node.tokens.front()),
          .rack = static_cast<RackNumber>(racks.size()),
          .address = {node.host, node.port},
-         .role = is_retired ? Role::kDeparted : Role::kActive,
+         .role = Role::kActive,
          .founded_with = node.tokens,
-         .tokens = is_retired ? std::vector<Token>() : node.tokens});
+         .tokens = node.tokens});
   }
   if (racks.size() > kRacksMax) {
     return std::to_string(racks.size()) + " racks: expected at most " + std::to_string(kRacksMax);
   }
-  for (const std::string& name : plan.retired) {
-    if (contains(document->dcs, name)) continue;
-    return "retired data center " + in_quotes(name) + ": expected one that is still in the list";
-  }
-  const bool is_empty = std::ranges::all_of(document->members, &RingDocument::Member::is_gone);
-  return is_empty ? "all data centers are retired: expected one that is not" : "";
+  return "";
 }
 
-// See Topology::fingerprints().
-std::vector<uint64_t> fingerprints_of_list(const RingDocument& document) {
-  std::vector<uint64_t> fingerprints(document.dcs.size());
+uint64_t fingerprint_of_list(const RingDocument& document) {
   uint64_t hash = 0;
   for (const RingDocument::Member& member : document.members) {
     const RingDocument::Rack& rack = document.racks[member.rack - 1];
     hash = mix(mix(hash, document.dcs[rack.dc]), rack.name);
     hash = mix(hash, member.founded_with.size());
     for (Token token : member.founded_with) hash = mix(hash, token);
-    fingerprints[rack.dc] = hash;
   }
-  return fingerprints;
+  return hash;
 }
 
 }  // namespace
@@ -209,7 +200,7 @@ std::string parse_node(std::string_view text, NodeSpec* spec) {
 }
 
 std::string Topology::make(const std::vector<NodeSpec>& specs, Topology* topology,
-                           const DataCenterPlan& plan) {
+                           const std::vector<std::string>& dc_order) {
   if (specs.empty()) return "no nodes: expected at least one";
   for (const NodeSpec& spec : specs) {
     if (std::string why = bad_spec(spec); !why.empty()) return why;
@@ -237,19 +228,17 @@ std::string Topology::make(const std::vector<NodeSpec>& specs, Topology* topolog
                in_quotes(dc) + ": expected each once";
       }
     }
-    // Another node may have the address of a retired one.
-    const bool is_retired = contains(plan.retired, dc);
-    if (!is_retired && ++places[{host, port}] > 1) {
+    if (++places[{host, port}] > 1) {
       return "two nodes at " + host + ":" + std::to_string(port) + ": expected one";
     }
     std::sort(tokens.begin(), tokens.end());
     nodes.push_back({dc, rack, tokens, host, port});
   }
   auto document = std::make_shared<RingDocument>();
-  if (std::string why = found_ring(std::move(nodes), plan, document.get()); !why.empty()) {
+  if (std::string why = found_ring(std::move(nodes), dc_order, document.get()); !why.empty()) {
     return why;
   }
-  document->founding = fingerprints_of_list(*document).back();
+  document->founding = fingerprint_of_list(*document);
   *topology = Topology(std::move(document));
   return "";
 }
@@ -266,9 +255,7 @@ Topology::Topology(SharedDocument document)
   find_sharers();
   number_owner_sets();
   divide_slots();
-  // From epoch 1 on it shuts out the versions that know only lists.
-  fingerprints_ = epoch() == 0 ? fingerprints_of_list(*document_)
-                               : std::vector{mix(document_->founding, document_->ring_id)};
+  fingerprint_ = epoch() == 0 ? document_->founding : mix(document_->founding, document_->ring_id);
 }
 
 std::vector<Topology::Ring> Topology::build_rings(Starts starts) const {

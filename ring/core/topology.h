@@ -12,9 +12,7 @@
 // In epoch 0, all nodes compute the same topology from the same list, in whatever order it was
 // written. Nodes are numbered by (data center, rack, smallest token), racks from 1 by (data center,
 // rack). Data centers are sorted by name, unless an order is configured. The fingerprint covers
-// everything but hosts and ports. Such a list may grow by whole data centers at its end: two nodes
-// can communicate when the list of one begins with that of the other. A data center that is gone
-// stays in the list as retired: it owns nothing, and nodes ignore it.
+// everything but hosts and ports. The list only founds a ring: it never changes.
 //
 // A lane and the steward each have a copy, to which they assign the next epoch's. Their parts refer
 // to that copy, and keep no reference into it.
@@ -49,12 +47,6 @@ struct NodeSpec {
 // Dynomite's "host:port:rack:dc:token"; an IPv6 address is in brackets. Returns what is wrong with
 // the text, empty if nothing is.
 [[nodiscard]] std::string parse_node(std::string_view text, NodeSpec* spec);
-
-// What the configuration says about the data centers besides their nodes.
-struct DataCenterPlan {
-  std::vector<std::string> order;  // All data centers; empty: sorted by name.
-  std::vector<std::string> retired;
-};
 
 // A set of racks, by their numbers.
 class RackSet {
@@ -110,9 +102,9 @@ class Topology {
 
   // Checks the list and builds the topology. Specs with the same host, port, data center and rack
   // are one node with several tokens. Returns why the list is refused, with what was expected;
-  // empty if it is not.
+  // empty if it is not. `dc_order` has all data centers, or none to sort them by name.
   [[nodiscard]] static std::string make(const std::vector<NodeSpec>& specs, Topology* topology,
-                                        const DataCenterPlan& plan = {});
+                                        const std::vector<std::string>& dc_order = {});
 
   [[nodiscard]] const RingDocument& document() const { return *document_; }
   [[nodiscard]] const RingDocument::Member& member(NodeIndex index) const {
@@ -153,9 +145,7 @@ class Topology {
   // The founder with exactly these tokens, or kNoNode.
   [[nodiscard]] NodeIndex find(std::string_view dc, std::string_view rack,
                                std::span<const Token> tokens) const;
-  [[nodiscard]] uint64_t fingerprint() const { return fingerprints_.back(); }
-  // The fingerprints of the list's first data center, of its first two, and so on up to all.
-  [[nodiscard]] const std::vector<uint64_t>& fingerprints() const { return fingerprints_; }
+  [[nodiscard]] uint64_t fingerprint() const { return fingerprint_; }
   // One rack, and no change: nothing is replicated.
   [[nodiscard]] bool is_single_replica() const {
     return racks_.size() == 1 && phase_ == ChangePhase::kStable;
@@ -285,7 +275,7 @@ class Topology {
   // By data center and slot: the slot's position in the stretch of slots with the same owners, in
   // 2^-32 of the stretch.
   std::vector<std::vector<uint32_t>> places_;
-  std::vector<uint64_t> fingerprints_;
+  uint64_t fingerprint_ = 0;
 };
 using SharedTopology = std::shared_ptr<const Topology>;
 

@@ -65,9 +65,7 @@ struct View {
     Stamp complete = 0;           // It claims to have all writes up to here; 0: it is away.
     uint64_t draw = 0;            // Identifies its process together with `incarnation`.
     bool cannot_reach = false;    // It answers, but has not reached this node for a while.
-    bool lacks_dcs = false;       // Its list of nodes is shorter than this node's.
-    // Tombstones are kept until this node knows them. False for nodes of a data center that
-    // has not started yet, and for nodes that were given up (absence.h).
+    // Tombstones are kept until this node knows them. False if it was given up (absence.h).
     bool is_awaited = true;
     bool is_given_up = false;
     std::optional<int64_t> epoch_ms = {};  // See FailureDetector::epoch_ms().
@@ -80,13 +78,12 @@ struct View {
     Stamp untold_horizon = 0;
     uint16_t primary_rank = kNoCandidate;
     bool holds_up_primary = false;  // This node waits for it to yield, or for its writes.
-    bool lacks_logs = false;        // Its last process was of a version without leaders.
+    bool lacks_logs = false;        // Its last process was of version 1.
 
     // It has run commands on keys that this node now owns, and may not have stopped, or this node
     // lacks its last writes. See ring/change/handoff.h.
     bool owes_handoff = false;
-    bool needs_all_links = false;  // Its last process was of a version without sparse links.
-    int64_t heard_us = 0;          // If it is down: when it fell silent, on the monotonic clock.
+    int64_t heard_us = 0;  // If it is down: when it fell silent, on the monotonic clock.
 
     [[nodiscard]] ProcessId process() const { return {incarnation, draw}; }
     [[nodiscard]] bool is_candidate() const { return primary_rank != kNoCandidate; }
@@ -130,7 +127,7 @@ struct View {
   // This process has never served, and cannot with its list of nodes: it should end.
   bool has_wrong_list = false;
   bool would_flush_others = false;  // Likewise: see Steward::note_early_flush().
-  bool takes_hints = false;         // See Feature::kTakesHints.
+  bool takes_hints = false;         // See PeerTraits.
   // See ring/consensus/leaders.h. Null only before a lane has its first view.
   std::shared_ptr<const Leaders> leaders;
   bool is_primary_of_own = false;  // is_settled_primary() of all tokens that this node owns.

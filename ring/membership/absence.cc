@@ -76,7 +76,7 @@ bool Absence::is_missed(Now now, NodeIndex node, const std::vector<bool>& is_the
                         bool is_crowded) const {
   const int64_t silent_us = now.mono_us - peers_[node].heard_us;
   const int64_t least_us = std::min(options_.window_us, options_.crowded_us);
-  if (options_.window_us == kNever || silent_us < least_us || peers_[node].is_awaited) return false;
+  if (options_.window_us == kNever || silent_us < least_us) return false;
   bool has_neighbour = topology_.same_dc(node, self_);
   bool is_missed_by_others = false;
   for (NodeIndex other = 0; other < peers_.size(); ++other) {

@@ -63,9 +63,6 @@ class Absence {
     if (std::exchange(peer.was_given_up, false)) peer.returned_us = now.mono_us;
     return asked_us < peer.returned_us;
   }
-  // `drops_old`: the peer drops outdated data when it returns. A peer that does not is always
-  // waited for. Peers that were never heard from are assumed to drop it.
-  void greeted(NodeIndex node, bool drops_old) { peers_[node].is_awaited = !drops_old; }
   // The peer's latest report.
   void said(NodeIndex from, const Missing& missing) { peers_[from].said = missing; }
   // An operator says that the node will not return. Void once it does.
@@ -95,7 +92,6 @@ class Absence {
   struct Peer {
     int64_t heard_us = 0;
     Missing said;
-    bool is_awaited = false;  // Until an operator gives it up.
     bool is_ordered = false;
     bool is_given_up = false;
     bool was_given_up = false;  // Since its last answer, even if it is waited for again by now.

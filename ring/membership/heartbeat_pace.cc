@@ -5,12 +5,8 @@
 
 namespace dyno {
 
-HeartbeatPace::HeartbeatPace(const Topology& topology, NodeIndex self, const MeshOptions& options,
-                             const PeerReports& reports)
-    : topology_(topology),
-      reports_(reports),
-      mesh_(topology, self, options),
-      peers_(topology.nodes().size()) {}
+HeartbeatPace::HeartbeatPace(const Topology& topology, NodeIndex self, const MeshOptions& options)
+    : topology_(topology), mesh_(topology, self, options), peers_(topology.nodes().size()) {}
 
 void HeartbeatPace::follow() {
   mesh_.follow();

@@ -15,7 +15,6 @@
 #include "ring/core/machine.h"
 #include "ring/core/mesh.h"
 #include "ring/core/view.h"
-#include "ring/membership/peer_reports.h"
 
 namespace dyno {
 
@@ -34,8 +33,7 @@ class HeartbeatPace {
     friend bool operator==(const Summary&, const Summary&) = default;
   };
 
-  HeartbeatPace(const Topology& topology, NodeIndex self, const MeshOptions& options,
-                const PeerReports& reports);
+  HeartbeatPace(const Topology& topology, NodeIndex self, const MeshOptions& options);
 
   // Another epoch is installed.
   void follow();
@@ -46,9 +44,7 @@ class HeartbeatPace {
   void heard(NodeIndex node, const Pace& pace) { peers_[node].asks_seldom = pace.is_sparse; }
   void note_own(const Summary& summary);
 
-  [[nodiscard]] bool is_sparse(NodeIndex node) const {
-    return mesh_.is_sparse(node, reports_.of(node).needs_all_links());
-  }
+  [[nodiscard]] bool is_sparse(NodeIndex node) const { return mesh_.is_sparse(node); }
   [[nodiscard]] bool is_slow(NodeIndex node) const {
     return is_sparse(node) && now_us_ >= peers_[node].awaited_until_us;
   }
@@ -66,7 +62,6 @@ class HeartbeatPace {
   };
 
   const Topology& topology_;
-  const PeerReports& reports_;
   Mesh mesh_;
   std::vector<Peer> peers_;  // By node.
   Summary own_;

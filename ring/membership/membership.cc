@@ -46,14 +46,12 @@ View::NodeView Membership::view_of(NodeIndex node) const {
           .complete = report.complete,
           .draw = report.process.draw,
           .cannot_reach = detector.cannot_reach(node),
-          .lacks_dcs = report.lacks_dcs,
           .is_awaited = is_awaited(node),
           .is_given_up = absence.is_given_up(node),
           .epoch_ms = detector.epoch_ms(node),
           .survives = report.survives,
           .former = report.former,
           .round_trip_us = detector.least_round_trip_us(node),
-          .needs_all_links = report.needs_all_links(),
           .heard_us = detector.heard_us(node)};
 }
 

@@ -28,9 +28,7 @@ class Membership {
     return detector.state_of(node) == NodeState::kDown;
   }
   // See View::NodeView.
-  [[nodiscard]] bool is_awaited(NodeIndex node) const {
-    return !absence.is_given_up(node) && !reports.is_unborn(node);
-  }
+  [[nodiscard]] bool is_awaited(NodeIndex node) const { return !absence.is_given_up(node); }
   [[nodiscard]] bool has_serving_peer() const;
   [[nodiscard]] bool are_sharers_down() const;
   // All of the node's entry in a view but `untold_horizon`, as the node itself has reported it.

@@ -14,4 +14,5 @@ ring_sources += files(
   'peer_reports.cc',
   'primacy.cc',
   'ring_identity.cc',
+  'ring_version.cc',
 )

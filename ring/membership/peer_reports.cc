@@ -14,10 +14,6 @@ PeerReports::PeerReports(const Topology& topology, NodeIndex self, const Process
   reports_[self].process = own;
 }
 
-void PeerReports::set_lacks_dcs(NodeIndex node, bool lacks) {
-  if (std::exchange(reports_[node].lacks_dcs, lacks) != lacks) lacking_dcs_ += lacks ? 1 : -1;
-}
-
 void PeerReports::replace_process(NodeIndex node, const ProcessId& process) {
   Report& report = reports_[node];
   DYNO_CHECK(report.process < process);
@@ -26,9 +22,9 @@ void PeerReports::replace_process(NodeIndex node, const ProcessId& process) {
   report.standing = {};
 }
 
-void PeerReports::greeted(NodeIndex node, uint16_t lanes, uint64_t features) {
+void PeerReports::greeted(NodeIndex node, uint16_t lanes, const PeerTraits& traits) {
   reports_[node].lanes = lanes;
-  reports_[node].features = features;
+  reports_[node].traits = traits;
 }
 
 void PeerReports::heard(NodeIndex node, Stamp clock, Stamp complete, Stamp known_near) {
@@ -76,22 +72,6 @@ std::vector<KnownNode> PeerReports::known() const {
     if (incarnation != 0) nodes.push_back({node, incarnation});
   }
   return nodes;
-}
-
-bool PeerReports::is_of_last_dc(NodeIndex node) const {
-  return topology_.node(node).dc_index + 1U == topology_.dcs().size();
-}
-
-bool PeerReports::has_last_dc() const {
-  for (NodeIndex node = 0; node < reports_.size(); ++node) {
-    if (is_of_last_dc(node) && reports_[node].process.incarnation != 0) return true;
-  }
-  return false;
-}
-
-bool PeerReports::is_unborn(NodeIndex node) const {
-  return topology_.epoch() == 0 && is_of_last_dc(node) && reports_[node].process.incarnation == 0 &&
-         lacking_dcs_ != 0;
 }
 
 }  // namespace dyno

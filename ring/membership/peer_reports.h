@@ -24,26 +24,20 @@ class PeerReports {
     Stamp complete = 0;
     Stamp known_near = 0;
     // See View::NodeView for these.
-    bool lacks_dcs = false;
     Stamp survives = 0;
     FormerProcess former;
     // As its process has said.
     uint16_t lanes = 0;
-    uint64_t features = 0;
+    PeerTraits traits;
     Standing standing;
-
-    [[nodiscard]] bool needs_all_links() const {
-      return lanes != 0 && (features & kTakesSparseLinks) == 0;
-    }
   };
 
   // Of this node, only the process and `survives` are kept.
   PeerReports(const Topology& topology, NodeIndex self, const ProcessId& own);
 
-  void set_lacks_dcs(NodeIndex node, bool lacks);
   // REQUIRES: the process is younger than the one that had the place.
   void replace_process(NodeIndex node, const ProcessId& process);
-  void greeted(NodeIndex node, uint16_t lanes, uint64_t features);
+  void greeted(NodeIndex node, uint16_t lanes, const PeerTraits& traits);
   // From the answer to a heartbeat.
   void heard(NodeIndex node, const Standing& standing) { reports_[node].standing = standing; }
   void heard(NodeIndex node, Stamp clock, Stamp complete, Stamp known_near);
@@ -54,23 +48,16 @@ class PeerReports {
   [[nodiscard]] const Report& of(NodeIndex node) const { return reports_[node]; }
   // The nodes that were ever heard from, including this one.
   [[nodiscard]] std::vector<KnownNode> known() const;
-  // Some node of the last data center was heard from.
-  [[nodiscard]] bool has_last_dc() const;
-  // The last data center is started when all nodes have it in their lists. Before that, none of its
-  // nodes has written anything, or waits to hear of removals.
-  [[nodiscard]] bool is_unborn(NodeIndex node) const;
 
   // The topology may have further nodes.
   void follow() { reports_.resize(topology_.nodes().size()); }
 
  private:
-  [[nodiscard]] bool is_of_last_dc(NodeIndex node) const;
   // Up to where some other rack of its data center has all writes.
   [[nodiscard]] Stamp complete_beside(const Topology::Rack& own, const View& view) const;
 
   const Topology& topology_;
   std::vector<Report> reports_;  // By node.
-  int lacking_dcs_ = 0;          // How many of them say so.
 };
 
 }  // namespace dyno

@@ -72,8 +72,7 @@ bool RingIdentity::meet(int64_t unix_ms, const Topology& topology, NodeIndex nod
     met_.insert(node);
     bool has_met_all = std::ranges::any_of(own_.marks, [](uint64_t mark) { return mark != 0; });
     for (NodeIndex each = 0; each < topology.nodes().size(); ++each) {
-      has_met_all &= each == self_ || met_.contains(each) || topology.is_gone(each) ||
-                     topology.is_retired(each);
+      has_met_all &= each == self_ || met_.contains(each) || topology.is_gone(each);
     }
     if (has_met_all && !has_data_aside_) own_.sealed_ms = static_cast<uint64_t>(unix_ms);
   }

@@ -53,11 +53,10 @@ void AntiEntropy::tell_clean(const SlotsDirty& dirty) {
   outbox_.notes.push_back(SlotsClean{dirty.node, dirty.incarnation, dirty.lane, dirty.epoch});
 }
 
-void AntiEntropy::link_up(Now now, NodeIndex node, uint64_t features) {
+void AntiEntropy::link_up(Now now, NodeIndex node) {
   auto found = peers_.find(node);
   if (found == peers_.end()) return;
   found->second.linked = true;
-  found->second.features = features;
   found->second.window = PullWindow(/*is_far=*/!topology_.same_dc(node, self_));
   abort(now, found->second);
   found->second.not_before_us = now.mono_us;
@@ -167,8 +166,7 @@ void AntiEntropy::start(Now now, NodeIndex node, Peer& peer, bool background) {
   std::deque<Piece> pieces = pieces_of(node, round.full ? nullptr : &slots);
   stagger(node, &pieces);
   for (Piece& piece : pieces) {
-    bool may_sum = (peer.features & kSumsRanges) != 0 && piece.slots.size() > 1 &&
-                   is_whole(piece.range, piece.slots.size());
+    bool may_sum = piece.slots.size() > 1 && is_whole(piece.range, piece.slots.size());
     (may_sum ? round.ranges : round.pieces).push_back(std::move(piece));
   }
   round.fetched = std::exchange(peer.wants_fetched, {});

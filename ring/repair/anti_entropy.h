@@ -137,7 +137,7 @@ class AntiEntropy {
   void put_off(Now now);
   // Called again and again while the peer gets writes that no stream brings to this node.
   void lacks_stream(NodeIndex node) { peers_.at(node).busy_until_us = 0; }
-  void link_up(Now now, NodeIndex node, uint64_t features);
+  void link_up(Now now, NodeIndex node);
   void link_down(NodeIndex node);
   // Whether anything may be pulled from the peer; initially true.
   void allow(NodeIndex node, bool allowed);
@@ -304,7 +304,6 @@ class AntiEntropy {
     Supply supply;  // When it last spoke.
     bool allowed = true;
     bool allows_background = true;
-    uint64_t features = 0;
     uint32_t incarnation = 0;
     int64_t round_trip_us = 0;
     uint64_t answers = 0;

@@ -283,8 +283,7 @@ void AntiEntropy::handle_list(Now now, NodeIndex from, uint64_t id, const ListAn
     if (round->questions.empty()) pace(now, from, *round, kNever);
     return;
   }
-  const bool is_sound = !note_damage(from, *round, place.slot, answer.extensions) &&
-                        (peers_[from].features & kTellsDamage) != 0;
+  const bool is_sound = !note_damage(from, *round, place.slot, answer.extensions);
   NextPage next;
   const bool is_good = read_extension(answer.extensions, kNextPageTag, &next) &&
                        (next.first_hash == 0 || next.first_hash > place.first_hash);

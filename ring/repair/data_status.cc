@@ -34,7 +34,7 @@ void DataStatus::follow(Now now, const Topology& before, Stamp clock) {
     const PeerReports::Report& report = members_.reports.of(node);
     if (!before.overlap(self_, node)) {
       frontier.peer_seen(node, report.process.incarnation, report.lanes, clock);
-      bootstrap.greeted(node, (report.features & kTakesHints) != 0);
+      bootstrap.greeted(node, report.traits.takes_hints);
     } else if (topology_.shared_ranges(self_, node) != before.shared_ranges(self_, node)) {
       frontier.await_pull(node);
     }
@@ -54,9 +54,7 @@ void DataStatus::peer_seen(const PeerSeen& seen, Stamp clock) {
 }
 
 void DataStatus::mark(const MarkSeen& mark, Stamp clock) {
-  // The peer does not know what is written in data centers that it lacks.
-  const Stamp published = members_.reports.of(mark.node).lacks_dcs ? 0 : mark.published;
-  frontier.mark(mark.node, mark.incarnation, mark.lane, mark.watermark, published, clock);
+  frontier.mark(mark.node, mark.incarnation, mark.lane, mark.watermark, mark.published, clock);
 }
 
 bool DataStatus::heard(Now now, NodeIndex from, const FullHeartbeat& answer, Stamp clock) {
@@ -66,7 +64,7 @@ bool DataStatus::heard(Now now, NodeIndex from, const FullHeartbeat& answer, Sta
     return false;
   }
   const bool serves = members_.detector.state_of(from) > NodeState::kLoading;
-  const Stamp complete = members_.reports.of(from).lacks_dcs ? 0 : answer.head.complete;
+  const Stamp complete = answer.head.complete;
   completeness.heard(from, {serves, complete, answer.head.sound, answer.head.horizon,
                             answer.horizons, answer.birth.stamp, answer.until.stamp});
   gaps.heard_complete(from, complete);
@@ -90,10 +88,8 @@ void DataStatus::count_awaited(Stamp clock) {
   for (NodeIndex node = 0; node < topology_.nodes().size(); ++node) {
     if (members_.absence.is_given_up(node)) {
       frontier.give_up(node, clock);
-    } else if (members_.is_awaited(node)) {
-      frontier.remember(node, clock);
     } else {
-      frontier.forget(node);
+      frontier.remember(node, clock);
     }
   }
 }
@@ -106,15 +102,12 @@ void DataStatus::forget_if_gone(NodeIndex node) {
 }
 
 void DataStatus::rate_donor(NodeIndex node) {
-  const Absence& absence = members_.absence;
-  const bool is_forgotten =
-      absence.is_given_up(node) ? absence.is_forgotten(node) : members_.reports.is_unborn(node);
   bootstrap.heard(node, {.state = members_.detector.state_of(node),
                          .is_complete = members_.reports.of(node).complete != 0,
                          .is_trusted = completeness.trusts(node),
                          .can_fill = completeness.can_fill(node),
                          .is_stale = completeness.is_stale(node),
-                         .is_forgotten = is_forgotten});
+                         .is_forgotten = members_.absence.is_forgotten(node)});
 }
 
 NodeState DataStatus::state_of(NodeIndex node) const {

@@ -143,14 +143,6 @@ void Frontier::peers_are_at(Stamp clock) {
   }
 }
 
-void Frontier::forget(NodeIndex node) {
-  auto found = peers_.find(node);
-  if (found == peers_.end()) return;
-  found->second.forgotten = true;
-  found->second.predecessor.reset();
-  pass_over(node);
-}
-
 void Frontier::give_up(NodeIndex node, Stamp clock) {
   auto found = peers_.find(node);
   if (found == peers_.end() || found->second.forgotten) return;

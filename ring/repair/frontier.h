@@ -84,8 +84,6 @@ class Frontier {
   // No peer's clock has passed this so far. Rules 4 and 8 then wait for no later stamp than they
   // can have drawn, however far this node's own clock was ahead.
   void peers_are_at(Stamp clock);
-  // Leaves out a peer that was never heard from, until remember().
-  void forget(NodeIndex node);
   // Rule 6. The peer counts again after remember(), or when a new incarnation appears.
   void give_up(NodeIndex node, Stamp clock);
   // Has no effect on a peer that counts.

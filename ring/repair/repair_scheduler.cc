@@ -31,7 +31,7 @@ void RepairScheduler::follow(Now now, const Topology& before) {
     if (before.overlap(self_, node)) continue;
     const PeerReports::Report& report = members_.reports.of(node);
     anti_entropy.peer_seen(node, report.process.incarnation);
-    if (members_.detector.is_linked(node)) anti_entropy.link_up(now, node, report.features);
+    if (members_.detector.is_linked(node)) anti_entropy.link_up(now, node);
     note_supply(node);
   }
   allow_pulls();
@@ -135,11 +135,7 @@ void RepairScheduler::demand_pulls(Now now) {
     // While it fills its memory, most slots would differ.
     if (data_.state_of(node) > NodeState::kLoading) wanted.try_emplace(node, 0);
   }
-  for (auto [node, since] : wanted) {
-    // A peer that does not know all nodes would be asked again and again.
-    if (members_.reports.of(node).lacks_dcs && members_.reports.has_last_dc()) continue;
-    anti_entropy.demand_since(node, since);
-  }
+  for (auto [node, since] : wanted) anti_entropy.demand_since(node, since);
 }
 
 bool RepairScheduler::advance_fill() {

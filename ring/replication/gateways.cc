@@ -40,10 +40,10 @@ void Gateways::follow(const Topology& topology) {
   std::erase_if(peers_, [&](const auto& entry) { return is_former(entry.first); });
 }
 
-void Gateways::link_up(NodeIndex node, uint64_t features, uint16_t lanes) {
+void Gateways::link_up(NodeIndex node, uint16_t lanes) {
   auto found = peers_.find(node);
   if (found == peers_.end()) return;
-  found->second.able = (features & kRelays) != 0 && lanes == lanes_;
+  found->second.able = lanes == lanes_;
 }
 
 void Gateways::link_down(NodeIndex node) {

@@ -62,7 +62,7 @@ class Gateways {
 
   // This lane's own link to the node.
   // As its welcome says.
-  void link_up(NodeIndex node, uint64_t features, uint16_t lanes);
+  void link_up(NodeIndex node, uint16_t lanes);
   void link_down(NodeIndex node);
   // The gateway could not pass on what was for this node.
   void refused(Now now, NodeIndex gateway, NodeIndex node);
@@ -84,7 +84,7 @@ class Gateways {
 
  private:
   struct Peer {
-    bool able = false;  // Its link is up, it relays, and it has as many lanes.
+    bool able = false;  // Its link is up, and it has as many lanes.
     NodeIndex gateway = kNoNode;
     int64_t direct_until_us = 0;
     int64_t avoid_until_us = 0;  // It has stalled as a gateway, and becomes none until then.

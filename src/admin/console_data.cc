@@ -37,8 +37,7 @@ void add_report(const RingRecord& record, NodeIndex node, std::string_view silen
   // A node does not know that it was cut off.
   json.add("since_ms",
            std::max(silence.empty() ? report.state_since_ms : 0, record.events.changed_ms(node)));
-  if (is_known && silence != "older")
-    json.add("version", report.version).add("commit", report.commit);
+  if (is_known) json.add("version", report.version).add("commit", report.commit);
   if (!silence.empty()) {
     json.add("missing", silence);
     return;
@@ -82,8 +81,7 @@ void add_ring_nodes(const RingNode& ring, const RingRecord& record, JsonWriter& 
     json.name("behind").open('{').add("writes", backlogs[index].writes);
     json.add("bytes", backlogs[index].bytes).add("slots", backlogs[index].slots).close('}');
     const bool is_down = seen.state == NodeState::kDown;
-    const bool is_older = ring.figure_exchange().is_older(index);
-    add_report(record, index, is_down ? "down" : is_older ? "older" : "", json);
+    add_report(record, index, is_down ? "down" : "", json);
     json.close('}');
   }
 }

@@ -177,9 +177,7 @@ void RingMonitor::ask_all(int64_t now_us) {
   record_.fresh_us = 2 * ask_every_us(ring.states.size(), true) + kMonitorSecondUs;
   unanswered_.clear();
   for (const auto& [node, state] : ring.states) {
-    const bool is_mute = node != self() && (state == NodeState::kDown ||
-                                            server_.ring()->figure_exchange().is_older(node));
-    if (is_mute) continue;
+    if (node != self() && state == NodeState::kDown) continue;
     ask(node, {.after_s = record_.history.newest_s(node),
                .wants_diagnosis = now_us < diagnosed_until_us_});
   }

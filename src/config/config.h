@@ -168,8 +168,7 @@ struct Config {
     ConfigText tokens;  // joined with spaces
     ConfigText seeds;   // joined with spaces; src/config/ring_membership.h reads them
     ConfigText dcs;     // likewise
-    ConfigText retired;
-    ConfigText join;  // likewise
+    ConfigText join;    // likewise
     ConfigText node;
     std::atomic<int64_t> move_rate{0};  // bytes per second; 0: no limit
     std::atomic<RingHash> hash{RingHash::kXxhash};

@@ -100,16 +100,13 @@ void add_place_rows(std::vector<ConfigRow>& rows, Config& config) {
                  "range from each token up to the next token in its rack. With ring.join: auto, "
                  "the default there, for an even share of the rack, or none for a spare."),
        ring_text("ring.seeds", "ring-seeds", ConfigKind::kList, "", ring.seeds,
-                 "All nodes, as host:port:rack:dc:token, with one entry per token. This node's own "
-                 "entry is optional, so all nodes can share one list. Empty: a single node without "
-                 "replication. Once the members have changed, the list that the node has stored "
-                 "outranks this one."),
+                 "The nodes that found the ring, as host:port:rack:dc:token, with one entry per "
+                 "token. This node's own entry is optional, so all nodes can share one list. Only "
+                 "its addresses may change: further nodes use ring.join. Empty: a single node "
+                 "without replication."),
        ring_text("ring.dcs", "ring-dcs", ConfigKind::kList, "", ring.dcs,
-                 "The datacenters in the order in which they joined, if that is not alphabetical. "
+                 "The order of the datacenters in ring.seeds, if that is not alphabetical. "
                  "The order numbers their racks, and must never change."),
-       ring_text("ring.retired", "ring-retired", ConfigKind::kList, "", ring.retired,
-                 "Retired datacenters. Their nodes stay in ring.seeds, because the list numbers "
-                 "the racks."),
        ring_text(
            "ring.key_groups", "ring-key-groups", ConfigKind::kList, "", ring.key_groups,
            "Prefixes whose keys share an owner, as if the prefix were a hash tag. In "

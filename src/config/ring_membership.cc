@@ -212,8 +212,6 @@ std::string read_membership(const Config& config, RingMembership* membership) {
   if (std::string why = read_claim(config, &membership->claim); !why.empty()) return why;
 
   const NodeSpec listener = self;
-  const DataCenterPlan plan{split_config_list(config.ring.dcs.get()),
-                            split_config_list(config.ring.retired.get())};
   // Entries of this rack with one of this node's tokens are this node's own.
   std::vector<NodeSpec> specs;
   std::vector<Token> own;
@@ -223,9 +221,7 @@ std::string read_membership(const Config& config, RingMembership* membership) {
     bool is_own = is_of_rack(spec, self) && std::find(self.tokens.begin(), self.tokens.end(),
                                                       spec.tokens.front()) != self.tokens.end();
     if (!is_own) {
-      const bool is_there = !contains(plan.retired, spec.dc);
-      std::string why = is_there ? check_place(spec, listener) : "";
-      if (!why.empty()) return why;
+      if (std::string why = check_place(spec, listener); !why.empty()) return why;
       specs.push_back(std::move(spec));
       continue;
     }
@@ -242,7 +238,8 @@ std::string read_membership(const Config& config, RingMembership* membership) {
     return "ring.seeds: expected every token of this node once, or none, as ring.tokens has them";
   }
   specs.push_back(self);
-  if (std::string why = Topology::make(specs, &membership->topology, plan); !why.empty()) {
+  const std::vector<std::string> dcs = split_config_list(config.ring.dcs.get());
+  if (std::string why = Topology::make(specs, &membership->topology, dcs); !why.empty()) {
     return "ring.seeds: " + why;
   }
   if (std::string why = check_shares(membership->topology); !why.empty()) return why;
@@ -250,9 +247,6 @@ std::string read_membership(const Config& config, RingMembership* membership) {
   if (membership->self == kNoNode) {
     return "ring.tokens: expected all tokens of the node at " + self.host + ":" +
            std::to_string(self.port);
-  }
-  if (membership->topology.is_retired(membership->self)) {
-    return "ring.retired: expected no data center that this node is in; got '" + self.dc + "'";
   }
   const std::string first = config.ring.primary_rack.get();
   const auto is_first = [&](const NodeSpec& spec) {

@@ -30,16 +30,10 @@ void FigureExchange::listen(Listener listener) {
 }
 
 void FigureExchange::send(NodeIndex node, MessageKind kind, std::string_view body) {
-  if (is_older(node)) return;
   std::string message;
   write_message_bytes(kind, kSkip, 0, body, &message);
   LaneDriver& lane = ring_.lane_of(0);
   lane.run_here([&lane, node, message = std::move(message)] { (void)lane.offer(node, message); });
-}
-
-bool FigureExchange::is_older(NodeIndex node) const {
-  const std::lock_guard lock(mutex_);
-  return older_.contains(node);
 }
 
 std::vector<HeldWrites> FigureExchange::backlogs(const View& view) const {
@@ -50,12 +44,6 @@ std::vector<HeldWrites> FigureExchange::backlogs(const View& view) const {
 uint64_t FigureExchange::own_writes() const {
   const std::lock_guard lock(mutex_);
   return backlog_.own_writes();
-}
-
-void FigureExchange::greeted(NodeIndex node, uint64_t features) {
-  const std::lock_guard lock(mutex_);
-  older_.erase(node);
-  if ((features & kTellsFigures) == 0) older_.insert(node);
 }
 
 void FigureExchange::received(Outbox::Figures message) {
@@ -69,12 +57,12 @@ void FigureExchange::received(Outbox::Figures message) {
 
 void FigureExchange::look() {
   // Twice a second, but at most 100 messages a second.
-  constexpr int64_t kLookEveryUs = 500'000;
+  constexpr int64_t kTellEveryUs = 500'000;
   constexpr int64_t kPerNodeUs = 10'000;
   const int64_t now_us = monotonic_us();
   if (now_us < next_look_us_) return;
   const SharedView view = ring_.view();
-  next_look_us_ = now_us + std::clamp<int64_t>(std::ssize(view->nodes) * kPerNodeUs, kLookEveryUs,
+  next_look_us_ = now_us + std::clamp<int64_t>(std::ssize(view->nodes) * kPerNodeUs, kTellEveryUs,
                                                RingBacklog::kRepeatUs);
   BacklogNews news{late_writes(ring_.figures(), ring_.replica().clock().last())};
   if (const std::lock_guard lock(mutex_); !backlog_.hold(now_us, news.held)) return;

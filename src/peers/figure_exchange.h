@@ -1,13 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Carries the messages of protocol/figure_messages.h between this node and those that know them.
+// Carries the messages of protocol/figure_messages.h between this node and the others.
 // It keeps the ring's backlog itself, and leaves all else to a listener. Thread-safe.
 #pragma once
 
 #include <cstdint>
 #include <functional>
 #include <mutex>
-#include <set>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -27,16 +26,13 @@ class FigureExchange {
 
   // `listener` runs on a network thread, and must not call this. Null: messages are dropped.
   void listen(Listener listener);
-  // Drops the message if there is no link, or the node has not announced kTellsFigures.
+  // Drops the message if there is no link.
   void send(NodeIndex node, MessageKind kind, std::string_view body);
-  // The node's last greeting lacked kTellsFigures.
-  [[nodiscard]] bool is_older(NodeIndex node) const;
 
   // See RingBacklog.
   [[nodiscard]] std::vector<HeldWrites> backlogs(const View& view) const;
   [[nodiscard]] uint64_t own_writes() const;
 
-  void greeted(NodeIndex node, uint64_t features);
   void received(Outbox::Figures message);
   // Lane 0's thread, regularly.
   void look();
@@ -46,7 +42,6 @@ class FigureExchange {
   int64_t next_look_us_ = 0;
 
   mutable std::mutex mutex_;  // Guards what follows.
-  std::set<NodeIndex> older_;
   RingBacklog backlog_;
   Listener listener_;
 };

@@ -65,7 +65,6 @@ LaneDriver::LaneDriver(RingNode& node, LaneHost& thread, EventLoop& loop, uint16
             thread, loop, *lane_, store_, log_.get(), [this](LinkId id) { return unsent_on(id); }),
       authentication_(node.context().config.peer) {
   figures_.peers.resize(lane_->topology().nodes().size());
-  store_.set_support(node.type_support(), node.database_support());
 }
 
 LaneDriver::~LaneDriver() = default;

@@ -11,6 +11,7 @@
 
 #include "engine/base/system_clock.h"
 #include "engine/script/script_run.h"
+#include "engine/types/data_type.h"
 #include "engine/types/shared/element_cursor.h"
 #include "protocol/check.h"
 #include "ring/change/change_text.h"
@@ -58,6 +59,21 @@ Identity make_identity(const Config& config, const RingMembership& membership, i
   identity.claim.draw = draw_anew();
   identity.keeps_catalog = config.ring.scope == RingScope::kRing;
   return identity;
+}
+
+// A type that plugs in brings its version along.
+uint16_t version_of_program() {
+  uint16_t version = kPeerVersion;
+  for (const DataType* type : all_types()) version = std::max(version, type->peer_version);
+  return version;
+}
+
+uint16_t version_of_data(Replica& replica) {
+  uint16_t version = replica.keyspace().has_further_databases() ? kPeerVersion2 : kPeerVersion1;
+  for (const DataType* type : all_types()) {
+    if (replica.has_had(type->type)) version = std::max(version, type->peer_version);
+  }
+  return version;
 }
 
 std::string name_in(const View& view, NodeIndex node) {
@@ -119,9 +135,12 @@ RingNode::RingNode(RingContext context, RingMembership membership, int lanes)
       origin_(replica_),
       sink_(membership_.topology, membership_.self),
       held_watches_(context_.executor, identity_.claim.draw),
+      version_(membership_.self, version_of_program(),
+               [this] { return version_of_data(replica_); }),
       loading_(monotonic_us(), /*has_peers=*/membership_.topology.nodes().size() > 1),
       was_being_filled_(kNodesMax) {
   identity_.ring = &ring_identity_;
+  identity_.version = &version_;
   const Topology& topology = membership_.topology;
   const Topology::Node& own = topology.node(self());
   replica_.clock().advance_to(first_stamp_of(unix_time_ms()));
@@ -132,15 +151,15 @@ RingNode::RingNode(RingContext context, RingMembership membership, int lanes)
   replica_.set_sink(&sink_);
   context_.executor.set_key_locks(&locks_);
   logs_.set_locks(&locks_.table());
-  replica_.type_refusal = [this](Type type) {
+  const auto refusal = [this](uint16_t needed, std::string_view things) {
     const SharedView now = view();
-    return type_support_.of(type).refusal(*now->epoch, *now, replica_.has_had(type));
+    return version_.refusal(needed, things, *now->epoch, *now);
   };
-  context_.executor.guard_further_databases([this] {
-    const SharedView now = view();
-    return database_support_.refusal(*now->epoch, *now,
-                                     replica_.keyspace().has_further_databases());
-  });
+  replica_.type_refusal = [refusal](Type type) {
+    return refusal(data_type(type).peer_version, data_type(type).title);
+  };
+  context_.executor.guard_further_databases(
+      [refusal] { return refusal(kPeerVersion2, "databases beyond 15"); });
   static_assert(kNodesMax <= 1 << ElementCursor::kNodeBits);
   ElementCursor::sign_as(self(), identity_.claim.draw);
   replica_.set_conflict_log([this](std::string_view key, Type type, Stamp lost) {
@@ -243,7 +262,7 @@ std::unique_ptr<LaneDriver> RingNode::make_lane(LaneHost& thread, EventLoop& loo
 
 void RingNode::deliver(const Note& note) {
   if (const auto* seen = std::get_if<PeerSeen>(&note); seen != nullptr && catalog_ != nullptr) {
-    catalog_->greeted(seen->node, (seen->features & kKeepsCatalog) != 0);
+    catalog_->greeted(seen->node, seen->traits.keeps_catalog);
   }
   if (const auto* changed = std::get_if<ViewChanged>(&note)) {
     note_changes(changed->view);
@@ -256,12 +275,7 @@ void RingNode::deliver(const Note& note) {
     desk_.close(*ended);
   } else {
     if (const auto* superseded = std::get_if<Superseded>(&note)) note_superseded(*superseded);
-    if (const auto* seen = std::get_if<PeerSeen>(&note)) {
-      type_support_.greeted(seen->node, seen->features);
-      database_support_.greeted(seen->node, seen->features);
-      figure_exchange_.greeted(seen->node, seen->features);
-      locks_.greeted(seen->node, seen->features);
-    }
+    if (const auto* seen = std::get_if<PeerSeen>(&note)) version_.greeted(seen->node, seen->traits);
     lanes_.front()->run_here([this, note] { steward_->handle_note(note); });
   }
 }
@@ -767,7 +781,6 @@ std::vector<std::string> warnings_about(const View::NodeView& node) {
   }
   if (node.is_given_up) warnings.emplace_back("given up");
   if (node.cannot_reach) warnings.emplace_back("does not reach this node");
-  if (node.lacks_dcs) warnings.emplace_back("lacks a data center in its ring.seeds");
   return warnings;
 }
 

@@ -22,6 +22,7 @@
 #include "engine/replica/replica.h"
 #include "ring/lane.h"
 #include "ring/membership/ring_identity.h"
+#include "ring/membership/ring_version.h"
 #include "ring/steward.h"
 #include "src/config/ring_membership.h"
 #include "src/os/resolver.h"
@@ -42,7 +43,6 @@
 #include "src/peers/serving/node_locks.h"
 #include "src/peers/store/backlog.h"
 #include "src/peers/store/conflict_log.h"
-#include "src/peers/store/feature_support.h"
 #include "src/peers/store/own_keys.h"
 #include "src/peers/store/written_frames.h"
 #include "src/storage/ring_listener.h"
@@ -76,8 +76,6 @@ class RingNode final : public RingListener, public NewsHost {
   [[nodiscard]] const LinkEncryption& encryption() const { return encryption_; }
   [[nodiscard]] Replica& replica() override { return replica_; }
   [[nodiscard]] SharedLogs& logs() { return logs_; }
-  [[nodiscard]] const TypeSupport& type_support() const { return type_support_; }
-  [[nodiscard]] const FeatureSupport& database_support() const { return database_support_; }
   [[nodiscard]] NodeLocks& locks() { return locks_; }
   [[nodiscard]] Backlog& backlog() { return backlog_; }
   [[nodiscard]] FigureExchange& figure_exchange() { return figure_exchange_; }
@@ -195,9 +193,8 @@ class RingNode final : public RingListener, public NewsHost {
   WrittenFrames sink_;
   Backlog backlog_;
   HeldWatches held_watches_;
-  TypeSupport type_support_{self()};
-  FeatureSupport database_support_{kFurtherDatabasesFeature, self()};
-  NodeLocks locks_{*this, context_.log, identity_.claim.draw};
+  RingVersion version_;
+  NodeLocks locks_{context_.log, identity_.claim.draw};
   std::pair<Level, Level> logged_levels_;
   std::unique_ptr<StewardStore> store_;
   std::unique_ptr<Steward> steward_;

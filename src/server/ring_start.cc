@@ -117,7 +117,7 @@ class RingFinder {
     if (record.document.members[record.self].is_gone()) {
       return std::string(kWasRemoved) + "; its membership is in " + path_;
     }
-    // In epoch 0, a list in ring.seeds may have grown.
+    // Epoch 0 follows from ring.seeds.
     if (record.document.epoch == 0 && !joins() && !membership_.alone) stored->reset();
     return "";
   }

@@ -41,7 +41,7 @@ def record(url):
 
 def enlarged(recording, dcs=2, racks=3, nodes=8):
     """A larger ring, whose nodes are copies of the recorded ones at other places. Each node that is
-    not normal is copied once, and the last two normal ones are made a bootstrap and an old node."""
+    not normal is copied once, and the last two normal ones are made a bootstrap and silent."""
     large = copy.deepcopy(recording)
     recorded = recording["overview"]["nodes"]
     ill = [node for node in recorded if node["state"] != "NORMAL"]
@@ -60,7 +60,7 @@ def enlarged(recording, dcs=2, racks=3, nodes=8):
     task.update(keys_per_second=31000, bytes_per_second=4 << 20, seconds_left=95, waits_for=[])
     copies[-2].update(state="LOADING", tasks=[task])
     copies[-1] = {name: value for name, value in copies[-1].items() if name != "figures"}
-    copies[-1].update(missing="older", version=None)
+    copies[-1].update(missing="silent", version=None)
     return large
 
 

@@ -38,10 +38,10 @@ class Impostor:
 
         place_at = behind(6) + 9
         rest_at = behind(behind(behind(place_at)), 4)
-        incarnation, _, _, topology, features = struct.unpack_from("<IHHQQ", hello, rest_at)
+        incarnation, _, _, topology, flags = struct.unpack_from("<IHHQQ", hello, rest_at)
         own = hello[:place_at] + sized(node.dc.encode()) + sized(node.rack.encode())
         own += struct.pack("<II", 1, node.token)
-        own += struct.pack("<IHHQQQ", incarnation + 1000, 0, 1, topology, features, 0)
+        own += struct.pack("<IHHQQQ", incarnation + 1000, 0, 1, topology, flags, 0)
         self.hello, self.port = own, victim.peer
         self.dial()
 

@@ -208,7 +208,7 @@ RoutedNode::RoutedNode(World& world, NodeIndex node, const Config& config)
       node_(node),
       config_(config),
       log_(config.log),
-      locks_(*this, log_, uint64_t{world.processes_[node].incarnation} << 16 | node),
+      locks_(log_, uint64_t{world.processes_[node].incarnation} << 16 | node),
       watches_(world.processes_[node].engine->executor(), locks_.next_id().process << 32) {
   world.processes_[node].engine->executor().set_key_locks(&locks_);
 }

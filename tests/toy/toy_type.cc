@@ -342,6 +342,7 @@ const DataType kToyType = {
     .rdb = &kRdb,
     .format = &kFormat,
     .parts = &kParts,
+    .peer_version = kPeerVersion + 1,
 };
 
 }  // namespace dyno::toy

@@ -403,6 +403,7 @@ extern const DataType kBloomType{.type = bloom::kBloom,
                                  .rdb = &bloom::kRdbOps,
                                  .format = &bloom::kPartFormat,
                                  .parts = &bloom::kPartOps,
-                                 .module = {"bf", 20816, "redisbloom.so"}};
+                                 .module = {"bf", 20816, "redisbloom.so"},
+                                 .peer_version = kPeerVersion2};
 
 }  // namespace dyno

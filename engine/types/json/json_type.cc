@@ -25,6 +25,7 @@ extern const DataType kJsonType{.type = json::kJson,
                                 .rdb = &json::kRdbOps,
                                 .format = &json::kPartFormat,
                                 .parts = &json::kPartOps,
-                                .module = {"ReJSON", 20808, "rejson.so"}};
+                                .module = {"ReJSON", 20808, "rejson.so"},
+                                .peer_version = kPeerVersion2};
 
 }  // namespace dyno

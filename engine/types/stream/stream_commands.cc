@@ -84,7 +84,6 @@ void xadd(Context& c) {
   }
   if (!key.exists()) {
     if (!add.creates) return c.reply.null();
-    if (!may_create(c, Type::kStream)) return;
     stream.create();
   }
   const StreamId last = stream.data().head.last_id;

@@ -79,7 +79,6 @@ void xgroup_create(Context& c) {
   const std::optional<StreamId> id = c.args[4] == "$" ? last_id : parse_stream_id(c.args[4]);
   if (!id) return c.error(kInvalidStreamId);
   if (is_new) {
-    if (!may_create(c, Type::kStream)) return;
     stream.create();
   } else if (stream.data().find_group(c.args[3]) != nullptr) {
     return c.error("BUSYGROUP Consumer Group name already exists");

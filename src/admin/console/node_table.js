@@ -41,7 +41,7 @@ function node_row(ring, node) {
         node.since_ms ? `for ${ring.age(node.since_ms)}` : '')),
     cell('number.share', 'Share', share_text(node),
       node.gained_ranges.length > 0 && meter(copied_share(ring, node))),
-    cell('version', 'Version', node.version ?? soft(node.missing === 'older' ? 'older' : kDash)),
+    cell('version', 'Version', node.version ?? soft(kDash)),
     node.figures ? columns.map(([title, , show]) => cell('number', title, show(node.figures)))
       : h('td.absent', { colspan: columns.length }, h('span', kWhyMissing[node.missing])),
     cell('number', 'Behind', behind ? h('b.late', behind) : soft('0'),

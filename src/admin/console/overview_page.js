@@ -3,8 +3,7 @@
 function ring_headline(ring) {
   const normal = ring.nodes.filter(node => node.state === 'NORMAL').length;
   const all = ring.nodes.length;
-  const versions = new Set(ring.nodes.map(node =>
-    node.missing === 'older' ? 'older' : node.version).filter(Boolean));
+  const versions = new Set(ring.nodes.map(node => node.version).filter(Boolean));
   const levels = ring.read_level === ring.write_level ? `level ${ring.read_level}`
     : `reads at ${ring.read_level}, writes at ${ring.write_level}`;
   const restorable_s = Math.max(0, ...ring.reporting.map(node => node.figures.restorable_s ?? 0));

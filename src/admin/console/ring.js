@@ -17,7 +17,6 @@ const kRoleTones = { spare: 'idle', joining: 'busy', leaving: 'busy', removed: '
 const kRingTasks = new Set(['change', 'spares']);
 const kWhyMissing = {
   down: 'No figures: the node is down',
-  older: 'No figures: it runs an older version',
   silent: 'No figures: it has not reported',
 };
 

@@ -1,13 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "src/peers/serving/node_locks.h"
 
-#include <algorithm>
 #include <string>
 
 #include "engine/base/system_clock.h"
-#include "protocol/link_messages.h"
 #include "src/peers/host/lane_host.h"
-#include "src/peers/host/ring_state.h"
 #include "src/stats/log.h"
 
 namespace dyno {
@@ -26,34 +23,13 @@ std::string group_for(std::string_view key) {
 
 }  // namespace
 
-NodeLocks::NodeLocks(const RingState& ring, const Log& log, uint64_t process)
-    : ring_(ring), log_(log), process_(process), table_([this] {
+NodeLocks::NodeLocks(const Log& log, uint64_t process)
+    : log_(log), process_(process), table_([this] {
         for (LaneHost* thread : threads_) thread->disk_moved();
       }) {}
 
 int64_t NodeLocks::clock_us() {
   return monotonic_us();
-}
-
-void NodeLocks::greeted(NodeIndex node, uint64_t features) {
-  const std::lock_guard lock(mutex_);
-  if ((features & kLocksKeys) == 0) {
-    older_.insert(node);
-  } else {
-    older_.erase(node);
-  }
-  has_older_.store(!older_.empty());
-}
-
-bool NodeLocks::is_everywhere() const {
-  if (!has_older_.load(std::memory_order_relaxed)) [[likely]]
-    return true;
-  const SharedView view = ring_.view();
-  const std::lock_guard lock(mutex_);
-  return std::ranges::all_of(older_, [&](NodeIndex node) {
-    return ring_.topology()->is_retired(node) ||
-           (node < view->nodes.size() && view->nodes[node].is_given_up);
-  });
 }
 
 void NodeLocks::note_script_across(std::string_view key) {

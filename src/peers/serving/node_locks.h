@@ -1,13 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // What the threads of a node share of transactions over several owners: the lock table, which the
-// executor sees through this, the counts, and whether the other nodes know locks. Thread-safe.
+// executor sees through this, and the counts. Thread-safe.
 #pragma once
 
 #include <atomic>
 #include <cstdint>
 #include <mutex>
-#include <set>
 #include <string_view>
 #include <vector>
 
@@ -19,12 +18,11 @@ namespace dyno {
 
 class LaneHost;
 class Log;
-class RingState;
 
 class NodeLocks final : public KeyLocks {
  public:
   // `process` tells this process' transactions from all others.
-  NodeLocks(const RingState& ring, const Log& log, uint64_t process);
+  NodeLocks(const Log& log, uint64_t process);
 
   // The thread is woken when locks change, as when the disk has progressed. Call before it starts.
   void add_thread(LaneHost& thread) { threads_.push_back(&thread); }
@@ -33,11 +31,6 @@ class NodeLocks final : public KeyLocks {
   [[nodiscard]] const LockTable& table() const { return table_; }
   [[nodiscard]] TransactionCounts& counts() { return counts_; }
   [[nodiscard]] TransactionId next_id() { return {process_, ++last_number_}; }
-
-  // The node has said hello, with these bits of Feature.
-  void greeted(NodeIndex node, uint64_t features);
-  // No member of the ring was last seen with a release that lacks locks.
-  [[nodiscard]] bool is_everywhere() const;
 
   // A script with this key has needed several owners. Now and then, the log suggests a key group.
   void note_script_across(std::string_view key);
@@ -53,18 +46,15 @@ class NodeLocks final : public KeyLocks {
  private:
   [[nodiscard]] static int64_t clock_us();
 
-  const RingState& ring_;
   const Log& log_;
   const uint64_t process_;
   std::vector<LaneHost*> threads_;
   LockTable table_;
   TransactionCounts counts_;
   std::atomic<uint64_t> last_number_{0};
-  std::atomic<bool> has_older_{false};
 
   mutable std::mutex mutex_;
-  std::set<NodeIndex> older_;  // Guarded by mutex_, as is what follows.
-  int64_t scripts_since_us_ = 0;
+  int64_t scripts_since_us_ = 0;  // Guarded by mutex_, as is what follows.
   int64_t scripts_ = 0;
   int64_t next_hint_us_ = 0;
 };

@@ -2,7 +2,6 @@ dyno_server_sources += files(
   'adoption.cc',
   'collector.cc',
   'conflict_log.cc',
-  'feature_support.cc',
   'foreign_keys.cc',
   'key_indexes.cc',
   'log_record_disk.cc',

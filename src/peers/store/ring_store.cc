@@ -13,7 +13,6 @@
 #include "engine/replica/key_export.h"
 #include "engine/replica/key_state.h"
 #include "engine/replica/missing_values.h"
-#include "engine/types/data_type.h"
 #include "protocol/check.h"
 #include "ring/core/planted_fault.h"
 
@@ -62,20 +61,6 @@ bool may_have_written(RackNumber writer, const Fact& fact) {
 }
 
 }  // namespace
-
-uint64_t RingStore::type_features() const {
-  uint64_t features = 0;
-  for (const DataType* each : all_types()) {
-    const Type type = each->type;
-    if (!has_parts(type)) continue;
-    const GatedFeature feature = TypeSupport::feature_of(type);
-    const bool may_have = replica_.has_had(type) ||
-                          (type_support_ != nullptr && is_everywhere(&type_support_->of(type)));
-    features |= feature.knows;
-    if (may_have) features |= feature.has;
-  }
-  return features;
-}
 
 void RingStore::begin_turn(int64_t budget_us) {
   budget_us_ = budget_us;

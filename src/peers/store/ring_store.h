@@ -25,7 +25,6 @@
 #include "engine/replica/waiting_frames.h"
 #include "ring/core/store.h"
 #include "ring/core/topology.h"
-#include "src/peers/store/feature_support.h"
 #include "src/peers/store/foreign_keys.h"
 #include "src/peers/store/key_indexes.h"
 
@@ -119,14 +118,6 @@ class RingStore : public Store {
     return foreign_.erase_some(unix_ms_(), replica_.ranges());
   }
   [[nodiscard]] bool is_crowded() const override;
-  [[nodiscard]] uint64_t type_features() const override;
-  [[nodiscard]] bool may_have_further_databases() const override {
-    return replica_.keyspace().has_further_databases() || is_everywhere(database_support_);
-  }
-  void set_support(const TypeSupport& types, const FeatureSupport& databases) {
-    type_support_ = &types;
-    database_support_ = &databases;
-  }
   void note_written_at(Stamp stamp) override { oldest_write_ = std::min(oldest_write_, stamp); }
   [[nodiscard]] Stamp clock() override { return replica_.clock().last(); }
 
@@ -156,9 +147,6 @@ class RingStore : public Store {
   void limit_watermark(Stamp stamp) { watermark_limit_ = stamp; }
 
  private:
-  [[nodiscard]] bool is_everywhere(const FeatureSupport* support) const {
-    return support != nullptr && support->is_everywhere(*topology_);
-  }
   static inline const Applied kLater{.refusal = Refusal::kNotYet};
   static constexpr RackNumber kNoWriter = 0;  // The frames are states.
   // When a value is on disk, how many of the following states have theirs read ahead, to merge or
@@ -209,8 +197,6 @@ class RingStore : public Store {
   uint32_t next_dropped_ = 0;
   std::optional<SlotDrop> slot_drop_;  // Of that slot, while it waits for values.
   KeyIndexes indexes_{replica_};
-  const TypeSupport* type_support_ = nullptr;
-  const FeatureSupport* database_support_ = nullptr;
   uint64_t omissions_ = 0;
   int64_t unique_versions_ = 0;
   std::string later_;  // Of a dropped slot: data that stays, but is not stored again yet.

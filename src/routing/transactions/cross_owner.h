@@ -34,9 +34,9 @@ class CrossOwner {
              const RoutePlanner& planner, InFlightRequests& in_flight, const SearchHost* search);
   ~CrossOwner();
 
-  // The settings allow locks, and all nodes know them.
+  // The settings allow locks.
   [[nodiscard]] bool is_enabled() const {
-    return !config_.ring.refuses_cross_slot && !config_.ring.redirects() && locks_.is_everywhere();
+    return !config_.ring.refuses_cross_slot && !config_.ring.redirects();
   }
   // The next two REQUIRE is_enabled().
   // Whether a request on these keys needs locks.

@@ -13,6 +13,7 @@ import urllib.error
 import urllib.request
 
 import local_ring
+import membership_file
 import resp_client
 from authority import Authority
 from local_ring import Node, Ring
@@ -376,14 +377,12 @@ class DurableTest(Case):
             self.assertEqual([ring.own_keys(node) for node in added], [len(KEYS)] * 2)
 
     def test_new_members_take_the_numbers_of_departed_ones(self):
-        """A retired data center stands for the history that has used up all numbers."""
-
-        class AgedRing(GrowingRing):
-            def seeds(self, dialer):
-                departed = ["127.0.0.1:%d:r%d:old:%d" % (1 + n, n % 252, n) for n in range(1021)]
-                return super().seeds(dialer) + departed
-
-        with AgedRing(racks=3, storage=DURABLE, options=["--ring-retired=old"]) as ring:
+        ring = GrowingRing(racks=3, storage=DURABLE)
+        for node in ring.nodes:
+            os.makedirs(ring.path(node))
+            with open(ring.path(node) + "/membership", "wb") as file:
+                file.write(membership_file.without_free_numbers(ring.nodes, node))
+        with ring:
             first, _, removed = ring.founders
             ring.write(first, "old")
             ring.kill(removed)

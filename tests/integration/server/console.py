@@ -446,7 +446,7 @@ class PageTest(unittest.TestCase):
             self.assertEqual(len(page.texts(".nodes tbody tr")), 48)
             self.assertEqual(len(page.texts(".range")), 48)
             page.await_text("copying from replicas 42%", ".task")
-            page.await_text("No figures: it runs an older version", ".nodes")
+            page.await_text("No figures: it has not reported", ".nodes")
             page.click("[data-action=order][value=behind]")
             self.assertIn("Down", page.texts(".nodes tbody tr")[0])
 

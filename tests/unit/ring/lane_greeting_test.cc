@@ -66,9 +66,9 @@ TEST_CASE("who is refused, and why") {
   CHECK(greet(ring, hello) == "not a Dyno node");
   hello = good;
   hello.version = kPeerVersion + 2;
-  CHECK(greet(ring, hello) == "protocol version 3: expected one next to 1");
+  CHECK(greet(ring, hello) == "protocol version 4: expected one next to 2");
   hello.version = 0;
-  CHECK(greet(ring, hello) == "protocol version 0: expected one next to 1");
+  CHECK(greet(ring, hello) == "protocol version 0: expected one next to 2");
   hello = good;
   hello.cluster = "other";
   CHECK(greet(ring, hello) == "cluster 'other': expected 'ring'");
@@ -111,60 +111,19 @@ TEST_CASE("a horizon in the future makes no node drop its data") {
   CHECK(ring.stewards[0]->own_state() == NodeState::kNormal);
 }
 
-TEST_CASE("a list of nodes may be longer by a data center") {
+TEST_CASE("a node of 65b616d2 is accepted, and one of 0.1.0 is told the way") {
   SmallRing ring;
   Hello hello = hello_of(ring, 1);
-  hello.topology = 7;
-  ShorterLists lists{{5, ring.topology.fingerprint()}};
-  std::string extensions;
-  append_extension(kShorterListsTag, lists, &extensions);
-  hello.extensions = extensions;
-  hello.dc = "another";
-  CHECK(greet(ring, hello) == "a node of a data center that is not in this one's ring.seeds");
-  hello.dc = "dc";
+  hello.version = kPeerVersion1;
+  hello.flags = 0x5f;
+  CHECK(greet(ring, hello) ==
+        "a release before 65b616d2: upgrade all nodes to 65b616d2 first, and then to a later one");
+  hello.flags = 0xeadf;
   CHECK(greet(ring, hello) == "welcome");
 }
 
-TEST_CASE("a node with a shorter list cannot say what was written everywhere") {
-  Topology topology;
-  REQUIRE(Topology::make({{"dc1", "r1", {0}, "h", 1},
-                          {"dc1", "r2", {0}, "h", 2},
-                          {"dc2", "r1", {0}, "h", 3},
-                          {"dc3", "r1", {0}, "h", 4}},
-                         &topology, {{}, {"dc3"}})
-              .empty());
-  RegisterStore store(1);
-  SharedLogs logs{1, /*is_durable=*/false};
-  Steward steward(topology, 0, 1, StewardOptions{}, store, logs);
-  Lane lane(topology, Identity{"ring", 0, 0, 1, 1}, 0, LaneOptions{}, store, logs, &steward);
-  Hello hello;
-  hello.cluster = "ring";
-  hello.incarnation = 1;
-  hello.tokens = {0};
-  LinkId link = 9;
-  auto greet_from = [&](std::string_view dc, std::string_view rack, size_t dcs) {
-    lane.drain({}).clear();
-    hello.dc = dc;
-    hello.rack = rack;
-    hello.topology = topology.fingerprints()[dcs - 1];
-    return greet(lane, {}, hello, ++link);
-  };
-  CHECK(greet_from("dc3", "r1", 3) == "a node of a data center that is retired");
-  CHECK(greet_from("dc2", "r1", 3) == "welcome");
-  for (const auto& [dcs, lacks] : {std::pair<size_t, bool>{3, false}, {1, true}}) {
-    ++hello.incarnation;
-    CHECK(greet_from("dc1", "r2", dcs) == "welcome");
-    const auto notes = lane.drain({}).notes;
-    for (const Note& note : notes) steward.handle_note(note);
-    CHECK(steward.view()->nodes[1].lacks_dcs == lacks);
-    steward.handle_note(MarkSeen{1, hello.incarnation, 0, 500, 500});
-    const std::string told = lacks ? "watermark 500 published 0" : "watermark 500 published 500";
-    CHECK(steward.describe().find(told) != std::string::npos);
-  }
-}
-
-// Two racks to which a data center is added, as the first node's steward sees them.
-struct GrowingRing {
+// Two racks and another data center, as the first node's steward sees them.
+struct TwoDcs {
   Topology topology = [] {
     Topology made;
     REQUIRE(
@@ -180,7 +139,7 @@ struct GrowingRing {
 };
 
 TEST_CASE("a stale node keeps its data as long as it could not copy any") {
-  GrowingRing ring;
+  TwoDcs ring;
   Steward& steward = ring.steward;
   Now now{0, 1'800'000'000'000};
   // For a minute, node 1 tells of a horizon in its own heartbeats, or in its answers.
@@ -202,36 +161,9 @@ TEST_CASE("a stale node keeps its data as long as it could not copy any") {
   hear(MessageKind::kHeartbeat);
   CHECK(steward.own_state() == NodeState::kLoading);
   CHECK(steward.drops() == 0);
-  steward.link_up(now, 1, 0);
+  steward.link_up(now, 1, {});
   hear(MessageKind::kHeartbeatAnswer);
   CHECK(steward.drops() == 1);
-}
-
-TEST_CASE("a node with a shorter list is not asked without end what it cannot know") {
-  GrowingRing ring;
-  Steward& steward = ring.steward;
-  Now now{0, 1'800'000'000'000};
-  steward.handle_timeout(now);
-  for (NodeIndex node : {2, 1}) steward.handle_note(PeerSeen{node, 1, 1, {}, {}, node == 1});
-  now.mono_us += 1000 * kMicrosPerMs;
-  now.unix_ms += 1000;
-  const Stamp later = first_stamp_of(now.unix_ms);
-  for (NodeIndex node : {1, 2}) steward.handle_note(MarkSeen{node, 1, 0, later, 0});
-  steward.handle_timeout(now);
-  const std::string tasks = steward.describe();
-  CHECK(tasks.find("2 away, not trusted to pull all") != std::string::npos);
-  CHECK(tasks.find("1 away, not trusted\n") != std::string::npos);
-}
-
-TEST_CASE("nobody waits for a data center that is not in all lists") {
-  GrowingRing ring;
-  Steward& steward = ring.steward;
-  const std::string passed_over = "2 incarnation 0 watermark 0 published 0 forgotten\n";
-  CHECK(steward.describe().find(passed_over) == std::string::npos);
-  steward.handle_note(PeerSeen{1, 1, 1, {}, {}, /*lacks_dcs=*/true});
-  CHECK(steward.describe().find(passed_over) != std::string::npos);
-  steward.handle_note(PeerSeen{1, 2, 1, {}, {}, /*lacks_dcs=*/false});
-  CHECK(steward.describe().find(passed_over) == std::string::npos);
 }
 
 TEST_CASE("an incarnation that has a successor is not listened to") {
@@ -373,7 +305,7 @@ TEST_CASE("a node whose list is contradicted gives up, unless the others may be 
     pass(false);
   }
   SUBCASE("more nodes have its list") {
-    steward.link_up(now, 2, 0);
+    steward.link_up(now, 2, {});
   }
   steward.set_contradicts(1, true);
   SUBCASE("the other one has ended") {
@@ -398,7 +330,7 @@ TEST_CASE("nodes that all who serve refuse do not begin empty beside each other"
   Steward steward(topology, 3, 1, StewardOptions{}, store, logs);
   Lane lane(topology, Identity{"ring", 0, 3, 1, 1}, 0, LaneOptions{}, store, logs, &steward);
   Now now = ring.now;
-  steward.link_up(now, 4, 0);
+  steward.link_up(now, 4, {});
   for (int i = 0; i < 8; ++i) {
     lane.dialed(now, 0);
     const std::string hello = std::exchange(lane.drain(now).to_nodes[0], {});
@@ -406,7 +338,7 @@ TEST_CASE("nodes that all who serve refuse do not begin empty beside each other"
     (void)ring.lanes[0]->accepted(ring.now, 999, hello);
     const std::string refusal = std::exchange(ring.lanes[0]->drain(ring.now).to_links[999], {});
     CHECK(lane.received(now, 0, refusal) == refusal.size());
-    CHECK(lane.drain(now).hangups.back().second.find("not in this one's ring.seeds") !=
+    CHECK(lane.drain(now).hangups.back().second.find("the same in all ring.seeds") !=
           std::string::npos);
     now.mono_us += Bootstrap::kGraceUs / 2;
     steward.handle_timeout(now);

@@ -25,11 +25,11 @@ TEST_CASE("no document is proposed that a voter cannot read") {
   members.detector.handle_answer({}, 1, answer);
 
   const NodeIndex joined = ring.join("r1");
-  members.reports.greeted(1, 1, kChangesMembers);
+  members.reports.greeted(1, 1, {.version = kPeerVersion1});
   CHECK(watch.obstacle_to(ring.document) == "");
   ring.document.members[joined].succeeded = ring.document.epoch;
   CHECK(watch.obstacle_to(ring.document).ends_with("host:2 runs an older version"));
-  members.reports.greeted(1, 1, kChangesMembers | kReusesNumbers);
+  members.reports.greeted(1, 1, {.version = kPeerVersion2});
   CHECK(watch.obstacle_to(ring.document) == "");
 }
 

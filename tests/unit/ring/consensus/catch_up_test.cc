@@ -17,7 +17,7 @@ using Nodes = std::vector<NodeIndex>;
 struct Keys : LogParts {
   Keys() {
     for (const NodeIndex node : {1, 2}) {
-      repair.link_up(now, node, kSumsRanges);
+      repair.link_up(now, node);
       (void)serve_pull(node);  // That of the background.
     }
   }

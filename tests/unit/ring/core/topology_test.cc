@@ -97,31 +97,31 @@ std::vector<NodeSpec> with_third_dc(std::string name) {
   return specs;
 }
 
-TEST_CASE("a data center that is added behind all others changes nobody's number") {
+TEST_CASE("data centers are numbered by their names, or in the order that is given") {
   Topology before = build(example());
   Topology after = build(with_third_dc("dc3"));
-  REQUIRE(after.fingerprints().size() == 3);
-  CHECK(after.fingerprints()[1] == before.fingerprint());
-  CHECK(after.fingerprints()[0] == before.fingerprints()[0]);
+  CHECK(after.fingerprint() != before.fingerprint());
   for (NodeIndex index = 0; index < before.nodes().size(); ++index) {
     CHECK(after.node(index).address == before.node(index).address);
     CHECK(after.node(index).rack_number == before.node(index).rack_number);
   }
   // One that comes first by its name is told to be the last.
   Topology told;
-  const DataCenterPlan plan{{"dc1", "dc2", "ams"}, {}};
-  CHECK(Topology::make(with_third_dc("ams"), &told, plan).empty());
-  CHECK(told.fingerprints()[1] == before.fingerprint());
+  CHECK(Topology::make(with_third_dc("ams"), &told, {"dc1", "dc2", "ams"}).empty());
   CHECK(told.rack(4).name == "r1");
   CHECK(told.dcs()[2].name == "ams");
-  CHECK(build(with_third_dc("ams")).fingerprints()[1] != before.fingerprint());
+  CHECK(build(with_third_dc("ams")).fingerprint() != told.fingerprint());
 }
 
 TEST_CASE("a retired data center keeps its numbers, and owns nothing") {
   const Topology before = build(with_third_dc("dc3"));
-  Topology after;
-  REQUIRE(Topology::make(with_third_dc("dc3"), &after, {{}, {"dc1"}}).empty());
-  CHECK(after.fingerprint() == before.fingerprint());
+  auto document = std::make_shared<RingDocument>(before.document().successor(1));
+  for (RingDocument::Member& member : document->members) {
+    if (document->racks[member.rack - 1].dc != 0) continue;
+    member.role = Role::kDeparted;
+    member.tokens.clear();
+  }
+  const Topology after(document);
   CHECK(after.racks().size() == 2);
   CHECK(after.racks().front().number == 3);
   CHECK(after.dcs()[0].quorum() == 0);
@@ -138,27 +138,23 @@ TEST_CASE("a retired data center keeps its numbers, and owns nothing") {
   CHECK(after.describe_json(after.addresses()).starts_with(R"({"dcs":[{"name":"dc2")"));
 }
 
-TEST_CASE("a data center may stand where a retired one was") {
+TEST_CASE("two data centers cannot have a node at one address") {
   std::vector<NodeSpec> specs = with_third_dc("dc3");
   specs.back().host = specs.front().host;
   specs.back().port = specs.front().port;
   Topology topology;
   CHECK(Topology::make(specs, &topology).starts_with("two nodes at"));
-  REQUIRE(specs.front().dc == "dc2");
-  CHECK(Topology::make(specs, &topology, {{}, {"dc2"}}).empty());
 }
 
 TEST_CASE("what is refused of data centers") {
-  auto why = [](const DataCenterPlan& plan) {
+  auto why = [](const std::vector<std::string>& order) {
     Topology topology;
-    return Topology::make(example(), &topology, plan);
+    return Topology::make(example(), &topology, order);
   };
-  CHECK(why({{"dc1"}, {}}) == "data center 'dc2': expected a place in the order of all");
+  CHECK(why({"dc1"}) == "data center 'dc2': expected a place in the order of all");
   const std::string unknown = "': expected one that has nodes, and each once";
-  CHECK(why({{"dc1", "dc2", "dc3"}, {}}) == "data center 'dc3" + unknown);
-  CHECK(why({{"dc1", "dc2", "dc1"}, {}}) == "data center 'dc1" + unknown);
-  CHECK(why({{}, {"dc3"}}) == "retired data center 'dc3': expected one that is still in the list");
-  CHECK(why({{}, {"dc1", "dc2"}}) == "all data centers are retired: expected one that is not");
+  CHECK(why({"dc1", "dc2", "dc3"}) == "data center 'dc3" + unknown);
+  CHECK(why({"dc1", "dc2", "dc1"}) == "data center 'dc1" + unknown);
 }
 
 TEST_CASE("ranges of a rack cover every token once, and agree with owner") {

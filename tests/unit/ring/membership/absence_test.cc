@@ -172,17 +172,6 @@ TEST_CASE("a data center that is cut off as a whole is waited for while there is
   CHECK(ring.absence.missing().nodes == std::vector<uint16_t>{3, 4});
 }
 
-TEST_CASE("who does not drop what is too old is waited for") {
-  Example ring(3);
-  ring.absence.greeted(2, false);
-  ring.there[2] = false;
-  ring.pass(1000, /*is_crowded=*/true);
-  CHECK(ring.absence.missing().nodes.empty());
-  ring.absence.greeted(2, true);
-  ring.pass(1);
-  CHECK(ring.absence.missing().nodes == std::vector<uint16_t>{2});
-}
-
 TEST_CASE("forgotten nodes may go on apart if they have a quorum") {
   for (const size_t racks : {2U, 3U}) {
     Example ring(racks);

@@ -44,18 +44,5 @@ TEST_CASE("a successor inherits how far the writes of its predecessor survive") 
   CHECK(reports.known()[1].incarnation == 8);
 }
 
-TEST_CASE("a node of the last data center is unborn while it is unheard and some list lacks it") {
-  PlayedPeers ring({"a", "a", "b"});
-  PeerReports& reports = ring.members.reports;
-  CHECK_FALSE(reports.is_unborn(2));
-  reports.set_lacks_dcs(1, true);
-  CHECK(reports.is_unborn(2));
-  CHECK_FALSE(reports.is_unborn(1));
-  CHECK_FALSE(reports.has_last_dc());
-  reports.replace_process(2, {1, 0});
-  CHECK_FALSE(reports.is_unborn(2));
-  CHECK(reports.has_last_dc());
-}
-
 }  // namespace
 }  // namespace dyno::peer_reports_test

@@ -110,8 +110,8 @@ struct FarExample : Example {
       CHECK(machine.handle_pull(now, 1, message.id, answer) == Handled::kDone);
     }
   }
-  void pull(uint64_t features) {
-    machine.link_up(now, 1, features);
+  void pull() {
+    machine.link_up(now, 1);
     machine.demand(1);
     machine.handle_timeout(now);
     while (!machine.is_quiet() && exchanges < 1000) exchange();
@@ -149,7 +149,7 @@ TEST_CASE("After a pull from a damaged peer, a node claims nothing until it has 
   pass();
   CHECK(restoration.limit_claims(0) == 100);
   peer.state = NodeState::kNormal;
-  example.machine.link_up(example.now, 1, kSumsRanges);
+  example.machine.link_up(example.now, 1);
   pass();
   CHECK(restoration.limit_claims(100) == UINT64_MAX);
   CHECK(example.store.registers.size() == 1);
@@ -161,27 +161,25 @@ TEST_CASE("Equal data cost a few exchanges of a few bytes") {
     example.peer.registers["key" + std::to_string(i)] = {256, "value"};
   }
   example.store.registers = example.peer.registers;
-  example.pull(kSumsRanges);
+  example.pull();
   CHECK(example.exchanges == kSlotCount / AntiEntropy::kChunkSlots / AntiEntropy::kRanges);
   CHECK(example.bytes_asked < 4096);
 }
 
-TEST_CASE("Many slots that differ are pulled together, with and without sums of ranges") {
-  for (const bool sums_ranges : {true, false}) {
-    FarExample example;
-    for (int i = 0; i < 300; ++i) {
-      example.peer.registers["key" + std::to_string(i)] = {256, "value"};
-    }
-    example.pull(sums_ranges ? uint64_t{kSumsRanges} : 0);
-    CHECK(example.machine.counts().keys_pulled == 300);
-    CHECK(example.exchanges < 70);
+TEST_CASE("Many slots that differ are pulled together") {
+  FarExample example;
+  for (int i = 0; i < 300; ++i) {
+    example.peer.registers["key" + std::to_string(i)] = {256, "value"};
   }
+  example.pull();
+  CHECK(example.machine.counts().keys_pulled == 300);
+  CHECK(example.exchanges < 70);
 }
 
 TEST_CASE("A list that arrives while a long command has its slot is asked for again") {
   FarExample far;
   far.peer.registers["a"] = {256, "1"};
-  far.machine.link_up(far.now, 1, kSumsRanges);
+  far.machine.link_up(far.now, 1);
   far.machine.demand(1);
   while (far.longest_list == 0) {
     far.exchange();
@@ -203,7 +201,7 @@ TEST_CASE("Little data in many slots takes few exchanges") {
   for (int i = 0; i < 3000; ++i) {
     example.peer.registers["key" + std::to_string(i)] = {256, "value"};
   }
-  example.pull(kSumsRanges);
+  example.pull();
   CHECK(example.exchanges < 70);
 }
 
@@ -213,7 +211,7 @@ TEST_CASE("Slots with many tombstones are compared a few at a time, and none is 
   for (int i = 0; i < 300; ++i) {
     example.peer.registers["key" + std::to_string(i)] = {256, "value"};
   }
-  example.pull(kSumsRanges);
+  example.pull();
   CHECK(example.machine.counts().keys_pulled == 300);
 }
 
@@ -224,7 +222,7 @@ struct LastPieceExample : FarExample {
   LastPieceExample() {
     exchange_us = 150 * kMicrosPerMs;
     peer.registers["large"] = {256, std::string(kBytes, 'a')};
-    machine.link_up(now, 1, kSumsRanges);
+    machine.link_up(now, 1);
     machine.demand(1);
     machine.handle_timeout(now);
     while (machine.counts().bytes_pulled == 0 || outbox.to_nodes[1].empty()) exchange();
@@ -252,7 +250,7 @@ TEST_CASE("A long string that comes slowly is what it was when the last piece wa
   const std::string old_value(5 * (size_t{1} << 20), 'a');
   const std::string new_value(3 * (size_t{1} << 20) + 1, 'b');
   FarExample example;
-  example.machine.link_up(example.now, 1, kSumsRanges);
+  example.machine.link_up(example.now, 1);
   for (const char* name : {"{x}1", "{x}2", "{x}3", "{x}4"})
     example.peer.registers[name] = {256, "v"};
   example.peer.registers["large"] = {256, old_value};
@@ -277,7 +275,7 @@ TEST_CASE("A long string arrives over a slow line, in pieces that the line can c
   constexpr size_t kRate = 50'000;
   FarExample example(kRate);
   example.peer.registers["large"] = {256, std::string(3'000'000, 'a')};
-  example.machine.link_up(example.now, 1, kSumsRanges);
+  example.machine.link_up(example.now, 1);
   example.machine.demand(1);
   example.machine.handle_timeout(example.now);
   while (!example.machine.is_quiet() && example.exchanges < 1000) {
@@ -295,7 +293,7 @@ TEST_CASE("A long string that changes all the time needs no larger answers than 
   auto& large = example.peer.registers["large"];
   std::mt19937 random(1);
   std::generate_n(std::back_inserter(large.value), 20'000'000, [&] { return 'a' + random() % 26; });
-  example.machine.link_up(example.now, 1, kSumsRanges);
+  example.machine.link_up(example.now, 1);
   example.machine.demand(1);
   example.machine.handle_timeout(example.now);
   while (example.store.registers.empty() && example.exchanges < 1000) {
@@ -315,7 +313,7 @@ TEST_CASE("The many keys of one slot are listed in pages that a slow line can ca
     const std::string key = std::to_string(i);
     if (slot_of(token_of(key, 0)) == 7) example.peer.registers[key] = {256, "v"};
   }
-  example.pull(kSumsRanges);
+  example.pull();
   CHECK(example.longest_list * sizeof(ListedKey) == kRate);
 }
 
@@ -326,7 +324,7 @@ TEST_CASE("Several long strings come one after the other, beside all else") {
   }
   const std::string value(3 * (size_t{1} << 20), 'a');
   for (int i = 0; i < 5; ++i) example.peer.registers["large" + std::to_string(i)] = {256, value};
-  example.pull(kSumsRanges);
+  example.pull();
   CHECK(example.exchanges < 150);
   for (int i = 0; i < 5; ++i) {
     CHECK(example.store.registers["large" + std::to_string(i)].value == value);
@@ -342,14 +340,14 @@ TEST_CASE("Strings that are a little longer than a piece are sent once") {
   FarExample example(kRate);
   const std::string value(kRate * 11 / 10, 'a');
   for (size_t i = 0; i < kCount; ++i) example.peer.registers[std::to_string(i)] = {256, value};
-  example.pull(kSumsRanges);
+  example.pull();
   CHECK(example.machine.counts().bytes_pulled < (kCount + 2) * value.size());
 }
 
 TEST_CASE("A pull brings the least that the peer had to give from its beginning to its end") {
   const auto supply = [](Supply first, std::optional<Supply> then) {
     FarExample example;
-    example.machine.link_up(example.now, 1, kSumsRanges);
+    example.machine.link_up(example.now, 1);
     example.machine.heard(1, first, 0);
     example.machine.demand(1);
     example.machine.handle_timeout(example.now);
@@ -368,7 +366,7 @@ TEST_CASE("A pull that is under way is not demanded once more, but for what it b
   for (Stamp since : {100, 101}) {
     FarExample example;
     example.machine.set_watermark(100);
-    example.machine.link_up(example.now, 1, kSumsRanges);
+    example.machine.link_up(example.now, 1);
     example.machine.demand_since(1, 0);
     example.machine.handle_timeout(example.now);
     example.machine.demand_since(1, since);
@@ -379,7 +377,7 @@ TEST_CASE("A pull that is under way is not demanded once more, but for what it b
 
 TEST_CASE("A key that is written all the time is not pulled again and again") {
   FarExample example;
-  example.machine.link_up(example.now, 1, kSumsRanges);
+  example.machine.link_up(example.now, 1);
   Stamp stamp = 256;
   // The last write is always on its way.
   auto run = [&](int seconds, bool writes) {
@@ -398,7 +396,7 @@ TEST_CASE("A key that is written all the time is not pulled again and again") {
   }
   SUBCASE("but when a link was lost") {
     example.machine.link_down(1);
-    example.machine.link_up(example.now, 1, kSumsRanges);
+    example.machine.link_up(example.now, 1);
     CHECK(run(15 + AntiEntropy::kHotUs / 1'000'000, true) == 1);
   }
   SUBCASE("but each time while the peer has writes that no stream brings") {
@@ -414,7 +412,7 @@ TEST_CASE("A key that is written all the time is not pulled again and again") {
 
 TEST_CASE("A key that is written often is not pulled if it is equal now and then") {
   FarExample example;
-  example.machine.link_up(example.now, 1, kSumsRanges);
+  example.machine.link_up(example.now, 1);
   example.exchange_us = 10 * kMicrosPerMs;
   std::mt19937 random(5);
   for (Stamp stamp = 256; example.machine.counts().pulls < 20; stamp += 256) {
@@ -429,7 +427,7 @@ TEST_CASE("A key that is written often is not pulled if it is equal now and then
 TEST_CASE("Background pulls wait while streams lag, but not for ever") {
   FarExample example;
   example.peer.registers["key"] = {256, "value"};
-  example.machine.link_up(example.now, 1, kSumsRanges);
+  example.machine.link_up(example.now, 1);
   while (example.store.registers.empty() && example.exchanges < 10'000) {
     example.machine.put_off(example.now);
     example.exchange();
@@ -442,7 +440,7 @@ TEST_CASE("A line that is slower than was said gets less to carry, until answers
   constexpr int64_t kBytesPerMs = 100;
   FarExample example;
   example.peer.registers["large"] = {256, std::string(3'000'000, 'a')};
-  example.machine.link_up(example.now, 1, kSumsRanges);
+  example.machine.link_up(example.now, 1);
   example.machine.demand(1);
   example.machine.handle_timeout(example.now);
   example.bytes_per_ms = kBytesPerMs;
@@ -471,7 +469,7 @@ struct MoveExample : FarExample {
   // Returns the bytes of the largest step.
   uint64_t copy(int64_t step_us) {
     exchange_us = step_us;
-    machine.link_up(now, 1, kSumsRanges);
+    machine.link_up(now, 1);
     machine.heard(1, Supply{}, 0);
     machine.demand(1);
     machine.handle_timeout(now);
@@ -522,7 +520,7 @@ TEST_CASE("Sums over more slots than there are are refused") {
 TEST_CASE(
     "What a stream skipped is compared with its tombstones, also when the first try is late") {
   Example example;
-  example.machine.link_up({}, 1, kSumsRanges);
+  example.machine.link_up({}, 1);
   SlotsDirty dirty{1, 1, 0, 1, {}};
   dirty.slots.insert(5);
   example.machine.demand_dirty(dirty);

@@ -207,17 +207,6 @@ TEST_CASE("what was seen before a memory was lost does not age on") {
   CHECK(example.frontier.horizon() == 0);
 }
 
-TEST_CASE("a node that is forgotten no longer counts, until it comes back as another") {
-  Example example;
-  Stamp stamp = kLead + 100;
-  example.settle(stamp);
-  example.mark(2, stamp + 50, stamp + 50);
-  example.frontier.forget(1);
-  CHECK(example.frontier.published(stamp + 60) == stamp + 50);
-  example.frontier.peer_seen(1, 2, 1, stamp);
-  CHECK(example.frontier.published(stamp + 60) == 0);
-}
-
 TEST_CASE("a pull counts for a node that is given up, even if the peer has never met it") {
   Example example;
   example.settle(2 * kLead);

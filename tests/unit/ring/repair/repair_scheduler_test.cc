@@ -29,7 +29,7 @@ TEST_CASE("nothing is pulled during a purge") {
 
 TEST_CASE("an empty node asks its donor, and no other peer") {
   RepairParts node;
-  for (const NodeIndex peer : {1, 2}) node.repairs.anti_entropy.link_up(node.now, peer, 0);
+  for (const NodeIndex peer : {1, 2}) node.repairs.anti_entropy.link_up(node.now, peer);
   CHECK(node.repairs.is_quiet());
   REQUIRE(node.report(1, 1000, 500));
   node.repairs.note_supply(1);

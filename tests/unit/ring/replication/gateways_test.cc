@@ -36,12 +36,9 @@ class Near {
     view->nodes[node].state = state;
     gateways->set_view(view);
   }
-  void link_up(NodeIndex node, uint16_t lanes, uint64_t features = kRelays) {
+  void link_up(NodeIndex node, uint16_t lanes) {
     REQUIRE(streams->to(node)->link_up(1));
-    Hello welcome;
-    welcome.lanes = lanes;
-    welcome.features = features;
-    gateways->link_up(node, welcome.features, welcome.lanes);
+    gateways->link_up(node, lanes);
   }
   void publish(Stamp stamp) {
     streams->publish(std::make_shared<const Frame>(Frame{stamp, {Token{7}}, "frame"}), nullptr);
@@ -310,7 +307,7 @@ TEST_CASE("who cannot take part is sent to directly") {
   near.publish(1);
   CHECK(near.fill() == "3: 3");
   CHECK_FALSE(near.gateways->carries(4));
-  near.link_up(5, 1, 0);
+  near.link_up(5, 2);
   near.publish(2);
   CHECK(near.fill().empty());
   CHECK_FALSE(near.gateways->carries(3));

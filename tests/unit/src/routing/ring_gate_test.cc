@@ -48,10 +48,9 @@ TEST_CASE_FIXTURE(Rig, "what the executor will refuse or queue stays here") {
   CHECK(client.queues_for_ring);
 }
 
-TEST_CASE_FIXTURE(Rig,
-                  "keys of several owners are locked only if all nodes and the settings allow") {
+TEST_CASE_FIXTURE(Rig, "keys of several owners are locked only if the settings allow") {
   const Log log(config.log);
-  NodeLocks locks(state, log, 1);
+  NodeLocks locks(log, 1);
   RingGate locking(state, replica, executor, config, lane, home, &locks);
   const TestCommand rename = command("RENAME " + here + " " + there);
   const auto is_refused = [&] {
@@ -59,9 +58,6 @@ TEST_CASE_FIXTURE(Rig,
     locking.flush_answered();
     return received(client).starts_with("-CROSSSLOT");
   };
-  locks.greeted(2, kHasPrimaries);
-  CHECK(is_refused());
-  locks.greeted(2, kLocksKeys);
   config.ring.refuses_cross_slot = true;
   CHECK(is_refused());
   config.ring.refuses_cross_slot = false;
