@@ -34,9 +34,8 @@ AdminPage info_page(Server& server) {
 }
 
 AdminPage metrics_page(Server& server, const AdminRequest& request) {
-  const auto names = request.path == "/metrics" ? InfoNames::kConventional : InfoNames::kAll;
   return {.type = "text/plain; version=0.0.4; charset=utf-8",
-          .body = request.is_loading ? loading_metrics_text(server) : metrics_text(server, names)};
+          .body = request.is_loading ? loading_metrics_text(server) : metrics_text(server)};
 }
 
 AdminPage ready_page(Server& server) {
@@ -112,8 +111,7 @@ AdminPage ring_json_page(const RingNode& ring) {
 
 AdminPage help_page(bool is_read_only) {
   const std::string reading =
-      "/\n/ping\n/healthz\n/readyz\n/info\n/metrics\n/metrics/legacy\n/cluster_describe\n/ring\n/"
-      "ring.json\n"
+      "/\n/ping\n/healthz\n/readyz\n/info\n/metrics\n/cluster_describe\n/ring\n/ring.json\n"
       "/get_consistency\n";
   if (is_read_only) return {.body = reading + "/state/get_state\n"};
   return {.body = reading +
@@ -167,7 +165,7 @@ AdminPage admin_page(Server& server, const AdminRequest& request) {
   if (path == "/ping") return {.body = "OK\n"};
   if (path == "/help") return help_page(request.is_read_only);
   if (path == "/healthz") return {.body = "ok\n"};
-  if (path == "/metrics" || path == "/metrics/legacy") return metrics_page(server, request);
+  if (path == "/metrics") return metrics_page(server, request);
   if (request.is_loading) return {.status = 503, .body = "LOADING\n"};
   if (path == "/readyz") return ready_page(server);
   if (path == "/info" || path == "/") return info_page(server);

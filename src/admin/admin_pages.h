@@ -9,7 +9,6 @@
 //   /readyz                200 while clients should be sent here, else 503
 //   /info                  INFO's fields as one JSON object
 //   /metrics               for Prometheus
-//   /metrics/legacy        the same, and the few of 0.1.0 whose names it does not approve of
 //   /cluster_describe      the ring's nodes as JSON
 //   /ring, /ring.json      RING STATUS
 //   /get_consistency       the consistency levels

@@ -152,10 +152,10 @@ InfoNumbers info_numbers(Server& server) {
   for_each_info_field(server, [&](std::string_view name, std::string_view value) {
     add(std::string(name), value);
     if (!name.starts_with("db")) return;
-    // db0:keys=2,expires=1 has several numbers: db0_keys and db0_expires.
+    // db0:keys=2,expires=1 has several numbers: db0_expires, and one of dyno_keys.
     for (const std::string_view part : plain_words(value, ",")) {
       const size_t equals = part.find('=');
-      if (equals == std::string_view::npos) continue;
+      if (equals == std::string_view::npos || part.starts_with("keys=")) continue;
       add(std::string(name) + "_" + std::string(part.substr(0, equals)), part.substr(equals + 1));
     }
   });
@@ -172,8 +172,13 @@ bool is_conventional(std::string_view name) {
   });
 }
 
-void add_process(Server& server, const InfoNumbers& numbers, std::string* page) {
-  const auto number = [&](const char* name) { return parse_double(numbers.at(name)).value_or(0); };
+// Takes the fields that it uses out of `numbers`.
+void add_process(Server& server, InfoNumbers& numbers, std::string* page) {
+  const auto number = [&](const char* name) {
+    const double value = parse_double(numbers.at(name)).value_or(0);
+    numbers.erase(name);
+    return value;
+  };
   const auto add = [page](std::string_view name, std::string_view help, double value) {
     MetricFamily(page, name, name.ends_with("_total") ? "counter" : "gauge", help,
                  /*is_of_process=*/true)
@@ -189,7 +194,7 @@ void add_process(Server& server, const InfoNumbers& numbers, std::string* page) 
 
 }  // namespace
 
-void add_info_metrics(Server& server, InfoNames names, std::string* page) {
+void add_info_metrics(Server& server, std::string* page) {
   InfoNumbers numbers = info_numbers(server);
   add_process(server, numbers, page);
   for (const FieldMetric& metric : kFieldMetrics) {
@@ -198,10 +203,10 @@ void add_info_metrics(Server& server, InfoNames names, std::string* page) {
     MetricFamily(page, metric.name, metric.name.ends_with("_total") ? "counter" : "gauge",
                  metric.help)
         .add("", metric_value(parse_double(found->second).value_or(0), metric.per_unit));
-    if (metric.name == metric.field) numbers.erase(found);
+    numbers.erase(found);
   }
   for (const auto& [name, value] : numbers) {
-    if (names == InfoNames::kConventional && !is_conventional(name)) continue;
+    if (!is_conventional(name)) continue;
     MetricFamily(page, name, "untyped", "The field of INFO.").add("", value);
   }
 }

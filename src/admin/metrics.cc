@@ -10,6 +10,7 @@
 #include "protocol/commit.h"
 #include "protocol/redis_version.h"
 #include "protocol/words.h"
+#include "src/admin/info_metrics.h"
 #include "src/admin/metric_family.h"
 #include "src/peers/ring_node.h"
 #include "src/server/server.h"
@@ -246,7 +247,7 @@ std::string loading_metrics_text(Server& server) {
   return page;
 }
 
-std::string metrics_text(Server& server, InfoNames names) {
+std::string metrics_text(Server& server) {
   std::string page;
   add_identity(server, &page);
   add_keys_and_limits(server, &page);
@@ -261,7 +262,7 @@ std::string metrics_text(Server& server, InfoNames names) {
     add_peers(*ring, figures, &page);
     add_groups(*ring, &page);
   }
-  add_info_metrics(server, names, &page);
+  add_info_metrics(server, &page);
   return page;
 }
 

@@ -22,8 +22,8 @@ SAMPLE = re.compile(r"(\w+)(?:\{(%s(?:,%s)*)\})? (-?[0-9][0-9.e+-]*)" % (LABEL, 
 class Page:
     """Refuses what Prometheus would: bad lines, and series that come twice."""
 
-    def __init__(self, node, path="metrics"):
-        url = "http://127.0.0.1:%d/%s" % (node.admin, path)
+    def __init__(self, node):
+        url = "http://127.0.0.1:%d/metrics" % node.admin
         with urllib.request.urlopen(url, timeout=PATIENCE) as page:
             lines = page.read().decode("ascii").splitlines()
         self.samples = {}
@@ -109,19 +109,24 @@ class MetricsTest(unittest.TestCase):
             )
             self.assertGreater(page.one("peer_behind_bytes", rack="rack2"), 0)
 
-    def test_every_number_of_info_is_still_a_series(self):
+    def test_a_number_of_info_is_one_series(self):
         with Ring(racks=1) as ring, ring.client(ring.nodes[0]) as client:
-            client.must("SET", "key", 1)
+            client.must("SET", "key", 1, "EX", 1000)
             info = resp_client.info(client)
-            usual, legacy = Page(ring.nodes[0]), Page(ring.nodes[0], "metrics/legacy")
-        fields = {"dyno_" + name for name, value in info.items() if re.fullmatch(r"-?\d+", value)}
-        self.assertEqual(fields - legacy.names, set())
-        self.assertEqual(usual.names - legacy.names, set())
-        with open(os.path.join(DOCS, "operating/monitoring.md"), encoding="utf-8") as text:
-            listed = set(re.findall(r"`(\w+)`", text.read()))
-        self.assertEqual({name[5:] for name in legacy.names - usual.names} - listed, set())
-        self.assertEqual([usual.one("db0_keys"), usual.one("keys", db="0")], [1, 1])
-        self.assertEqual(usual.one("build_info", version=info["dyno_version"]), 1)
+            page = Page(ring.nodes[0])
+        fields = {name for name, value in info.items() if re.fullmatch(r"-?\d+", value)}
+        with open(os.path.join(ROOT, "src/admin/info_metrics.cc"), encoding="utf-8") as text:
+            typed = dict(re.findall(r'\{"(\w+)", "(\w+)",', text.read()))
+        for field in fields - {"used_memory_rss"}:
+            if re.search(r"_(s|sec|ms|us|bits|days)(_|$)", field) and field not in typed:
+                self.assertNotIn("dyno_" + field, page.names)
+                continue
+            series = {"dyno_" + field, "dyno_" + typed.get(field, field)} & page.names
+            self.assertEqual(series, {"dyno_" + typed.get(field, field)})
+        self.assertNotIn("dyno_used_memory_rss", page.names)
+        self.assertEqual([page.one("db0_expires"), page.one("keys", db="0")], [1, 1])
+        self.assertEqual(page.all("db0_keys"), [])
+        self.assertEqual(page.one("build_info", version=info["dyno_version"]), 1)
 
     def test_the_documents_name_metrics_that_exist(self):
         with tempfile.TemporaryDirectory() as path:
