@@ -183,7 +183,7 @@ dyno_bench = executable(
   cpp_pch: 'scripts/precompiled/standard.h',
   include_directories: root,
   implicit_include_directories: false,
-  dependencies: [commit_dep, threads_dep, openssl_dep],
+  dependencies: [commit_dep, protocol_dep, threads_dep, openssl_dep],
   install: true,
 )
 

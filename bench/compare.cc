@@ -17,9 +17,9 @@
 #include "bench/load/process_meter.h"
 #include "bench/load/server_process.h"
 #include "bench/load_run.h"
-#include "bench/report/json_writer.h"
 #include "bench/report/report.h"
 #include "bench/session.h"
+#include "protocol/json_writer.h"
 
 namespace dyno::bench {
 
@@ -354,37 +354,37 @@ class Comparison {
   }
 
   std::string json() const {
-    JsonWriter json;
-    json.open_object().field("tool", "dyno-bench compare").field("version", DYNO_VERSION);
-    json.field("format", 1).field("rounds", static_cast<uint64_t>(options_.rounds));
-    json.key("targets").open_array();
+    JsonWriter json(JsonWriter::Layout::kIndented, /*digits=*/10);
+    json.open('{').add("tool", "dyno-bench compare").add("version", DYNO_VERSION);
+    json.add("format", 1).add("rounds", static_cast<uint64_t>(options_.rounds));
+    json.name("targets").open('[');
     for (const Contestant& contestant : contestants_) {
-      json.open_object().field("name", contestant.target.name);
-      json.field("where", contestant.target.endpoint.where());
-      json.field("command", contestant.target.command);
-      json.key("rounds").open_array();
+      json.open('{').add("name", contestant.target.name);
+      json.add("where", contestant.target.endpoint.where());
+      json.add("command", contestant.target.command);
+      json.name("rounds").open('[');
       for (const Figures& figures : contestant.rounds) {
-        json.open_object();
-        for (const auto& [name, value] : figures) json.field(name, value);
-        json.close_object();
+        json.open('{');
+        for (const auto& [name, value] : figures) json.add(name, value);
+        json.close('}');
       }
-      json.close_array().key("median").open_object();
+      json.close(']').name("median").open('{');
       for (const Metric& metric : kMetrics) {
         const auto values = column(contestant, metric.name);
-        if (!values.empty()) json.field(metric.name, median(values));
+        if (!values.empty()) json.add(metric.name, median(values));
       }
-      json.close_object().key("ratio").open_object();
+      json.close('}').name("ratio").open('{');
       for (const Metric& metric : kMetrics) {
         auto shares = ratios(contestant, metric.name);
         if (shares.empty()) continue;
         std::sort(shares.begin(), shares.end());
-        json.key(metric.name).open_object().field("median", median(shares));
-        json.field("min", shares.front()).field("max", shares.back()).close_object();
+        json.name(metric.name).open('{').add("median", median(shares));
+        json.add("min", shares.front()).add("max", shares.back()).close('}');
       }
-      json.close_object().close_object();
+      json.close('}').close('}');
     }
-    json.close_array().close_object();
-    return json.text();
+    json.close(']').close('}');
+    return json.text() + "\n";
   }
 
   CompareOptions options_;

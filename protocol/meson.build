@@ -2,6 +2,7 @@ dyno_protocol = static_library(
   'dyno_protocol',
   'compression.cc',
   'glob.cc',
+  'json_writer.cc',
   'number.cc',
   'peer_message.cc',
   'quote.cc',

@@ -1,5 +1,4 @@
 dyno_bench_sources += files(
-  'json_writer.cc',
   'report_html.cc',
   'report_json.cc',
   'report_text.cc',

@@ -3,8 +3,8 @@
 // Latencies are in microseconds unless the name says otherwise.
 #include <cstdio>
 
-#include "bench/report/json_writer.h"
 #include "bench/report/report.h"
+#include "protocol/json_writer.h"
 
 namespace dyno::bench {
 
@@ -17,22 +17,22 @@ constexpr std::pair<const char*, double> kPoints[] = {
 
 void add_histogram(JsonWriter& json, std::string_view name, const Histogram& histogram,
                    bool buckets) {
-  json.key(name).open_object();
-  json.field("count", histogram.count());
-  json.field("mean", histogram.mean() / 1e3);
-  json.field("min", static_cast<double>(histogram.min()) / 1e3);
+  json.name(name).open('{');
+  json.add("count", histogram.count());
+  json.add("mean", histogram.mean() / 1e3);
+  json.add("min", static_cast<double>(histogram.min()) / 1e3);
   for (const auto& [label, percent] : kPoints) {
-    json.field(label, static_cast<double>(histogram.percentile(percent)) / 1e3);
+    json.add(label, static_cast<double>(histogram.percentile(percent)) / 1e3);
   }
-  json.field("max", static_cast<double>(histogram.max()) / 1e3);
+  json.add("max", static_cast<double>(histogram.max()) / 1e3);
   if (buckets) {
-    json.key("buckets_ns").open_array();
+    json.name("buckets_ns").open('[');
     histogram.for_each([&](uint64_t low, uint64_t high, uint64_t times) {
-      json.open_array().value(low).value(high).value(times).close_array();
+      json.open('[').value(low).value(high).value(times).close(']');
     });
-    json.close_array();
+    json.close(']');
   }
-  json.close_object();
+  json.close('}');
 }
 
 void add_latency(JsonWriter& json, const RunResult& run, int operation, int endpoint,
@@ -42,139 +42,139 @@ void add_latency(JsonWriter& json, const RunResult& run, int operation, int endp
 }
 
 void write_series(JsonWriter& json, const RunResult& run) {
-  json.key("series").open_array();
+  json.name("series").open('[');
   for (const SeriesPoint& point : run.series) {
-    json.open_object();
-    json.field("at_s", point.at_s).field("span_s", point.span_s);
-    json.field("answered", point.answered).field("failed", point.failed);
-    json.field("p50_us", static_cast<double>(point.p50_ns) / 1e3);
-    json.field("p99_us", static_cast<double>(point.p99_ns) / 1e3);
-    json.field("p999_us", static_cast<double>(point.p999_ns) / 1e3);
-    json.field("max_us", static_cast<double>(point.max_ns) / 1e3);
-    json.key("endpoints").open_array();
+    json.open('{');
+    json.add("at_s", point.at_s).add("span_s", point.span_s);
+    json.add("answered", point.answered).add("failed", point.failed);
+    json.add("p50_us", static_cast<double>(point.p50_ns) / 1e3);
+    json.add("p99_us", static_cast<double>(point.p99_ns) / 1e3);
+    json.add("p999_us", static_cast<double>(point.p999_ns) / 1e3);
+    json.add("max_us", static_cast<double>(point.max_ns) / 1e3);
+    json.name("endpoints").open('[');
     for (size_t i = 0; i < point.endpoint_answered.size(); ++i) {
-      json.open_array().value(point.endpoint_answered[i]).value(point.endpoint_failed[i]);
-      json.close_array();
+      json.open('[').value(point.endpoint_answered[i]).value(point.endpoint_failed[i]);
+      json.close(']');
     }
-    json.close_array().close_object();
+    json.close(']').close('}');
   }
-  json.close_array();
+  json.close(']');
 }
 
 void write_verify(JsonWriter& json, const VerifyFindings& findings) {
-  json.key("verify").open_object();
-  json.field("failed", findings.failed());
-  json.field("reads_checked", findings.reads_checked);
-  json.field("writes_acknowledged", findings.writes_acknowledged);
-  json.field("writes_refused", findings.writes_refused);
-  json.field("writes_unknown", findings.writes_unknown);
-  json.field("read_back", findings.cells_read_back);
-  json.key("findings").open_object();
+  json.name("verify").open('{');
+  json.add("failed", findings.failed());
+  json.add("reads_checked", findings.reads_checked);
+  json.add("writes_acknowledged", findings.writes_acknowledged);
+  json.add("writes_refused", findings.writes_refused);
+  json.add("writes_unknown", findings.writes_unknown);
+  json.add("read_back", findings.cells_read_back);
+  json.name("findings").open('{');
   for (size_t kind = 0; kind < VerifyFindings::kKinds; ++kind) {
-    json.key(VerifyFindings::kNames[kind]).open_object().field("count", findings.counts[kind]);
-    json.key("first").open_array();
+    json.name(VerifyFindings::kNames[kind]).open('{').add("count", findings.counts[kind]);
+    json.name("first").open('[');
     for (const std::string& text : findings.listed[kind]) json.value(text);
-    json.close_array().close_object();
+    json.close(']').close('}');
   }
-  json.close_object().key("not_read_back").open_array();
+  json.close('}').name("not_read_back").open('[');
   for (const std::string& text : findings.unreachable) json.value(text);
-  json.close_array().close_object();
+  json.close(']').close('}');
 }
 
 void write_errors(JsonWriter& json, const RunResult& run) {
-  json.field("failed", run.total.failed);
-  json.field("error_replies", run.total.error_replies);
-  json.field("unanswered", run.total.unanswered);
-  json.field("not_sent", run.total.not_sent.count());
-  json.field("failovers", run.total.failovers);
-  json.key("errors").open_array();
+  json.add("failed", run.total.failed);
+  json.add("error_replies", run.total.error_replies);
+  json.add("unanswered", run.total.unanswered);
+  json.add("not_sent", run.total.not_sent.count());
+  json.add("failovers", run.total.failovers);
+  json.name("errors").open('[');
   for (const ErrorKind& kind : run.total.errors.kinds()) {
-    json.open_object().field("kind", kind.kind).field("count", kind.count);
-    json.field("first", kind.first).close_object();
+    json.open('{').add("kind", kind.kind).add("count", kind.count);
+    json.add("first", kind.first).close('}');
   }
-  json.close_array();
+  json.close(']');
 }
 
 void add_run(JsonWriter& json, const RunResult& run, bool buckets) {
-  json.open_object().field("name", run.name);
-  json.key("settings").open_object();
-  for (const auto& [name, value] : run.settings) json.field(name, value);
-  json.close_object();
-  json.field("open_loop", run.open_loop);
-  if (run.open_loop) json.field("rate_asked", run.rate_asked);
-  json.field("seconds", run.seconds).field("requests", run.total.answered);
-  json.field("throughput", run.throughput());
-  json.field("bytes_sent", run.total.bytes_out).field("bytes_received", run.total.bytes_in);
+  json.open('{').add("name", run.name);
+  json.name("settings").open('{');
+  for (const auto& [name, value] : run.settings) json.add(name, value);
+  json.close('}');
+  json.add("open_loop", run.open_loop);
+  if (run.open_loop) json.add("rate_asked", run.rate_asked);
+  json.add("seconds", run.seconds).add("requests", run.total.answered);
+  json.add("throughput", run.throughput());
+  json.add("bytes_sent", run.total.bytes_out).add("bytes_received", run.total.bytes_in);
   if (run.load_seconds > 0) {
-    json.field("loaded", run.requests_loaded).field("load_seconds", run.load_seconds);
+    json.add("loaded", run.requests_loaded).add("load_seconds", run.load_seconds);
   }
   if (run.server_cpu_ns) {
-    json.field("server_cpu_s", static_cast<double>(*run.server_cpu_ns) / 1e9);
-    json.field("server_cpu_us_per_request", run.server_cpu_us_per_request().value_or(0));
+    json.add("server_cpu_s", static_cast<double>(*run.server_cpu_ns) / 1e9);
+    json.add("server_cpu_us_per_request", run.server_cpu_us_per_request().value_or(0));
   }
-  if (run.server_resident_bytes) json.field("server_resident_bytes", *run.server_resident_bytes);
-  json.field("client_cpu_s", static_cast<double>(run.client_cpu_ns) / 1e9);
-  json.field("client_busy", run.client_busy);
-  if (!run.stopped.empty()) json.field("stopped", run.stopped);
+  if (run.server_resident_bytes) json.add("server_resident_bytes", *run.server_resident_bytes);
+  json.add("client_cpu_s", static_cast<double>(run.client_cpu_ns) / 1e9);
+  json.add("client_busy", run.client_busy);
+  if (!run.stopped.empty()) json.add("stopped", run.stopped);
   add_latency(json, run, -1, -1, buckets);
-  json.key("operations").open_array();
+  json.name("operations").open('[');
   for (size_t i = 0; i < run.operations.size(); ++i) {
     if (run.service(static_cast<int>(i)).count() == 0) continue;
-    json.open_object().field("name", run.operations[i]);
+    json.open('{').add("name", run.operations[i]);
     uint64_t misses = 0;
     for (size_t e = 0; e < run.endpoints.size(); ++e) misses += run.total.cell(e, i).misses;
-    json.field("misses", misses);
+    json.add("misses", misses);
     add_latency(json, run, static_cast<int>(i), -1, false);
-    json.close_object();
+    json.close('}');
   }
-  json.close_array().key("endpoints").open_array();
+  json.close(']').name("endpoints").open('[');
   for (size_t i = 0; i < run.endpoints.size(); ++i) {
     const EndpointCounts& counts = run.total.endpoints[i];
-    json.open_object().field("where", run.endpoints[i].where());
-    json.field("dc", run.endpoints[i].dc).field("rack", run.endpoints[i].rack);
-    json.field("requests", counts.requests).field("failed", counts.failed);
-    json.field("connects", counts.connects).field("disconnects", counts.disconnects);
+    json.open('{').add("where", run.endpoints[i].where());
+    json.add("dc", run.endpoints[i].dc).add("rack", run.endpoints[i].rack);
+    json.add("requests", counts.requests).add("failed", counts.failed);
+    json.add("connects", counts.connects).add("disconnects", counts.disconnects);
     add_latency(json, run, -1, static_cast<int>(i), false);
-    json.close_object();
+    json.close('}');
   }
-  json.close_array();
+  json.close(']');
   write_errors(json, run);
-  json.key("events").open_array();
+  json.name("events").open('[');
   for (const EventMark& event : run.events) {
-    json.open_object().field("at_s", event.at_s).field("text", event.text);
-    json.field("took_ms", event.took_ms).close_object();
+    json.open('{').add("at_s", event.at_s).add("text", event.text);
+    json.add("took_ms", event.took_ms).close('}');
   }
-  json.close_array();
+  json.close(']');
   if (!run.staircase.empty()) {
-    json.field("knee", run.knee).key("staircase").open_array();
+    json.add("knee", run.knee).name("staircase").open('[');
     for (const Staircase::Step& step : run.staircase) {
-      json.open_object().field("rate", step.rate).field("achieved", step.achieved);
-      json.field("p99_us", static_cast<double>(step.p99_ns) / 1e3).field("held", step.held);
-      json.close_object();
+      json.open('{').add("rate", step.rate).add("achieved", step.achieved);
+      json.add("p99_us", static_cast<double>(step.p99_ns) / 1e3).add("held", step.held);
+      json.close('}');
     }
-    json.close_array();
+    json.close(']');
   }
-  json.key("info").open_object();
+  json.name("info").open('{');
   for (const auto& [where, figures] : run.info) {
-    json.key(where).open_object();
-    for (const auto& [name, value] : figures) json.field(name, value);
-    json.close_object();
+    json.name(where).open('{');
+    for (const auto& [name, value] : figures) json.add(name, value);
+    json.close('}');
   }
-  json.close_object();
+  json.close('}');
   if (run.verify) write_verify(json, *run.verify);
   write_series(json, run);
-  json.close_object();
+  json.close('}');
 }
 
 }  // namespace
 
 std::string json_report(const std::vector<RunResult>& runs, bool histograms) {
-  JsonWriter json;
-  json.open_object().field("tool", "dyno-bench").field("version", DYNO_VERSION).field("format", 1);
-  json.key("runs").open_array();
+  JsonWriter json(JsonWriter::Layout::kIndented, /*digits=*/10);
+  json.open('{').add("tool", "dyno-bench").add("version", DYNO_VERSION).add("format", 1);
+  json.name("runs").open('[');
   for (const RunResult& run : runs) add_run(json, run, histograms);
-  json.close_array().close_object();
-  return json.text();
+  json.close(']').close('}');
+  return json.text() + "\n";
 }
 
 std::string series_csv_header(const std::vector<Endpoint>& endpoints) {

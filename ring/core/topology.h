@@ -232,7 +232,10 @@ class Topology {
   [[nodiscard]] std::string describe_status(std::span<const NodeStatus> statuses,
                                             std::span<const PeerAddress> addresses) const;
   // Dynomite's /cluster_describe.
-  [[nodiscard]] std::string describe_json(std::span<const PeerAddress> addresses) const;
+  // `tokens_of` gives the tokens to show in place of a node's own.
+  [[nodiscard]] std::string describe_json(
+      std::span<const PeerAddress> addresses,
+      std::vector<Token> (*tokens_of)(const Node&) = nullptr) const;
 
  private:
   static constexpr NodeIndex kSplitSlot = 0xfffe;

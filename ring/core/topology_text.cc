@@ -4,6 +4,7 @@
 #include <string>
 
 #include "protocol/check.h"
+#include "protocol/json_writer.h"
 #include "ring/core/topology.h"
 
 namespace dyno {
@@ -60,32 +61,27 @@ std::string Topology::describe_status(std::span<const NodeStatus> statuses,
   return text;
 }
 
-std::string Topology::describe_json(std::span<const PeerAddress> addresses) const {
-  // Names and hosts need no escapes in JSON: see bad_name() and may_be_host().
-  std::string text = "{\"dcs\":[";
+std::string Topology::describe_json(std::span<const PeerAddress> addresses,
+                                    std::vector<Token> (*tokens_of)(const Node&)) const {
+  JsonWriter json;
+  json.open('{').name("dcs").open('[');
   for (const DataCenter& dc : dcs_) {
     if (dc.racks.empty()) continue;
-    text +=
-        (text.back() == '[' ? "" : ",") + std::string("{\"name\":\"") + dc.name + "\",\"racks\":[";
-    for (RackNumber number : dc.racks) {
-      const Rack& of = rack(number);
-      text += (number == dc.racks.front() ? "" : ",") + std::string("{\"name\":\"") + of.name +
-              "\",\"servers\":[";
-      bool first = true;
-      for (NodeIndex index : of.nodes) {
+    json.open('{').add("name", dc.name).name("racks").open('[');
+    for (const RackNumber number : dc.racks) {
+      json.open('{').add("name", rack(number).name).name("servers").open('[');
+      for (const NodeIndex index : rack(number).nodes) {
         const PeerAddress& at = addresses[index];
-        for (Token token : nodes_[index].tokens) {
-          text += std::string(first ? "" : ",") + "{\"name\":\"" + at.host + "\",\"host\":\"" +
-                  at.host + "\",\"port\":" + std::to_string(at.port) +
-                  ",\"token\":" + std::to_string(token) + "}";
-          first = false;
+        for (const Token token : tokens_of ? tokens_of(node(index)) : node(index).tokens) {
+          json.open('{').add("name", at.host).add("host", at.host).add("port", at.port);
+          json.add("token", token).close('}');
         }
       }
-      text += "]}";
+      json.close(']').close('}');
     }
-    text += "]}";
+    json.close(']').close('}');
   }
-  return text + "]}";
+  return json.close(']').close('}').text();
 }
 
 }  // namespace dyno

@@ -4,11 +4,10 @@
 #include <array>
 #include <utility>
 
+#include "protocol/json_writer.h"
 #include "protocol/number.h"
-#include "protocol/utf8.h"
 #include "src/admin/console.h"
 #include "src/admin/dynomite_pages.h"
-#include "src/admin/json_text.h"
 #include "src/admin/metrics.h"
 #include "src/commands/info.h"
 #include "src/peers/ring_node.h"
@@ -17,20 +16,20 @@
 namespace dyno {
 namespace {
 
-// Names and paths may have any bytes, but one that is no UTF-8 would spoil the whole page.
-AdminPage json_page(std::string_view json) {
-  return {.type = "application/json", .body = as_utf8(json) + "\n"};
+AdminPage json_page(const std::string& json) {
+  return {.type = "application/json", .body = json + "\n"};
 }
 
 AdminPage info_page(Server& server) {
-  std::string body = "{" + dynomite_info_members(server);
+  JsonWriter json(JsonWriter::Layout::kLines);
+  add_dynomite_info(server, json.open('{'));
   for_each_info_field(server, [&](std::string_view name, std::string_view value) {
     // It may name a key, and this page is for anyone who reaches the port.
     if (name == "import_error" && !value.empty()) value = "see INFO replication, or the log";
-    body += ",\n" + json_quoted(name) + ":";
-    body += parse_int64(value) ? std::string(value) : json_quoted(value);
+    const std::optional<int64_t> number = parse_int64(value);
+    number ? json.add(name, *number) : json.add(name, value);
   });
-  return json_page(body + "}");
+  return json_page(json.close('}').text());
 }
 
 AdminPage metrics_page(Server& server, const AdminRequest& request) {
@@ -80,33 +79,21 @@ AdminPage ring_json_page(const RingNode& ring) {
   const std::vector<NodeStatus> statuses = ring.statuses(*view);
   const std::vector<PeerAddress> addresses = addresses_in(*view);
   const std::vector<HeldWrites> backlogs = ring.figure_exchange().backlogs(*view);
-  std::string body;
-  auto add = [&body](std::string_view name, const std::string& json) {
-    body += (body.ends_with('{') ? "" : ",") + json_quoted(name) + ":" + json;
-  };
+  JsonWriter json(JsonWriter::Layout::kLines);
+  json.open('[');
   for (NodeIndex index = 0; index < statuses.size(); ++index) {
     if (!topology.is_listed(index)) continue;
     const Topology::Node& node = topology.node(index);
-    std::string remarks;
-    for (const std::string& remark : statuses[index].remarks) {
-      remarks += (remarks.empty() ? "" : ",") + json_quoted(remark);
-    }
-    body += body.empty() ? "[{" : ",\n{";
-    add("state", json_quoted(statuses[index].state));
-    add("dc", json_quoted(node.dc));
-    add("rack", json_quoted(node.rack));
-    add("address", json_quoted(addresses[index].text()));
-    add("token", node.tokens.empty() ? "null" : std::to_string(node.tokens.front()));
-    add("tokens", std::to_string(node.tokens.size()));
-    add("owns_percent", topology.owned_percent(index));
-    add("is_this_node", index == ring.self() ? "true" : "false");
-    add("behind_slots", std::to_string(backlogs[index].slots));
-    add("behind_writes", std::to_string(backlogs[index].writes));
-    add("behind_bytes", std::to_string(backlogs[index].bytes));
-    add("remarks", "[" + remarks + "]");
-    body += "}";
+    json.open('{').add("state", statuses[index].state).add("dc", node.dc).add("rack", node.rack);
+    json.add("address", addresses[index].text()).name("token");
+    node.tokens.empty() ? json.null() : json.value(node.tokens.front());
+    json.add("tokens", node.tokens.size());
+    json.add("owns_percent", parse_double(topology.owned_percent(index)).value());
+    json.add("is_this_node", index == ring.self()).add("behind_slots", backlogs[index].slots);
+    json.add("behind_writes", backlogs[index].writes).add("behind_bytes", backlogs[index].bytes);
+    json.add_list("remarks", statuses[index].remarks).close('}');
   }
-  return json_page(body + "]");
+  return json_page(json.close(']').text());
 }
 
 AdminPage help_page(bool is_read_only) {

@@ -6,10 +6,10 @@
 #include <vector>
 
 #include "engine/base/system_clock.h"
+#include "protocol/json_writer.h"
 #include "protocol/words.h"
 #include "ring/change/change_text.h"
 #include "ring/change/layout.h"
-#include "src/admin/json_writer.h"
 #include "src/admin/outages.h"
 #include "src/config/setup_review.h"
 #include "src/peers/ring_node.h"

@@ -9,9 +9,9 @@
 #include <vector>
 
 #include "engine/base/system_clock.h"
+#include "protocol/json_writer.h"
 #include "protocol/peer_message.h"
 #include "src/admin/console_data.h"
-#include "src/admin/json_writer.h"
 #include "src/admin/legible.h"
 #include "src/admin/slow_rows.h"
 

@@ -10,7 +10,7 @@
 #include <vector>
 
 #include "engine/base/system_clock.h"
-#include "src/admin/json_text.h"
+#include "protocol/json_writer.h"
 #include "src/config/dynomite_tokens.h"
 #include "src/config/listen_address.h"
 #include "src/peers/ring_node.h"
@@ -18,22 +18,6 @@
 
 namespace dyno {
 namespace {
-
-using JsonMembers = std::vector<std::pair<std::string_view, std::string>>;
-
-void append_json_item(std::string& items, const std::string& item) {
-  items += (items.empty() ? "" : ",") + item;
-}
-
-std::string members_text(const JsonMembers& members) {
-  std::string text;
-  for (const auto& [name, json] : members) append_json_item(text, json_quoted(name) + ":" + json);
-  return text;
-}
-
-std::string object_of(const JsonMembers& members) {
-  return "{" + members_text(members) + "}";
-}
 
 class TokenMap {
  public:
@@ -51,62 +35,33 @@ class TokenMap {
 
   // The port is that of the peers, as in Dynomite.
   [[nodiscard]] std::string by_rack() const {
-    std::string dcs;
-    for (const Topology::DataCenter& dc : topology_.dcs()) {
-      std::string racks;
-      for (const RackNumber number : dc.racks) {
-        const Topology::Rack& rack = topology_.rack(number);
-        append_json_item(racks, object_of({{"name", json_quoted(rack.name)},
-                                           {"servers", "[" + servers_of(rack) + "]"}}));
-      }
-      if (racks.empty()) continue;
-      append_json_item(dcs,
-                       object_of({{"name", json_quoted(dc.name)}, {"racks", "[" + racks + "]"}}));
-    }
-    return object_of({{"dcs", "[" + dcs + "]"}});
+    std::vector<PeerAddress> addresses;
+    for (const NodeAddresses& each : known_) addresses.push_back(each.dialed.front());
+    return topology_.describe_json(addresses, dynomite_tokens_of);
   }
 
   // All values are texts, and the port is that of the clients.
   [[nodiscard]] std::string flat(const std::string& hash_tag) const {
-    std::string items;
+    JsonWriter json;
+    json.open('[');
     for (size_t index = 0; index < known_.size(); ++index) {
       const Topology::Node& node = topology_.nodes()[index];
       const ClientAddress& clients = known_[index].clients;
       const std::string& host = known_[index].dialed.front().host;
       for (const Token token : dynomite_tokens_of(node)) {
-        JsonMembers members = {{"token", std::to_string(token)},
-                               {"hostname", host},
-                               {"ip", clients.host.empty() ? host : clients.host},
-                               {"rack", node.rack},
-                               {"zone", node.rack},
-                               {"dc", node.dc}};
-        if (clients.port != 0) members.emplace_back("port", std::to_string(clients.port));
-        if (clients.tls_port != 0) {
-          members.emplace_back("secure_port", std::to_string(clients.tls_port));
-        }
-        if (!hash_tag.empty()) members.emplace_back("hashtag", hash_tag);
-        for (auto& [name, value] : members) value = json_quoted(value);
-        append_json_item(items, object_of(members));
+        json.open('{').add("token", std::to_string(token)).add("hostname", host);
+        json.add("ip", clients.host.empty() ? host : clients.host);
+        json.add("rack", node.rack).add("zone", node.rack).add("dc", node.dc);
+        if (clients.port != 0) json.add("port", std::to_string(clients.port));
+        if (clients.tls_port != 0) json.add("secure_port", std::to_string(clients.tls_port));
+        if (!hash_tag.empty()) json.add("hashtag", hash_tag);
+        json.close('}');
       }
     }
-    return "[" + items + "]";
+    return json.close(']').text();
   }
 
  private:
-  [[nodiscard]] std::string servers_of(const Topology::Rack& rack) const {
-    std::string servers;
-    for (const NodeIndex index : rack.nodes) {
-      const PeerAddress& address = known_[index].dialed.front();
-      for (const Token token : dynomite_tokens_of(topology_.node(index))) {
-        append_json_item(servers, object_of({{"name", json_quoted(address.host)},
-                                             {"host", json_quoted(address.host)},
-                                             {"port", std::to_string(address.port)},
-                                             {"token", std::to_string(token)}}));
-      }
-    }
-    return servers;
-  }
-
   const SharedView view_;
   const Topology& topology_;
   std::vector<NodeAddresses> known_;
@@ -133,23 +88,20 @@ CommandTotals total_commands(Server& server) {
   return totals;
 }
 
-void add_pool_members(Server& server, const std::string& pool, JsonMembers& members) {
+void add_pool_members(Server& server, const std::string& pool, JsonWriter& json) {
   const auto [all, writes] = total_commands(server);
   constexpr std::pair<std::string_view, double> kPercentiles[] = {
       {"latency_max", 100}, {"latency_999th", 99.9}, {"latency_99th", 99}, {"latency_95th", 95}};
   for (const auto& [name, percent] : kPercentiles) {
     const double us = CommandStats::percentile_us(all.histogram, percent);
-    members.emplace_back(name, std::to_string(std::llround(us)));
+    json.add(name, std::llround(us));
   }
-  members.emplace_back("latency_mean",
-                       std::to_string(all.ns / std::max<int64_t>(all.calls, 1) / 1000));
+  json.add("latency_mean", all.ns / std::max<int64_t>(all.calls, 1) / 1000);
   int64_t clients = 0;
   for (const auto& thread : server.threads().all()) clients += thread->stats().clients.load();
-  members.emplace_back(pool,
-                       object_of({{"client_connections", std::to_string(clients)},
-                                  {"client_read_requests", std::to_string(all.calls - writes)},
-                                  {"client_write_requests", std::to_string(writes)},
-                                  {"client_dropped_requests", std::to_string(all.rejected)}}));
+  json.name(pool).open('{').add("client_connections", clients);
+  json.add("client_read_requests", all.calls - writes).add("client_write_requests", writes);
+  json.add("client_dropped_requests", all.rejected).close('}');
 }
 
 }  // namespace
@@ -163,21 +115,16 @@ std::optional<std::string> dynomite_token_map(Server& server, const AdminRequest
   return is_flat ? map.flat(config.hash_tag.get()) : map.by_rack();
 }
 
-std::string dynomite_info_members(Server& server) {
+void add_dynomite_info(Server& server, JsonWriter& json) {
   const Config::Ring& config = server.config().ring;
   const std::string pool = config.pool.get();
   char host[256] = {};
   ::gethostname(host, sizeof(host) - 1);
   const int64_t now_ms = unix_time_ms();
-  JsonMembers members = {{"service", json_quoted(pool.empty() ? "dyno" : "dynomite")},
-                         {"source", json_quoted(host)},
-                         {"version", json_quoted(DYNO_VERSION)},
-                         {"uptime", std::to_string((now_ms - server.started_ms()) / 1000)},
-                         {"timestamp", std::to_string(now_ms / 1000)},
-                         {"rack", json_quoted(config.rack.get())},
-                         {"dc", json_quoted(config.dc.get())}};
-  if (!pool.empty()) add_pool_members(server, pool, members);
-  return members_text(members);
+  json.add("service", pool.empty() ? "dyno" : "dynomite").add("source", host);
+  json.add("version", DYNO_VERSION).add("uptime", (now_ms - server.started_ms()) / 1000);
+  json.add("timestamp", now_ms / 1000).add("rack", config.rack.get()).add("dc", config.dc.get());
+  if (!pool.empty()) add_pool_members(server, pool, json);
 }
 
 }  // namespace dyno

@@ -10,6 +10,8 @@
 
 namespace dyno {
 
+class JsonWriter;
+
 // The token map, on a ring with Dynomite's hash: /cluster_describe as Dynomite serves it, and
 // /REST/v1/admin/cluster_describe as its sidecar does. Nothing for other rings and paths.
 [[nodiscard]] std::optional<std::string> dynomite_token_map(Server& server,
@@ -17,6 +19,6 @@ namespace dyno {
 
 // Members of a JSON object, for /info. Latencies and the pool's counters are there only if the
 // node was started from a dynomite.yml.
-[[nodiscard]] std::string dynomite_info_members(Server& server);
+void add_dynomite_info(Server& server, JsonWriter& json);
 
 }  // namespace dyno

@@ -11,7 +11,7 @@
 #include <cstring>
 
 #include "engine/base/system_clock.h"
-#include "protocol/utf8.h"
+#include "protocol/json_writer.h"
 
 namespace dyno {
 namespace {
@@ -29,43 +29,17 @@ struct SignInsInLog {
   std::atomic<int64_t> left_out{0};
 } sign_ins_in_log;
 
-// A JSON string in ASCII, so that no reader sees the end of a line or a terminal's command in it.
-std::string audit_text(std::string_view bytes) {
-  const std::string whole = as_utf8(bytes.substr(0, AuditLog::kNameBytesMax));
-  std::string out = "\"";
-  const auto escape = [&out](uint32_t unit) {
-    std::array<char, 16> digits{};
-    std::snprintf(digits.data(), digits.size(), "\\u%04x", unit);
-    out += digits.data();
-  };
-  for (std::string_view rest = whole; !rest.empty();) {
-    const size_t length = utf8_length(rest);
-    uint32_t point = static_cast<uint8_t>(rest[0]) & (length == 1 ? 0x7fU : 0x7fU >> length);
-    for (size_t i = 1; i < length; ++i)
-      point = point << 6 | (static_cast<uint8_t>(rest[i]) & 0x3fU);
-    rest.remove_prefix(length);
-    if (point > 0xffff) {
-      escape(0xd7c0 + (point >> 10));
-      escape(0xdc00 + (point & 0x3ff));
-    } else if (point < ' ' || point > '~' || point == '"' || point == '\\') {
-      escape(point);
-    } else {
-      out += static_cast<char>(point);
-    }
-  }
-  return out + '"';
-}
-
 std::string audit_line(const AuditEvent& event, int64_t left_out) {
-  std::string names;
-  for (const std::string& name : event.names)
-    names += (names.empty() ? "" : ",") + audit_text(name);
-  return "{\"time\":" + audit_text(log_time(unix_time_us())) +
-         ",\"audit\":" + audit_text(kAuditTopics[static_cast<size_t>(event.topic)]) +
-         ",\"user\":" + audit_text(event.user) + ",\"from\":" + audit_text(event.from) +
-         ",\"action\":" + audit_text(event.action) + ",\"names\":[" + names +
-         "],\"outcome\":" + audit_text(kAuditOutcomes[static_cast<size_t>(event.outcome)]) +
-         (left_out == 0 ? "" : ",\"sign_ins_left_out\":" + std::to_string(left_out)) + "}";
+  const auto cut = [](std::string_view text) { return text.substr(0, AuditLog::kNameBytesMax); };
+  JsonWriter json;
+  json.open('{').add("time", log_time(unix_time_us()));
+  json.add("audit", kAuditTopics[static_cast<size_t>(event.topic)]);
+  json.add("user", cut(event.user)).add("from", cut(event.from)).add("action", cut(event.action));
+  json.name("names").open('[');
+  for (const std::string& name : event.names) json.value(cut(name));
+  json.close(']').add("outcome", kAuditOutcomes[static_cast<size_t>(event.outcome)]);
+  if (left_out != 0) json.add("sign_ins_left_out", left_out);
+  return json.close('}').text();
 }
 
 // The file is opened for each line, so that it can be rotated without a signal.

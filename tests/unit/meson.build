@@ -105,6 +105,7 @@ unit_names = [
   'engine/types/zset/zset',
   'protocol/extended',
   'protocol/glob',
+  'protocol/json_writer',
   'protocol/number',
   'protocol/peer_message',
   'protocol/resp_reply',
