@@ -6,7 +6,9 @@
 #include <cstdint>
 #include <string>
 
+#include "protocol/check.h"
 #include "protocol/number.h"
+#include "protocol/resp_item.h"
 
 namespace dyno {
 namespace {
@@ -14,16 +16,6 @@ namespace {
 // Limits for replies, since a table may contain itself, or another one a million times.
 constexpr int kNestingMax = 200;
 constexpr size_t kReplyBytesMax = size_t{256} << 20;
-
-std::string_view take_front(std::string_view* bytes, size_t size) {
-  std::string_view taken = bytes->substr(0, size);
-  bytes->remove_prefix(size + 2);
-  return taken;
-}
-
-size_t count_in(std::string_view line) {
-  return static_cast<size_t>(parse_int64(line).value_or(0));
-}
 
 void push_field(lua_State* lua, const char* name, std::string_view text) {
   lua_createtable(lua, 0, 1);
@@ -249,10 +241,11 @@ std::string error_text(lua_State* lua, int index) {
 
 void push_reply(lua_State* lua, std::string_view* bytes) {
   luaL_checkstack(lua, LUA_MINSTACK, "too deep a reply");
-  const char type = bytes->front();
-  bytes->remove_prefix(1);
-  std::string_view line = take_front(bytes, bytes->find('\r'));
-  switch (type) {
+  const std::optional<RespItem> item = take_resp_item(bytes);
+  DYNO_CHECK(item.has_value());
+  const std::string_view line = item->text;
+  const auto count = static_cast<size_t>(item->count);
+  switch (item->kind) {
     case '+':
       return push_field(lua, "ok", line);
     case '-':
@@ -270,16 +263,16 @@ void push_reply(lua_State* lua, std::string_view* bytes) {
       lua_pushnumber(lua, parse_double(line).value_or(0));
       return lua_setfield(lua, -2, "double");
     case '%':
-      return push_pairs(lua, "map", count_in(line), bytes);
+      return push_pairs(lua, "map", count, bytes);
     case '~':
-      return push_pairs(lua, "set", count_in(line), bytes);
+      return push_pairs(lua, "set", count, bytes);
     case '=':
-      return push_verbatim(lua, take_front(bytes, count_in(line)));
+      return push_verbatim(lua, item->text);
     default:
       // Arrays and bulk strings, which may be null in RESP2.
-      if (line == "-1") return lua_pushboolean(lua, 0);
-      if (type == '$') return push_text(lua, take_front(bytes, count_in(line)));
-      return push_array(lua, count_in(line), bytes);
+      if (item->count < 0) return lua_pushboolean(lua, 0);
+      if (item->kind == '$') return push_text(lua, item->text);
+      return push_array(lua, count, bytes);
   }
 }
 

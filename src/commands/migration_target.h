@@ -14,16 +14,13 @@
 #include <string>
 #include <string_view>
 
+#include "src/os/blocking_socket.h"
+
 namespace dyno {
 
 class MigrationTarget {
  public:
-  using Clock = std::chrono::steady_clock;
-
   MigrationTarget(std::chrono::milliseconds timeout, const std::atomic<bool>& stopping);
-  ~MigrationTarget();
-  MigrationTarget(const MigrationTarget&) = delete;
-  MigrationTarget& operator=(const MigrationTarget&) = delete;
 
   // Tries the addresses of `host` in turn. An address that refuses the connection counts as
   // connected, as in Redis: write() then fails.
@@ -35,14 +32,9 @@ class MigrationTarget {
   [[nodiscard]] std::optional<std::string> read_status();
 
  private:
-  // False at the deadline or when the process stops.
-  [[nodiscard]] bool wait_for(short events, Clock::time_point deadline) const;
-  void disconnect();
-
   const std::chrono::milliseconds timeout_;
-  const std::atomic<bool>& stopping_;
-  int fd_ = -1;
-  std::string unread_;
+  BlockingSocket socket_;
+  ByteBuffer unread_;
 };
 
 }  // namespace dyno

@@ -1,12 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "src/config/florida.h"
 
-#include <netdb.h>
-#include <sys/socket.h>
-#include <unistd.h>
-
-#include <cerrno>
-#include <cstring>
 #include <optional>
 #include <thread>
 
@@ -14,12 +8,13 @@
 #include "protocol/words.h"
 #include "src/config/listen_address.h"
 #include "src/config/text_file.h"
+#include "src/os/blocking_socket.h"
 
 namespace dyno {
 namespace {
 
 constexpr std::string_view kFloridaPath = "/REST/v1/admin/get_seeds";
-constexpr std::chrono::seconds kFloridaTimeout{5};
+constexpr int64_t kFloridaTimeoutMs = 5000;
 constexpr std::chrono::milliseconds kFloridaPause{250};
 constexpr size_t kFloridaBytesMax = size_t{16} << 20;
 
@@ -31,48 +26,17 @@ std::string_view variable_or(std::span<const char* const> env, std::string_view 
   return fallback;
 }
 
-// Returns the socket, or -1 and the reason.
-int dial_florida(const ListenAddress& address, std::string* why) {
-  const addrinfo hints{.ai_socktype = SOCK_STREAM};
-  addrinfo* found = nullptr;
-  const std::string port = std::to_string(address.port);
-  if (const int error = ::getaddrinfo(address.host.c_str(), port.c_str(), &hints, &found)) {
-    *why = ::gai_strerror(error);
-    return -1;
-  }
-  int fd = -1;
-  for (const addrinfo* each = found; each != nullptr && fd < 0; each = each->ai_next) {
-    fd = ::socket(each->ai_family, SOCK_STREAM | SOCK_CLOEXEC, 0);
-    const timeval timeout{.tv_sec = kFloridaTimeout.count()};
-    ::setsockopt(fd, SOL_SOCKET, SO_SNDTIMEO, &timeout, sizeof(timeout));
-    ::setsockopt(fd, SOL_SOCKET, SO_RCVTIMEO, &timeout, sizeof(timeout));
-    if (::connect(fd, each->ai_addr, each->ai_addrlen) == 0) break;
-    *why = std::strerror(errno == EINPROGRESS ? ETIMEDOUT : errno);
-    ::close(fd);
-    fd = -1;
-  }
-  ::freeaddrinfo(found);
-  return fd;
-}
-
 FloridaAnswer ask_florida_once(const ListenAddress& address, const std::string& request) {
-  std::string why;
-  const int fd = dial_florida(address, &why);
-  if (fd < 0) return {.error = why};
-  const auto deadline = std::chrono::steady_clock::now() + kFloridaTimeout;
-  std::string response;
-  char buffer[4096];
-  ssize_t count = ::send(fd, request.data(), request.size(), MSG_NOSIGNAL);
-  while (count > 0 && response.size() <= kFloridaBytesMax &&
-         std::chrono::steady_clock::now() < deadline) {
-    count = ::recv(fd, buffer, sizeof(buffer), 0);
-    if (count > 0) response.append(buffer, static_cast<size_t>(count));
+  BlockingSocket socket({}, kFloridaTimeoutMs);
+  if (!socket.connect(address.host, address.port)) return {.error = socket.error()};
+  socket.set_deadline(kFloridaTimeoutMs);
+  ByteBuffer response;
+  for (bool is_open = socket.write(request); is_open; is_open = socket.read(&response)) {
+    if (response.size() > kFloridaBytesMax) return {.error = "expected at most 16 mb"};
   }
-  const int error = count < 0 && errno != EAGAIN ? errno : ETIMEDOUT;
-  ::close(fd);
-  if (response.size() > kFloridaBytesMax) return {.error = "expected at most 16 mb"};
-  return count == 0 ? parse_florida_response(response)
-                    : FloridaAnswer{.error = std::strerror(error)};
+  return socket.failure() == BlockingSocket::Failure::kClosed
+             ? parse_florida_response(response.view())
+             : FloridaAnswer{.error = socket.error()};
 }
 
 }  // namespace

@@ -9,4 +9,4 @@ dyno_server_sources += files(
   'spare_time.cc',
   'systemd.cc',
 )
-dyno_config_sources += files('tls_stream.cc')
+dyno_config_sources += files('blocking_socket.cc', 'tls_stream.cc')

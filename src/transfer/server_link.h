@@ -6,21 +6,17 @@
 #pragma once
 
 #include <cstdint>
-#include <functional>
 #include <initializer_list>
-#include <memory>
 #include <optional>
 #include <span>
 #include <string>
 #include <string_view>
+#include <utility>
 
-#include "src/os/tls_stream.h"
+#include "src/os/blocking_socket.h"
 #include "src/transfer/byte_source.h"
 
 namespace dyno {
-
-// The error of work that was told to end.
-inline constexpr char kInterrupted[] = "interrupted";
 
 using Words = std::span<const std::string_view>;
 
@@ -30,24 +26,21 @@ void append_words(std::string* requests, Words words);
 
 class ServerLink final : public ByteSource {
  public:
-  // Asked at least ten times a second during a wait, which fails if it says no.
-  using GoesOn = std::function<bool()>;
+  using GoesOn = BlockingSocket::GoesOn;
 
   // `patience_ms`: how long the server may be silent; 0: for ever.
-  explicit ServerLink(GoesOn goes_on, int64_t patience_ms = 0);
-  ~ServerLink() override;
-  ServerLink(const ServerLink&) = delete;
-  ServerLink& operator=(const ServerLink&) = delete;
+  explicit ServerLink(GoesOn goes_on, int64_t patience_ms = 0)
+      : socket_(std::move(goes_on), patience_ms) {}
 
   // A host that begins with a slash is a Unix socket. TLS is used if `tls` is given; it needs the
   // authority, while certificate and key are optional.
   [[nodiscard]] bool connect(const std::string& host, uint16_t port, const TlsFiles* tls);
   // Takes a connected, non-blocking socket; or -1, and errno says why there is none.
-  void adopt(int fd);
+  void adopt(int fd) { socket_.adopt(fd); }
   // Does nothing without a password.
   [[nodiscard]] bool log_in(const std::string& user, const std::string& password);
 
-  [[nodiscard]] bool write(std::string_view bytes);
+  [[nodiscard]] bool write(std::string_view bytes) { return socket_.write(bytes); }
   [[nodiscard]] bool send(Words words);
   [[nodiscard]] bool send(std::initializer_list<std::string_view> words) {
     return send({words.begin(), words.size()});
@@ -66,25 +59,18 @@ class ServerLink final : public ByteSource {
   [[nodiscard]] bool fill_within(int wait_ms);
 
   // Returns false.
-  bool fail(const std::string& why);
-  [[nodiscard]] const std::string& error() const { return error_; }
+  bool fail(const std::string& why) { return socket_.fail(why); }
+  [[nodiscard]] const std::string& error() const { return socket_.error(); }
   // Monotonic: when bytes have last arrived.
-  [[nodiscard]] int64_t heard_us() const { return heard_us_; }
+  [[nodiscard]] int64_t heard_us() const { return socket_.heard_us(); }
 
  private:
-  [[nodiscard]] bool read_into(ByteBuffer* buffer) override;
-  [[nodiscard]] bool dial(const void* address, size_t size);
-  // False after a failure. `since_us`: when the server's silence began.
-  [[nodiscard]] bool wait_for(short events, int64_t since_us, int wait_ms);
-  [[nodiscard]] bool fail_in_transfer(int error);
+  [[nodiscard]] bool read_into(ByteBuffer* buffer) override {
+    return socket_.read(buffer, kReadBytes, only_wait_ms_);
+  }
 
-  const GoesOn goes_on_;
-  const int64_t patience_ms_;
-  int fd_ = -1;
-  std::unique_ptr<TlsStream> tls_;
-  int64_t heard_us_ = 0;
-  int only_wait_ms_ = -1;  // Set during fill_within().
-  std::string error_;
+  BlockingSocket socket_;
+  std::optional<int> only_wait_ms_;  // Set during fill_within().
 };
 
 }  // namespace dyno

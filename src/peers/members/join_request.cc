@@ -1,18 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "src/peers/members/join_request.h"
 
-#include <netdb.h>
-#include <poll.h>
-#include <sys/socket.h>
-#include <unistd.h>
-
-#include <algorithm>
-#include <array>
-#include <cerrno>
 #include <chrono>
-#include <cstring>
 #include <map>
-#include <memory>
 #include <thread>
 #include <utility>
 
@@ -20,6 +10,7 @@
 #include "protocol/peer_message.h"
 #include "src/config/listen_address.h"
 #include "src/config/peer_secrets.h"
+#include "src/os/blocking_socket.h"
 #include "src/peers/links/addressed_proof.h"
 #include "src/peers/links/link_encryption.h"
 
@@ -31,30 +22,23 @@ using JoinResult = JoinAnswer::Result;
 // One question on one connection.
 class JoinLink {
  public:
-  static constexpr int64_t kPatienceUs = 3'000'000;
-
-  explicit JoinLink(const addrinfo& address)
-      : address_(address),
-        fd_(::socket(address.ai_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0)) {}
-  ~JoinLink() {
-    tls_.reset();
-    if (fd_ >= 0) ::close(fd_);
-  }
-  JoinLink(const JoinLink&) = delete;
-  JoinLink& operator=(const JoinLink&) = delete;
+  static constexpr int64_t kPatienceMs = 3000;
 
   // What may pass is a kAskAgain with its reason.
-  [[nodiscard]] JoinOutcome ask(std::string_view question, const TlsContext* tls,
-                                LinkProof::Secrets secrets) {
-    JoinOutcome outcome;
-    std::string why = connect();
-    if (why.empty() && tls != nullptr) tls_.emplace(*tls, fd_, TlsStream::Side::kDials);
-    if (why.empty() && !secrets.empty()) why = prove(secrets);
+  [[nodiscard]] JoinOutcome ask(const SocketAddress& address, std::string_view question,
+                                const TlsContext* tls, LinkProof::Secrets secrets) {
+    const auto again = [](std::string why) {
+      return JoinOutcome{.answer = {JoinResult::kAskAgain, std::move(why)}};
+    };
+    socket_.set_deadline(kPatienceMs);
+    if (!socket_.connect({&address, 1})) return again(socket_.error());
+    if (tls != nullptr) socket_.encrypt(*tls);
+    const bool is_proven = secrets.empty() || prove(secrets);
     if (!proof_.trouble().empty()) return {.answer = {JoinResult::kRefused, proof_.trouble()}};
-    if (why.empty()) why = send(question);
-    if (why.empty()) why = receive(&outcome.answer);
-    if (!why.empty()) return {.answer = {JoinResult::kAskAgain, std::move(why)}};
-    if (tls_) outcome.certified = tls_->uris();
+    if (!is_proven) return again(trouble("ring.join and peer.secret"));
+    JoinOutcome outcome;
+    if (!socket_.write(question) || !receive(&outcome.answer)) return again(trouble("ring.join"));
+    if (socket_.tls()) outcome.certified = socket_.tls()->uris();
     return outcome;
   }
 
@@ -65,85 +49,42 @@ class JoinLink {
   }
 
  private:
-  [[nodiscard]] bool await(bool wants_room) const {
-    pollfd watched{fd_, static_cast<int16_t>(wants_room ? POLLIN | POLLOUT : POLLIN), 0};
-    const int64_t left_ms = (ends_us_ - monotonic_us()) / 1000;
-    return left_ms > 0 && ::poll(&watched, 1, static_cast<int>(left_ms)) != 0;
+  // Why the socket has failed. `unknown`: what a contact that hangs up may not know.
+  [[nodiscard]] std::string trouble(const std::string& unknown) const {
+    using enum BlockingSocket::Failure;
+    const std::optional<TlsStream>& tls = socket_.tls();
+    const bool has_hung_up = socket_.failure() == kClosed || socket_.failure() == kBroken;
+    if (!has_hung_up || (tls && !tls->error().empty())) return socket_.error();
+    if (tls && !tls->is_established()) return "no TLS handshake: expected a node with peer.encrypt";
+    return "no answer: expected the peer port of a node of a version that knows " + unknown;
   }
 
-  // After a call that has moved no bytes; empty: it is to be repeated.
-  [[nodiscard]] std::string trouble(ssize_t result, bool has_unsent) const {
-    if (result < 0 && (errno == EAGAIN || errno == EINTR)) {
-      if (await(tls_ ? tls_->wants_room(has_unsent) : has_unsent)) return "";
-      return "no answer in time";
-    }
-    if (tls_ && !tls_->error().empty()) return "TLS: " + tls_->error();
-    if (tls_ && !tls_->is_established())
-      return "no TLS handshake: expected a node with peer.encrypt";
-    return "no answer: expected the peer port of a node of a version that knows ring.join";
-  }
-
-  [[nodiscard]] std::string connect() const {
-    if (fd_ < 0 ||
-        (::connect(fd_, address_.ai_addr, address_.ai_addrlen) != 0 && errno != EINPROGRESS)) {
-      return std::strerror(errno);
-    }
-    if (!await(/*wants_room=*/true)) return "no connection in time";
-    int error = 0;
-    socklen_t size = sizeof error;
-    ::getsockopt(fd_, SOL_SOCKET, SO_ERROR, &error, &size);
-    return error == 0 ? "" : std::strerror(error);
-  }
-
-  [[nodiscard]] std::string send(std::string_view bytes) {
-    while (!bytes.empty()) {
-      const ssize_t count = tls_ ? tls_->send(bytes.data(), bytes.size())
-                                 : ::send(fd_, bytes.data(), bytes.size(), MSG_NOSIGNAL);
-      if (count > 0) {
-        bytes.remove_prefix(static_cast<size_t>(count));
-      } else if (std::string why = trouble(count, /*has_unsent=*/true); !why.empty()) {
-        return why;
-      }
-    }
-    return "";
-  }
-
-  [[nodiscard]] std::string receive_some(std::string* in) {
-    std::array<char, TlsStream::kRecordBytes> piece{};
-    const ssize_t count = tls_ ? tls_->receive(piece.data(), piece.size())
-                               : ::recv(fd_, piece.data(), piece.size(), 0);
-    if (count <= 0) return trouble(count, /*has_unsent=*/false);
-    in->append(piece.data(), static_cast<size_t>(count));
-    return "";
-  }
-
-  [[nodiscard]] std::string prove(LinkProof::Secrets secrets) {
-    std::string why = send(proof_.challenge());
-    for (std::string in; why.empty() && proof_.is_under_way();) {
-      why = receive_some(&in);
-      std::string_view rest = in;
+  [[nodiscard]] bool prove(LinkProof::Secrets secrets) {
+    bool is_open = socket_.write(proof_.challenge());
+    for (ByteBuffer in; is_open && proof_.is_under_way();) {
+      is_open = socket_.read(&in);
+      std::string_view rest = in.view();
       std::string answer;
       proof_.shake_hands(&rest, secrets, &answer);
-      in.erase(0, in.size() - rest.size());
-      if (why.empty()) why = send(answer);
+      in.consume(in.size() - rest.size());
+      is_open = is_open && socket_.write(answer);
     }
-    return why.starts_with("no answer:") ? why + " and peer.secret" : why;
+    return is_open;
   }
 
-  [[nodiscard]] std::string receive(JoinAnswer* answer) {
+  [[nodiscard]] bool receive(JoinAnswer* answer) {
     PeerDecoder decoder;
     PeerMessage message;
-    std::string in;
-    while (true) {
-      std::string_view rest = in;
+    for (ByteBuffer in; socket_.read(&in);) {
+      std::string_view rest = in.view();
       const PeerDecoder::Result result = decoder.next(&rest, &message);
-      if (result == PeerDecoder::Result::kMessage && read_answer(message, answer)) return "";
+      if (result == PeerDecoder::Result::kMessage && read_answer(message, answer)) return true;
       if (result != PeerDecoder::Result::kNeedMore) {
-        return "a broken answer: expected the peer port of a node";
+        return socket_.fail("a broken answer: expected the peer port of a node");
       }
-      in.erase(0, in.size() - rest.size());
-      if (std::string why = receive_some(&in); !why.empty()) return why;
+      in.consume(in.size() - rest.size());
     }
+    return false;
   }
 
   [[nodiscard]] static bool read_answer(const PeerMessage& message, JoinAnswer* answer) {
@@ -154,10 +95,7 @@ class JoinLink {
     return true;
   }
 
-  const addrinfo& address_;
-  const int fd_;
-  const int64_t ends_us_ = monotonic_us() + kPatienceUs;
-  std::optional<TlsStream> tls_;
+  BlockingSocket socket_;
   AddressedProof proof_{LinkProof::Side::kDials, {AddressedProof::kContact}};
 };
 
@@ -174,22 +112,12 @@ class Application {
 
   // None if no address of the contact has a final answer.
   [[nodiscard]] std::optional<JoinOutcome> ask(const PeerAddress& contact) {
-    addrinfo hints{};
-    hints.ai_socktype = SOCK_STREAM;
-    addrinfo* found = nullptr;
-    const int error =
-        ::getaddrinfo(contact.host.c_str(), std::to_string(contact.port).c_str(), &hints, &found);
-    if (error != 0) {
-      tell(contact.text(), ::gai_strerror(error));
-      return std::nullopt;
-    }
-    const std::unique_ptr<addrinfo, void (*)(addrinfo*)> owner(found, ::freeaddrinfo);
-    for (const addrinfo* each = found; each != nullptr; each = each->ai_next) {
-      std::array<char, NI_MAXHOST> host{};
-      ::getnameinfo(each->ai_addr, each->ai_addrlen, host.data(), host.size(), nullptr, 0,
-                    NI_NUMERICHOST);
-      JoinOutcome outcome = ask_at(*each, host.data());
-      outcome.contact = PeerAddress{host.data(), contact.port}.text();
+    std::string why;
+    const auto addresses = SocketAddress::resolve(contact.host, contact.port, &why);
+    if (addresses.empty()) tell(contact.text(), why);
+    for (const SocketAddress& address : addresses) {
+      JoinOutcome outcome = ask_at(address);
+      outcome.contact = PeerAddress{address.host(), contact.port}.text();
       if (outcome.answer.result != JoinResult::kAskAgain) return outcome;
       // Without a reason, the ring is about to agree.
       is_under_way_ |= outcome.answer.reason.empty();
@@ -209,8 +137,8 @@ class Application {
     int64_t at_us = 0;
   };
 
-  [[nodiscard]] JoinOutcome ask_at(const addrinfo& address, std::string_view host) {
-    if (is_local_ && !is_loopback_host(host)) {
+  [[nodiscard]] JoinOutcome ask_at(const SocketAddress& address) {
+    if (is_local_ && !is_loopback_host(address.host())) {
       return {.answer = {JoinResult::kRefused,
                          "peer.listen: expected an address that the ring can reach, since the "
                          "contact is not on loopback"}};
@@ -220,13 +148,13 @@ class Application {
     return is_demanded && tls_ != nullptr ? ask_on(address, tls_) : outcome;
   }
 
-  [[nodiscard]] JoinOutcome ask_on(const addrinfo& address, const TlsContext* tls) const {
+  [[nodiscard]] JoinOutcome ask_on(const SocketAddress& address, const TlsContext* tls) const {
     const std::vector<std::string> secrets = peer_secrets(config_);
-    JoinLink link(address);
-    JoinOutcome outcome = link.ask(question_, tls, secrets);
+    JoinLink link;
+    JoinOutcome outcome = link.ask(address, question_, tls, secrets);
     const bool is_waived =
         !secrets.empty() && link.may_lack_secret() && config_.allow_unauthenticated;
-    return is_waived ? JoinLink(address).ask(question_, tls, {}) : outcome;
+    return is_waived ? JoinLink().ask(address, question_, tls, {}) : outcome;
   }
 
   void tell(const std::string& contact, const std::string& reason) {

@@ -2,21 +2,10 @@
 #include "src/peers/serving/request_text.h"
 
 #include "protocol/number.h"
+#include "protocol/resp_item.h"
 #include "protocol/words.h"
 
 namespace dyno {
-namespace {
-
-// Removes and returns the first line, without its end; nothing if there is no whole line.
-std::optional<std::string_view> take_line(std::string_view* rest) {
-  size_t end = rest->find("\r\n");
-  if (end == std::string_view::npos) return std::nullopt;
-  std::string_view line = rest->substr(0, end);
-  rest->remove_prefix(end + 2);
-  return line;
-}
-
-}  // namespace
 
 void append_request(std::string* out, const std::vector<std::string_view>& args) {
   *out += "*" + std::to_string(args.size()) + "\r\n";
@@ -60,9 +49,8 @@ std::vector<std::string_view> without_passwords(std::span<const std::string_view
 }
 
 std::optional<int64_t> integer_of_reply(std::string_view reply) {
-  auto line = take_line(&reply);
-  if (!line || !line->starts_with(':')) return std::nullopt;
-  return parse_int64(line->substr(1));
+  const auto item = take_resp_item(&reply);
+  return item && item->kind == ':' ? parse_int64(item->text) : std::nullopt;
 }
 
 bool is_error_reply(std::string_view reply) {
@@ -78,27 +66,14 @@ bool is_null_reply(std::string_view reply) {
 }
 
 std::optional<std::vector<std::string_view>> elements_of_reply(std::string_view reply) {
-  auto head = take_line(&reply);
-  if (!head || !head->starts_with('*')) return std::nullopt;
-  auto count = parse_int64(head->substr(1));
-  if (!count || *count < 0) return std::nullopt;
+  const auto head = take_resp_item(&reply);
+  if (!head || head->kind != '*' || head->count < 0) return std::nullopt;
   std::vector<std::string_view> elements;
-  for (int64_t i = 0; i < *count; ++i) {
-    std::string_view from = reply;
-    auto line = take_line(&reply);
-    if (!line || line->empty()) return std::nullopt;
-    size_t size = line->size() + 2;
-    if (line->front() == '$' && *line != "$-1") {
-      auto bytes = parse_int64(line->substr(1));
-      if (!bytes || *bytes < 0 || static_cast<uint64_t>(*bytes) + 2 > reply.size()) {
-        return std::nullopt;
-      }
-      reply.remove_prefix(static_cast<size_t>(*bytes) + 2);
-      size += static_cast<size_t>(*bytes) + 2;
-    } else if (line->front() != ':' && line->front() != '_' && *line != "$-1") {
-      return std::nullopt;
-    }
-    elements.push_back(from.substr(0, size));
+  for (int64_t i = 0; i < head->count; ++i) {
+    const std::string_view from = reply;
+    const auto item = take_resp_item(&reply);
+    if (!item || (item->kind != '$' && item->kind != ':' && item->kind != '_')) return std::nullopt;
+    elements.push_back(from.substr(0, from.size() - reply.size()));
   }
   return elements;
 }
@@ -106,35 +81,17 @@ std::optional<std::vector<std::string_view>> elements_of_reply(std::string_view 
 size_t reply_size(std::string_view replies) {
   std::string_view rest = replies;
   for (uint64_t left = 1; left > 0; --left) {
-    auto line = take_line(&rest);
-    if (!line || line->empty()) return 0;
-    const char kind = line->front();
-    const bool is_text = kind == '$' || kind == '=' || kind == '!';
-    const bool is_pairs = kind == '%' || kind == '|';
-    if (!is_text && !is_pairs && kind != '*' && kind != '~' && kind != '>') continue;
-    auto count = parse_int64(line->substr(1));
-    if (!count || *count > INT32_MAX) return 0;
-    if (*count < 0) continue;
-    const auto size = static_cast<size_t>(*count);
-    if (is_text) {
-      if (size + 2 > rest.size()) return 0;
-      rest.remove_prefix(size + 2);
-    } else {
-      left += is_pairs ? 2 * size : size;
-      if (kind == '|') ++left;  // Attributes precede the value that they describe.
-    }
+    const auto item = take_resp_item(&rest);
+    if (!item) return 0;
+    left += item->parts();
   }
   return replies.size() - rest.size();
 }
 
 std::optional<std::string_view> bulk_of_reply(std::string_view reply) {
-  auto head = take_line(&reply);
-  if (!head || !head->starts_with('$')) return std::nullopt;
-  auto bytes = parse_int64(head->substr(1));
-  if (!bytes || *bytes < 0 || static_cast<uint64_t>(*bytes) + 2 > reply.size()) {
-    return std::nullopt;
-  }
-  return reply.substr(0, static_cast<size_t>(*bytes));
+  const auto item = take_resp_item(&reply);
+  if (!item || item->kind != '$' || item->count < 0) return std::nullopt;
+  return item->text;
 }
 
 }  // namespace dyno
