@@ -61,6 +61,8 @@ without_replication = static_library(
 
 runner = find_program('run')
 
+test('models', find_program('../scripts/models'), suite: 'models', priority: 50, timeout: hung_s)
+
 subdir('toy')
 subdir('unit')
 subdir('linearizability')

@@ -3,7 +3,8 @@
 """A ring is upgraded node by node from --old to --server, under dyno-bench's verify mode.
 
 Nothing that was acknowledged may be lost, come back, differ between nodes or be counted wrongly,
-and the data from before the upgrade is at every node afterwards. scripts/upgrade-test runs this.
+and the data from before the upgrade is at every node afterwards. A quick run has a few cases, and
+scripts/upgrade-test all.
 """
 
 import collections
@@ -12,6 +13,7 @@ import os
 import random
 import signal
 import subprocess
+import sys
 
 import local_ring
 import ring_verify
@@ -173,6 +175,8 @@ def further_databases_wait_for_the_last_node(old, new):
         client.must("SET", "k", "v")
         for words in ["SELECT", 16], ["MOVE", "k", 200], ["COPY", "k", "j", "DB", 16]:
             require(b"upgrade 127.0.0.1:%d" % last.peer in client.call(*words), words)
+        require(b"upgrade 127" in client.call("JSON.SET", "document", "$", "1"), "JSON is taken")
+        client.must("XADD", "stream", "*", "field", "value")
         client.must("FLUSHALL")
         client.must("SET", "later", "v")
         ring.await_true("it follows", lambda: ring.call(last, "KEYS", "*") == [b"later"])
@@ -182,24 +186,52 @@ def further_databases_wait_for_the_last_node(old, new):
         ring.start(last)
         ring.await_normal(ring.nodes)
         same(client.call("MOVE", "later", 200), 1)
+        client.must("JSON.SET", "document", "$", "1")
+
+
+def a_ring_does_without_ring_retired(old, new):
+    """By the steps of the changelog."""
+
+    class RetiredRing(JoinedRing):
+        retired = [local_ring.Node("a", "gone", 0)]
+
+        def seeds(self, dialer):
+            return super().seeds(dialer) + [node.seed(node.peer) for node in self.retired]
+
+    with RetiredRing(old, new, storage=DURABLE, base=(), options=["--ring-retired=a"]) as ring:
+        same(ring.call(ring.nodes[0], "SET", "kept", "v"), b"OK")
+        spare = ring.add(ring.newcomer("--ring-tokens=none"))
+        ring.await_stable()
+        ring.options, ring.retired = [], []
+        for node in ring.nodes:
+            ring.upgrade(node)
+        for node in ring.nodes:
+            same(ring.call(node, "GET", "kept"), b"v")
+        require(b"gone" not in ring.call(spare, "RING", "STATUS"), "the data center is back")
 
 
 def main():
     parser = tally.arguments(__doc__)
-    parser.add_argument("--old", required=True, help="command line of the older server")
+    parser.add_argument("--old", help="command line of the older server")
     parser.add_argument("--bench", required=True, help="dyno-bench")
     parser.add_argument("--only", default="", help="run the cases with this in their name")
     given = parser.parse_args()
+    if given.old is None:
+        print("skipped: no --old server; a shallow clone needs git fetch --unshallow to build one")
+        sys.exit(77)  # Skipped, for meson.
     ring_verify.BENCH.append(os.path.abspath(given.bench))
     builds = words_of(given.old), words_of(given.server)
     count = tally.Tally("ring_upgrade")
     cases = [("joined", a_node_that_has_joined_gets_the_default)]
     cases += [("created", a_created_ring_gets_the_default, None)]
-    cases += [("created at dc_primary", a_created_ring_gets_the_default, "dc_primary")]
+    cases += [("created at dc_primary", tally.heavy(a_created_ring_gets_the_default), "dc_primary")]
+    cases += [("retired", a_ring_does_without_ring_retired)]
     for level in None, "dc_quorum", "dc_primary":
         for kind, mode in ("durable", "durable"), ("in memory", "off"):
             name = "%s, %s" % (kind, level or "no level")
-            cases.append((name, upgrades_under_load, name, mode, level))
+            is_default = (mode, level) == ("durable", None)
+            case = upgrades_under_load if is_default else tally.heavy(upgrades_under_load)
+            cases.append((name, case, name, mode, level))
     if subprocess.run(builds[0] + ["--databases=17", "--check-config"], capture_output=True,
                       check=False).returncode != 0:
         cases.append(("further databases", further_databases_wait_for_the_last_node))
