@@ -20,6 +20,11 @@ bool uses_own_database(const CommandSpec& spec) {
   return has_keys || (spec.flags & (kReadonly | kWrite | kRunsScript)) != 0;
 }
 
+bool uses_all_databases(const CommandSpec& spec) {
+  return spec.name == "FLUSHALL" || spec.name == "SYNC" || spec.name == "PSYNC" ||
+         spec.name == "TRANSFER|FEED";
+}
+
 }  // namespace
 
 bool DatabaseRules::is_rule(std::string_view rule) {
@@ -53,7 +58,7 @@ std::optional<size_t> DatabaseRules::refuse(const CommandSpec& spec, Args args, 
   for (const NamedDatabase& named : named_databases(spec, args)) {
     if (!allows(named.db)) return named.argument;
   }
-  const bool is_refused = spec.name == "FLUSHALL" || (uses_own_database(spec) && !allows(db));
+  const bool is_refused = uses_all_databases(spec) || (uses_own_database(spec) && !allows(db));
   return is_refused ? std::optional<size_t>(0) : std::nullopt;
 }
 

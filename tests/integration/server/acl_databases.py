@@ -56,7 +56,14 @@ class AclDatabasesTest(unittest.TestCase):
             self.assertEqual(client.call(*words), DENIED, words)
         replies = client.pipeline([["MULTI"], ["SELECT", 1], ["SET", key, "own"], ["EXEC"]])
         self.assertEqual(replies[-1], [b"OK", b"OK"])
-        for words in ["FLUSHALL"], ["MOVE", key, 0], ["COPY", key, key, "DB", 0], ["SWAPDB", 1, 0]:
+        for words in (
+            ["FLUSHALL"],
+            ["MOVE", key, 0],
+            ["COPY", key, key, "DB", 0],
+            ["SWAPDB", 1, 0],
+            ["SYNC"],
+            ["PSYNC", "?", -1],
+        ):
             self.assertEqual(client.call(*words), DENIED, words)
         script = "redis.call('SELECT', ARGV[1]) return redis.call('GET', KEYS[1])"
         self.assertIn(DENIED[7:], client.call("EVAL", script, 1, key, 0))
