@@ -81,8 +81,21 @@ enum class Outcome : uint8_t {
 };
 struct ForwardReply {
   uint8_t outcome = 0;
-  std::string_view bytes;  // RESP
-  void visit(auto& codec) { codec(outcome, bytes); }
+  std::string_view bytes;            // RESP
+  std::string_view extensions = {};  // See append_extension(). Never to a node of 65b616d2.
+
+  void visit(auto& codec) {
+    codec(outcome, bytes);
+    codec.rest(extensions);
+  }
+};
+// Extension of a reply: no write of several keys has changed the request's keys for so long.
+inline constexpr uint8_t kQuietTag = 128;
+struct Quiet {
+  static constexpr uint32_t kEver = UINT32_MAX;
+
+  uint32_t us = kEver;
+  void visit(auto& codec) { codec(us); }
 };
 
 // Asks which keys differ. `low` and `high` are the asker's version of the key.

@@ -65,6 +65,7 @@ class Reply {
   void finish_map(size_t begun, size_t pairs) {
     version_ == 3 ? finish(begun, '%', pairs) : finish(begun, '*', pairs * 2);
   }
+  [[nodiscard]] std::string_view since(size_t begun) const { return out_->view().substr(begun); }
   // Discards everything written since begin().
   void rewind(size_t begun) { out_->truncate(begun); }
   // Appends bytes that are already encoded.

@@ -7,7 +7,8 @@
 //   cursor := slot:14 position:32        the position in the slot's table; 0 begins and ends
 //
 // Any number is a safe cursor: those past the last slot end the iteration. A key that exists from
-// the beginning of an iteration to its end is returned exactly once.
+// the beginning of an iteration to its end is returned exactly once. A slot in which a transaction
+// over several owners may yet be undone is visited when that is decided.
 #include <algorithm>
 #include <climits>
 #include <optional>
@@ -29,6 +30,14 @@
 #include "protocol/words.h"
 
 namespace dyno {
+
+// What KEYS has done before it had to wait.
+struct KeyWalk {
+  std::string names;  // In RESP.
+  size_t found = 0;
+  std::vector<std::pair<SlotIndex, uint32_t>> left;  // Slots, and positions in them.
+};
+
 namespace {
 
 // As in Redis, the empty key matches only the empty pattern and a plain "*", which counts as no
@@ -65,13 +74,16 @@ struct KeyFilter {
 };
 
 // Calls visit(const Entry*) for about `wanted` keys of all databases from `position` on; returns
-// the next position, or kTableEnd at the end.
+// the next position, or kTableEnd at the end. Nothing if the slot is undecided: see
+// Executor::is_undecided() for `waits`.
 template <class Visit>
-uint64_t visit_piece(Context& c, const ShownKeys& shown, SlotIndex index, uint32_t position,
-                     uint32_t wanted, Visit&& visit, bool shows_hidden = false) {
+std::optional<uint64_t> visit_piece(Context& c, const ShownKeys& shown, SlotIndex index,
+                                    uint32_t position, uint32_t wanted, bool waits, Visit&& visit,
+                                    bool shows_hidden = false) {
   if (shows_hidden ? shown.are_foreign(tokens_of(index)) : shown.skip(index)) return kTableEnd;
   Slot& slot = c.keyspace.slot(index);
   const auto lock = c.lock_slot(index);
+  if (c.executor.is_undecided(c, index, waits)) return std::nullopt;
   if (!c.keyspace.databases().may_have(index, c.db)) return kTableEnd;
   static thread_local std::vector<const Entry*> batch;
   batch.clear();
@@ -167,8 +179,9 @@ uint64_t scan_some(Context& c, const ScanOptions& options, uint64_t cursor, Repl
     int64_t before = visited;
     auto wanted = static_cast<uint32_t>(
         std::clamp<int64_t>(whole ? kPieceKeys : options.count - visited, 1, kPieceKeys));
-    uint64_t next = visit_piece(
-        c, options.filter.shown, static_cast<SlotIndex>(slot), position, wanted,
+    const bool waits = slot * kTableEnd + position == cursor;
+    const std::optional<uint64_t> next = visit_piece(
+        c, options.filter.shown, static_cast<SlotIndex>(slot), position, wanted, waits,
         [&](const Entry* entry) {
           entry->db() == options.filter.db ? ++visited : --other_keys;
           if (!options.filter.shows(entry)) return;
@@ -176,8 +189,9 @@ uint64_t scan_some(Context& c, const ScanOptions& options, uint64_t cursor, Repl
           ++*found;
         },
         options.shows_hidden);
-    if (next < kTableEnd) {
-      position = static_cast<uint32_t>(next);
+    if (!next) break;
+    if (*next < kTableEnd) {
+      position = static_cast<uint32_t>(*next);
       continue;
     }
     empty_slots -= visited == before;
@@ -196,6 +210,7 @@ void scan(Context& c) {
   Reply keys(&bytes, c.reply.version());
   size_t found = 0;
   uint64_t next = options.nothing ? 0 : scan_some(c, options, *cursor, &keys, &found);
+  if (c.session.awaits_disk) return;
   c.reply.array(2);
   c.reply.bulk_int(static_cast<int64_t>(next));
   c.reply.array(found);
@@ -207,6 +222,7 @@ void scan(Context& c) {
 void keys_exact(Context& c, std::string_view name, const KeyFilter& filter) {
   KeyHash hash = c.keyspace.hash(name);
   const auto lock = c.lock_slot(hash.slot());
+  if (c.executor.is_undecided(c, hash.slot(), /*waits=*/true)) return;
   const uint64_t* word = c.keyspace.find_word(hash, c.db, name);
   bool found =
       !filter.shown.skip(hash.slot()) && word != nullptr && filter.is_live(EntryTable::node(*word));
@@ -219,22 +235,38 @@ void keys(Context& c) {
   KeyFilter filter(c);
   if (literal_prefix(pattern).size() == pattern.size()) return keys_exact(c, pattern, filter);
   if (pattern != "*") filter.pattern = pattern;
-  auto only = slot_of_pattern(c, pattern);
-  uint32_t first = only ? *only : 0;
-  uint32_t last = only ? *only : kSlotCount - 1;
-  size_t begun = c.reply.begin();
-  size_t found = 0;
-  for (uint32_t i = first; i <= last; ++i) {
-    for (uint64_t at = 0; at < kTableEnd;) {
-      at = visit_piece(c, filter.shown, static_cast<SlotIndex>(i), static_cast<uint32_t>(at),
-                       kPieceKeys, [&](const Entry* entry) {
-                         if (!filter.shows(entry)) return;
-                         c.reply.bulk(entry->key());
-                         ++found;
-                       });
+  const size_t begun = c.reply.begin();
+  std::shared_ptr<KeyWalk> kept = std::exchange(c.session.attempts.walk, nullptr);
+  const bool goes_on = kept != nullptr;
+  if (!goes_on) kept = std::make_shared<KeyWalk>();
+  KeyWalk& walk = *kept;
+  const auto visit_slot = [&](SlotIndex index, uint32_t position) {
+    for (uint64_t at = position; at < kTableEnd;) {
+      position = static_cast<uint32_t>(at);
+      const auto next = visit_piece(c, filter.shown, index, position, kPieceKeys, /*waits=*/true,
+                                    [&](const Entry* entry) {
+                                      if (!filter.shows(entry)) return;
+                                      c.reply.bulk(entry->key());
+                                      ++walk.found;
+                                    });
+      if (!next) walk.left.emplace_back(index, position);
+      at = next.value_or(kTableEnd);
     }
+  };
+  if (goes_on) {
+    for (const auto& [index, position] : std::exchange(walk.left, {})) visit_slot(index, position);
+  } else if (const auto only = slot_of_pattern(c, pattern)) {
+    visit_slot(*only, 0);
+  } else {
+    for (uint32_t i = 0; i < kSlotCount; ++i) visit_slot(static_cast<SlotIndex>(i), 0);
   }
-  c.reply.finish_array(begun, found);
+  if (walk.left.empty()) {
+    c.reply.raw(walk.names);
+    return c.reply.finish_array(begun, walk.found);
+  }
+  walk.names += c.reply.since(begun);
+  c.reply.rewind(begun);
+  c.session.attempts.walk = std::move(kept);
 }
 
 // Counts the keys of the client's database, as far as they are shown.
@@ -266,6 +298,7 @@ bool reply_random(Context& c, SlotIndex index, const KeyFilter& filter, SlotDraw
   if (filter.shown.skip(index)) return false;
   Slot& slot = c.keyspace.slot(index);
   const auto lock = c.lock_slot(index);
+  if (c.executor.is_undecided(c, index, /*waits=*/false)) return false;
   const uint64_t* word = slot.table.random([&] { return c.random(); });
   if (word == nullptr) slots->miss();
   if (word == nullptr || !filter.is_live(EntryTable::node(*word))) return false;
@@ -273,11 +306,12 @@ bool reply_random(Context& c, SlotIndex index, const KeyFilter& filter, SlotDraw
   return true;
 }
 
-// Replies with the first live key of the database in the slot.
+// Replies with the first live key of the database in the slot, or waits for the slot.
 bool reply_first(Context& c, SlotIndex index, const KeyFilter& filter) {
   if (filter.shown.skip(index)) return false;
   Slot& slot = c.keyspace.slot(index);
   const auto lock = c.lock_slot(index);
+  if (c.executor.is_undecided(c, index, /*waits=*/true)) return true;
   if (!c.keyspace.databases().may_have(index, c.db)) return false;
   return !slot.table.for_each([&](const uint64_t* word) {
     const Entry* entry = EntryTable::node(*word);
@@ -355,6 +389,7 @@ void flush(Context& c, int db) {
     c.effects->record({.kind = EffectKind::kFlush, .db = physical});
   }
   const bool is_counted = c.keyspace.defer_flush(db);
+  c.executor.note_write_of_all();
   stats().changes.add();
   c.reply.ok();
   if (c.holds_all) return c.keyspace.sweep().finish();
@@ -422,8 +457,8 @@ void swapdb(Context& c) {
 constexpr auto kGroup = CommandGroup::kGeneric;
 constexpr auto kServer = CommandGroup::kServer;
 constexpr std::string_view kFlushComplexity =
-    "O(1), and O(N) in the background with N the number of keys removed; on a ring or a durable "
-    "node O(N) at once, and more for each counter";
+    "O(1), and O(N) in the background with N the number of keys removed; at once inside a "
+    "transaction or script on a ring or a durable node";
 
 // clang-format off
 const CommandSpec kRows[] = {

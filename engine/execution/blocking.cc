@@ -5,6 +5,7 @@
 
 #include "engine/execution/context.h"
 #include "engine/execution/executor.h"
+#include "engine/keyspace/value.h"
 #include "protocol/number.h"
 
 namespace dyno {
@@ -47,8 +48,25 @@ bool read_timeout_ms(Context& context, std::string_view text, int64_t* timeout_m
   return false;
 }
 
+bool is_owed(const Key& key) {
+  Context& context = key.context();
+  // The length of a value that is on disk, if only in part, is not at hand.
+  if (context.session.wait_id == 0 || !key.exists() || key.is_cold()) return false;
+  SlotSide* side = context.keyspace.slot(context.hash(key.name()).slot()).side.get();
+  const SlotSide::Queue* queue = side == nullptr ? nullptr : side->waiters(context.db, key.name());
+  if (queue == nullptr) return false;
+  size_t left = value_ops(key.entry()).length(key.entry());
+  for (const std::shared_ptr<Waiter>& waiter : *queue) {
+    if (waiter == context.session.former_waiter) break;
+    const int state = waiter->state.load();
+    const bool is_in_line = state == Waiter::kWaiting || state == Waiter::kAway;
+    if (is_in_line && waiter->keeps_place && key.is(waiter->type) && --left == 0) return true;
+  }
+  return false;
+}
+
 void block(Context& context, const BlockRequest& request) {
-  if (context.in_exec) {
+  if (context.in_exec || context.session.never_blocks) {
     request.null_is_bulk ? context.reply.null() : context.reply.null_array();
     return;
   }
@@ -69,6 +87,7 @@ void block(Context& context, const BlockRequest& request) {
   waiter->wake = context.session.wake;
   waiter->note_reply = context.session.note_reply;
   waiter->takes_only_local = context.session.takes_only_local;
+  waiter->keeps_place = context.session.wait_id != 0 && request.is_ready == nullptr;
   if (request.timeout_s > 0) {
     // Rounded up: a timeout is never shorter than asked for.
     waiter->deadline_ms = context.executor.wall_ms(context) +

@@ -19,6 +19,7 @@
 namespace dyno {
 
 struct Context;
+class Key;
 
 // For bodies of blocking commands: queues the client when none of `keys` can serve it. Inside EXEC
 // it answers with a null array instead (RESP2 "*-1"), or with null when `null_is_bulk`.
@@ -35,6 +36,10 @@ struct BlockRequest {
   int64_t retry_after_ms = 0;  // See Waiter::retry_ms.
 };
 void block(Context& context, const BlockRequest& request);
+
+// Whether all elements of the key are owed to clients that have waited for longer than this one, and
+// are on their way to take them. A blocking pop then treats the key as empty.
+[[nodiscard]] bool is_owed(const Key& key);
 
 // A longer timeout could overflow a deadline of 64 bits in milliseconds.
 inline constexpr double kTimeoutSecondsMax = 9.2e15;

@@ -161,6 +161,12 @@ class Executor {
   // has_deferred_waiters(), serve_deferred_waiters() catches up. REQUIRES: no slot is locked.
   [[nodiscard]] bool has_deferred_waiters() const;
   void serve_deferred_waiters(int64_t now_ms);
+  // For a command that walks over the slots, and has locked this one: whether a transaction that may
+  // yet be undone has keys there. If so, and the command `waits`, it must end without a reply, and
+  // runs again later.
+  [[nodiscard]] bool is_undecided(Context& context, SlotIndex index, bool waits) const;
+  // The command has locked all slots, and changes any.
+  void note_write_of_all() const;
   // It is also to serve those who wait behind this one. REQUIRES: set_key_locks().
   void serve_behind(const Waiter& waiter);
   // Shows the command to MONITOR's listeners. EXEC does so after its queued commands, which are
@@ -210,6 +216,7 @@ class Executor {
   // Under the slots' locks: true when the command, or the session's transaction, has to wait for a
   // lock on one of its keys.
   [[nodiscard]] bool is_locked_out(Context& context);
+  void note_atomic_write(const Context& context, const LockSet& locks) const;
   [[nodiscard]] bool defers(const Waiter& waiter, int db, const std::string& key);
   // Runs the body and attributes the effects that it records to one command.
   static void run_body(Context& context);

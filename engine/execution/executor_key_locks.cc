@@ -6,6 +6,7 @@
 
 #include "engine/execution/executor.h"
 #include "engine/execution/key_locks.h"
+#include "engine/execution/lock_set.h"
 #include "engine/keyspace/slot_side.h"
 
 namespace dyno {
@@ -37,6 +38,30 @@ bool Executor::is_locked_out(Context& context) {
   session.awaits_disk = true;
   session.awaits_lock = epoch;
   return true;
+}
+
+bool Executor::is_undecided(Context& context, SlotIndex index, bool waits) const {
+  Session& session = context.session;
+  if (key_locks_ == nullptr || !key_locks_->has_any() || session.owns_locks || context.in_exec) {
+    return false;
+  }
+  const uint64_t epoch = key_locks_->epoch();
+  if (!key_locks_->holds_up_slot(index, waits)) return false;
+  if (waits && !std::exchange(session.awaits_disk, true)) session.awaits_lock = epoch;
+  return true;
+}
+
+void Executor::note_atomic_write(const Context& context, const LockSet& locks) const {
+  const auto differ = [](KeyHash a, KeyHash b) { return a.token != b.token; };
+  const bool has_several = locks.all || locks.slots.size() > 1 ||
+                           std::ranges::adjacent_find(locks.hashes, differ) != locks.hashes.end();
+  if (!has_several || !is_writing(context.session, *context.spec, context.args)) return;
+  context.session.last_atomic_write =
+      key_locks_->note_atomic_write(locks.all ? std::span<const SlotIndex>() : locks.slots);
+}
+
+void Executor::note_write_of_all() const {
+  if (key_locks_ != nullptr) key_locks_->note_atomic_write({});
 }
 
 bool Executor::defers(const Waiter& waiter, int db, const std::string& key) {

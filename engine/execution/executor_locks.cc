@@ -6,10 +6,9 @@
 #include <optional>
 #include <string>
 
+#include "engine/base/system_clock.h"
 #include "engine/execution/blocking.h"
 #include "engine/execution/executor.h"
-
-#include "engine/base/system_clock.h"
 #include "engine/execution/lock_set.h"
 #include "engine/keyspace/key_tracker.h"
 #include "protocol/check.h"

@@ -56,9 +56,10 @@ void Executor::finish(Context& context, const LockSet& locks) {
     serve_waiters(context, locks.slots, &served);
   }
   if (context.records()) context.effects->commit();
+  if (key_locks_ != nullptr && context.spec != nullptr) note_atomic_write(context, locks);
   // Clients must not learn of changes before they are committed.
   for (const std::shared_ptr<Waiter>& waiter : served) {
-    waiter->state.store(Waiter::kServed);
+    if (waiter->state.load() != Waiter::kAway) waiter->state.store(Waiter::kServed);
     waiter->wake(waiter);
   }
   locks.unlock(keyspace_);
@@ -136,13 +137,18 @@ void Executor::serve_key(Context& context, const std::vector<SlotIndex>& slots, 
     if (is_merge && waiter->takes_only_local && !only_reads) waiter->has_to_ask_again.store(true);
     const bool asks_again = waiter->has_to_ask_again.load();
     const bool takes_later = waiter->is_ready == nullptr && (asks_again || !takes);
-    if (is_overdue || !is_ready_for(*waiter, ready) || (has_asker && waiter->is_ready == nullptr) ||
-        (key_locks_ != nullptr && defers(*waiter, db, key))) {
+    if (is_overdue || !is_ready_for(*waiter, ready) || (has_asker && waiter->is_ready == nullptr)) {
       ++at;
       continue;
     }
-    if (!waiter->claim()) continue;
-    at = slot.side->remove(queue, at);
+    if (key_locks_ != nullptr && defers(*waiter, db, key)) {
+      has_asker |= waiter->keeps_place;
+      ++at;
+      continue;
+    }
+    const bool stays = takes_later && waiter->keeps_place;
+    if (!waiter->claim(stays ? Waiter::kAway : Waiter::kClaimed)) continue;
+    at = stays ? std::next(at) : slot.side->remove(queue, at);
     has_asker |= takes_later;
     asks_again ? waiter->answer_late() : serve(context, slots, db, *waiter);
     served->push_back(std::move(waiter));

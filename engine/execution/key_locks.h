@@ -25,7 +25,11 @@ class KeyLocks {
   [[nodiscard]] virtual uint64_t epoch() const = 0;
   // Whether a command on keys with these tokens has to wait. It then goes before later locks.
   [[nodiscard]] virtual bool holds_up(std::span<const Token> tokens, bool writes) = 0;
+  // The same for one that reads all keys of a slot, if it `waits`.
+  [[nodiscard]] virtual bool holds_up_slot(SlotIndex slot, bool waits) = 0;
   [[nodiscard]] virtual bool is_locked(Token token) const = 0;
+  // A command writes several keys in these slots, or in any if there are none.
+  virtual AtomicWrite note_atomic_write(std::span<const SlotIndex> slots) = 0;
 };
 
 // Runs the commands of a script that holds no slot.

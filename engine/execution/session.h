@@ -20,6 +20,7 @@
 namespace dyno {
 
 struct CommandSpec;
+struct KeyWalk;
 struct Waiter;
 class Draws;
 class Permissions;
@@ -50,8 +51,15 @@ struct Attempts {
   uint32_t disk_asks = 0;  // So many of them have ended with a request to the disk.
   // MONITOR and the statistics know of so many commands: itself and, of a script, its first ones.
   uint32_t told_commands = 0;
-  uint64_t disk_turn = 0;        // See ColdKeys::want().
-  std::shared_ptr<Draws> draws;  // Null until something is drawn from a paged value.
+  uint64_t disk_turn = 0;         // See ColdKeys::want().
+  std::shared_ptr<Draws> draws;   // Null until something is drawn from a paged value.
+  std::shared_ptr<KeyWalk> walk;  // Null until KEYS has to wait.
+};
+
+// Monotonic times of a write of several keys, and of the last one before it in any of its slots.
+struct AtomicWrite {
+  int64_t at_us = 0;
+  int64_t earlier_us = 0;
 };
 
 struct Session {
@@ -95,7 +103,10 @@ struct Session {
   // Passed on to waiters: how the thread that serves one reaches the connection.
   std::function<void(const std::shared_ptr<Waiter>&)> wake;
   std::function<void(Token, std::string_view)> note_reply;  // Likewise: see Waiter.
-  std::shared_ptr<Waiter> former_waiter;  // It has kept the place of this session's client.
+  // Not 0: its client's blocking command is several requests, and keeps its place between them.
+  uint64_t wait_id = 0;
+  std::shared_ptr<Waiter> former_waiter;  // It has kept that place.
+  bool never_blocks = false;              // Blocking commands answer as inside EXEC.
   // If set, its commands do a part of this one, and publish the events that this one would.
   const CommandSpec* part_of = nullptr;
 
@@ -108,6 +119,7 @@ struct Session {
   ScriptTrace* script_trace = nullptr;  // If set, its script is recorded, or replayed.
   // Those wait for scripts that may yet come to any key, and have begun before the locks.
   bool takes_turn = false;
+  AtomicWrite last_atomic_write;  // On a ring.
   Attempts attempts;
   // Monotonic. From then on, the node that has forwarded its command may have told the client that
   // the outcome is unknown, and later writes must not come before it.

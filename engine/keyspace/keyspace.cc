@@ -197,7 +197,8 @@ Keyspace::Locking Keyspace::lock_all_unless_busy() {
 void Keyspace::unlock_all() {
   // So many are swept in some milliseconds.
   constexpr int64_t kFewKeys = 10'000;
-  sweep_.release(sweep_.has_work() && key_count() + std::exchange(flushed_keys_, 0) > kFewKeys);
+  const int64_t flushed = std::exchange(flushed_keys_, 0);
+  sweep_.release(sweep_.has_work() && key_count() + flushed > kFewKeys);
 }
 
 bool Keyspace::is_alone(int db) const {
@@ -281,8 +282,11 @@ void Keyspace::flush_slot(Slot& slot, int physical_db,
   for (Entry* entry : going) {
     uint32_t position = EntryTraits::position(entry);
     uint64_t* word = slot.table.find(position, {entry->key(), entry->db()});
-    is_told&& slot.side == nullptr ? remove(slot, position, word)
-                                   : remove_and_touch(slot, position, word);
+    if (is_told && slot.side == nullptr) {
+      remove(slot, position, word);
+    } else {
+      remove_and_touch(slot, position, word);
+    }
   }
 }
 

@@ -38,8 +38,8 @@ class Permissions;
 // of all slots, for the atomics, and for the reply, which belongs to the thread that has claimed
 // the waiter.
 struct Waiter {
-  // kAway: its time is up, but its client is about to wait again. It keeps that client's place in
-  // the queues, where no pop behind it is served meanwhile.
+  // kAway: it has its reply, but its client is about to pop or to wait again. It keeps that client's
+  // place in the queues, where no pop behind it is served meanwhile.
   enum State : int { kWaiting, kClaimed, kServed, kAway };
 
   // Arguments of the blocked command, copied.
@@ -72,6 +72,7 @@ struct Waiter {
   // merge has filled the key, it is told to give up instead, and has to ask again.
   bool takes_only_local = false;
   std::atomic<bool> has_to_ask_again{false};
+  bool keeps_place = false;  // If it is woken without an element, it becomes kAway.
 
   std::atomic<int> state{kWaiting};
   ByteBuffer reply;

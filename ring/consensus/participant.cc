@@ -77,11 +77,15 @@ void Participant::hold(std::vector<std::function<void()>> sends) {
   if (!all.empty()) draft_in(*all.front().tenure)->hold(std::move(sends));
 }
 
-int64_t Participant::exchange_deadline(const RequestKey& key, int64_t deadline_ms) {
+int64_t Participant::exchange_expiry(const RequestKey& key, Expiry expiry) {
   const std::lock_guard lock(mutex_);
-  const auto former = deadlines_.extract({key.db, key.name});
-  if (deadline_ms != INT64_MAX) deadlines_[{key.db, key.name}] = deadline_ms;
-  return former.empty() ? INT64_MAX : former.mapped();
+  const auto noted = deadlines_.extract({key.db, key.name});
+  const Expiry former = noted.empty() ? Expiry() : noted.mapped();
+  expiry.of_field_ms = std::min(expiry.of_field_ms, former.of_field_ms);
+  if (std::min(expiry.of_key_ms, expiry.of_field_ms) != INT64_MAX) {
+    deadlines_[{key.db, key.name}] = expiry;
+  }
+  return std::min(former.of_key_ms, former.of_field_ms);
 }
 
 void Participant::prepare(const TenureName& decider, int64_t now_us, Receipt* receipt) {

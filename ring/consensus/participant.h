@@ -55,9 +55,13 @@ class Participant {
   // What its commands have published waits for its commit.
   void hold(std::vector<std::function<void()>> sends);
 
-  // Remembers when a key that a step has used will expire, and returns what an earlier step left.
-  // INT64_MAX: never.
-  [[nodiscard]] int64_t exchange_deadline(const RequestKey& key, int64_t deadline_ms);
+  // Of a key that a step has used, and of the soonest of the fields that it has. INT64_MAX: never.
+  struct Expiry {
+    int64_t of_key_ms = INT64_MAX;
+    int64_t of_field_ms = INT64_MAX;
+  };
+  // Remembers it, and returns the soonest time that earlier steps have left for the key.
+  [[nodiscard]] int64_t exchange_expiry(const RequestKey& key, Expiry expiry);
 
   // Prepares its drafts in all groups but the decider's. `receipt` is confirmed when those are
   // safe, and all its locks have lasted until now.
@@ -79,7 +83,7 @@ class Participant {
   const LockPin pin_;
   mutable std::mutex mutex_;  // Guards what follows.
   std::vector<Joined> joined_;
-  std::map<std::pair<int, std::string>, int64_t> deadlines_;
+  std::map<std::pair<int, std::string>, Expiry> deadlines_;
 };
 
 }  // namespace dyno

@@ -280,6 +280,7 @@ void Coordinator::ran(Now now, uint64_t run, Ran result) {
   Operation& op = *found;
   op.enter(Operation::Phase::kCommitting);
   op.reply = std::move(result.reply);
+  op.quiet = result.quiet;
   op.logged = is_planted(PlantedFault::kRepliesBeforeSync) ? 0 : result.logged;
   operations_.charge(op, op.reply.size());
   const bool is_led = op.receipt.tenures() != nullptr;

@@ -67,6 +67,7 @@ class Coordinator {
     Receipt receipt = {};       // Of its writes, if it has run in tenures.
     bool uses_any_key = false;  // It may have read keys that it has not named.
     bool was_served = false;    // It has waited, and another command has given it an element.
+    Quiet quiet = {};
   };
 
   Coordinator(const Topology& topology, NodeIndex self, uint16_t lane,

@@ -65,6 +65,7 @@ NextStep Forwarder::handle_reply(Operation& op, NodeIndex from, const ForwardRep
   // This node has begun to run a repeatable request itself, since the other one took long.
   if (op.phase() != Operation::Phase::kForwarded) return NextStep::kWait;
   op.reply = std::string(reply.bytes);
+  if (!read_extension(reply.extensions, kQuietTag, &op.quiet)) op.quiet = {0};
   if (outcome == Outcome::kDone || (outcome == Outcome::kUnknown && op.request.runs_once())) {
     if (op.request.runs_once()) state.writer = from;
     return op.conclude(outcome);

@@ -176,6 +176,7 @@ class OperationHead {
   Outcome outcome = Outcome::kDone;
   std::string reply;
   LogPosition logged = 0;  // kDone is answered only when the log has reached it.
+  Quiet quiet;
 
  private:
   Kind kind_ = Kind::kRead;

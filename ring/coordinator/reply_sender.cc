@@ -7,10 +7,11 @@ namespace dyno {
 
 void ReplySender::answer(Operation& op) {
   if (op.outcome != Outcome::kDone || op.logged == 0 || log_->has(op.logged)) {
-    return send(op.requester, op.outcome, std::move(op.reply), op.forward.writer);
+    return send(op.requester, op.outcome, std::move(op.reply), op.forward.writer, op.quiet);
   }
   operations_.note_reply_held(op.reply.size());
-  unlogged_.emplace(op.logged, HeldReply{op.requester, std::move(op.reply), op.forward.writer});
+  unlogged_.emplace(op.logged,
+                    HeldReply{op.requester, std::move(op.reply), op.forward.writer, op.quiet});
 }
 
 bool ReplySender::can_confirm() const {
@@ -29,7 +30,7 @@ void ReplySender::send_logged() {
   while (!unlogged_.empty() && log_->has(unlogged_.begin()->first)) {
     HeldReply held = std::move(unlogged_.extract(unlogged_.begin()).mapped());
     operations_.note_reply_given(held.reply.size());
-    send(held.requester, Outcome::kDone, std::move(held.reply), held.writer);
+    send(held.requester, Outcome::kDone, std::move(held.reply), held.writer, held.quiet);
   }
   while (!confirmations_.empty() && log_->has(confirmations_.front().logged)) {
     outbox_.to_links[confirmations_.front().link] += confirmations_.front().message;
@@ -37,11 +38,14 @@ void ReplySender::send_logged() {
   }
 }
 
-void ReplySender::send(const Requester& to, Outcome outcome, std::string bytes, NodeIndex writer) {
+void ReplySender::send(const Requester& to, Outcome outcome, std::string bytes, NodeIndex writer,
+                       Quiet quiet) {
   if (to.is_client) {
-    outbox_.answers.push_back({to.id, outcome, std::move(bytes), writer});
+    outbox_.answers.push_back({to.id, outcome, std::move(bytes), writer, {}, quiet});
   } else {
-    ForwardReply reply{static_cast<uint8_t>(outcome), bytes};
+    std::string extensions;
+    if (quiet.us != Quiet::kEver) append_extension(kQuietTag, quiet, &extensions);
+    ForwardReply reply{static_cast<uint8_t>(outcome), bytes, extensions};
     write_message(MessageKind::kReply, to.id, reply, &outbox_.to_links[to.link]);
   }
 }

@@ -35,6 +35,7 @@ class ReplySender {
     Requester requester;
     std::string reply;
     NodeIndex writer = kNoNode;
+    Quiet quiet;
   };
   // A message that confirms another node's write.
   struct HeldConfirmation {
@@ -43,7 +44,7 @@ class ReplySender {
     std::string message;
   };
 
-  void send(const Requester& to, Outcome outcome, std::string bytes, NodeIndex writer);
+  void send(const Requester& to, Outcome outcome, std::string bytes, NodeIndex writer, Quiet quiet);
 
   OperationTable& operations_;
   LogDisk* const log_;

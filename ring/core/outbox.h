@@ -57,6 +57,7 @@ struct Outbox {
     std::string bytes;
     NodeIndex writer = kNoNode;
     std::shared_ptr<Request> returned = {};  // With kMovedError: the request, which has not run.
+    Quiet quiet = {};
   };
   // What a client of another node has published, for this node's subscribers.
   struct Publication {

@@ -231,8 +231,22 @@ void LockTable::end(int64_t now_us, TransactionId id, int64_t timeout_us) {
   leaving_.push_back(std::move(holder.participant));
 }
 
+void LockTable::tell_written(TransactionId id, const Holder& holder) const {
+  const auto is_writer = [id](const Lock& lock) {
+    const auto found = lock.holders.find(id);
+    return found != lock.holders.end() && found->second;
+  };
+  if (is_writer(whole_)) return written_({});
+  std::vector<SlotIndex> slots;
+  for (const Token token : holder.tokens) {
+    if (is_writer(locks_.at(token))) slots.push_back(slot_of(token));
+  }
+  if (!slots.empty()) written_(slots);
+}
+
 void LockTable::drop(int64_t now_us, TransactionId id) {
   const auto holder = holders_.extract(id);
+  if (written_) tell_written(id, holder.mapped());
   whole_.holders.erase(id);
   for (const Token token : holder.mapped().tokens) {
     const auto found = locks_.find(token);
@@ -334,6 +348,19 @@ bool LockTable::holds_up(std::span<const Token> tokens, bool writes) {
   }
   counts_.held_up += is_held_up ? 1 : 0;
   return is_held_up;
+}
+
+bool LockTable::holds_up_reader(TokenRange range, bool waits) {
+  std::vector<Token> tokens = {range.first};
+  std::unique_lock guard(mutex_);
+  bool is_held_up = whole_.excludes(/*writes=*/false);
+  std::for_each(locks_.lower_bound(range.first), locks_.upper_bound(range.last),
+                [&](const auto& each) {
+                  tokens.push_back(each.first);
+                  is_held_up |= each.second.excludes(/*writes=*/false);
+                });
+  guard.unlock();
+  return waits || !is_held_up ? holds_up(tokens, /*writes=*/false) : true;
 }
 
 bool LockTable::is_locked(Token token) const {

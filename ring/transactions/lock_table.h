@@ -49,8 +49,12 @@ class LockTable final : public DraftLocks {
     uint64_t expired = 0;  // Holders.
   };
 
-  // `changed` is called when the epoch has grown, by any thread, and must not use the table.
-  explicit LockTable(std::function<void()> changed = {}) : changed_(std::move(changed)) {}
+  // `changed` is called when the epoch has grown, and `written` with the slots of exclusive locks
+  // that are about to end, or with none for the whole node. Any thread calls them, and they must not
+  // use the table.
+  using Written = std::function<void(std::span<const SlotIndex>)>;
+  explicit LockTable(std::function<void()> changed = {}, Written written = {})
+      : changed_(std::move(changed)), written_(std::move(written)) {}
 
   // Carries out an order that came with these keys, context and commands. Nothing: it has to wait.
   // After kDone the caller runs `commands`, unless the order prepares them. A commit replaces both
@@ -71,6 +75,7 @@ class LockTable final : public DraftLocks {
 
   // Whether a command of no transaction has to wait.
   [[nodiscard]] bool holds_up(std::span<const Token> tokens, bool writes);
+  [[nodiscard]] bool holds_up_reader(TokenRange range, bool waits);
   [[nodiscard]] bool is_locked(Token token) const;
   // Whether a holder, up to that number, has locked a token of these ranges.
   [[nodiscard]] bool holds_any(std::span<const TokenRange> ranges,
@@ -146,6 +151,7 @@ class LockTable final : public DraftLocks {
   [[nodiscard]] bool has_locks(const LockOrder& order, std::span<const RequestKey> keys) const;
   // The transaction loses its locks, and gets no others.
   void end(int64_t now_us, TransactionId id, int64_t timeout_us);
+  void tell_written(TransactionId id, const Holder& holder) const;
   [[nodiscard]] LockPin pin(TransactionId id, Holder& holder);
   void unpinned(TransactionId id);
   // Takes its locks away.
@@ -153,6 +159,7 @@ class LockTable final : public DraftLocks {
   void look_at(int64_t at_us);
 
   const std::function<void()> changed_;
+  const Written written_;
   std::atomic<bool> is_active_{false};
   std::atomic<uint64_t> epoch_{1};
   std::atomic<int64_t> next_timeout_us_{kNever};

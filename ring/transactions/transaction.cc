@@ -307,11 +307,12 @@ void Transaction::ask(const std::shared_ptr<Round>& round, Part* part) {
   request.context = with_lock_order(lock, work.context);
   request.command = std::move(work.commands);
   const uint64_t writer = lock.may_end && wish_.writes ? client_ : 0;
-  host_.send({std::move(request), writer}, [self = shared_from_this(), round, part,
-                                            expected = Owner{part->node, part->keys.front()},
-                                            asked_us = host_.now().mono_us](std::string answer) {
-    self->answered(round, part, expected, asked_us, read_verdict(std::move(answer)));
-  });
+  host_.send(
+      {std::move(request), writer, client_},
+      [self = shared_from_this(), round, part, expected = Owner{part->node, part->keys.front()},
+       asked_us = host_.now().mono_us](std::string answer) {
+        self->answered(round, part, expected, asked_us, read_verdict(std::move(answer)));
+      });
 }
 
 void Transaction::answered(const std::shared_ptr<Round>& round, Part* part, const Owner& expected,

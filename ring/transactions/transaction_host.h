@@ -32,6 +32,7 @@ class TransactionHost {
   struct Sent {
     Request request;
     uint64_t writer = 0;  // The client for which it changes data; 0: none.
+    uint64_t reader = 0;  // The client that sees what is written before these locks; 0: none.
   };
 
   [[nodiscard]] virtual Now now() const = 0;

@@ -16,6 +16,7 @@ struct LedCommand {
 
   bool is_on = false;  // The rest is for the client's present command.
   bool only_reads = false;
+  bool is_speculative = false;  // It is the last of the client's SpeculativeReads.
   Level level = Level::kDcQuorum;
   std::vector<Token> tokens;  // None: it may use any key.
   Receipt receipt;

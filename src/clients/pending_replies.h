@@ -18,6 +18,7 @@
 
 #include "protocol/byte_buffer.h"
 #include "protocol/token.h"
+#include "src/clients/speculative_reads.h"
 
 namespace dyno {
 
@@ -63,6 +64,11 @@ class PendingReply {
     done = true;
     if (sent.observer != nullptr) sent.observer->on_reply(sent, bytes_);
   }
+  // REQUIRES: done.
+  void replace(std::string bytes) {
+    total_ += std::ssize(bytes) - std::ssize(bytes_);
+    bytes_ = std::move(bytes);
+  }
   [[nodiscard]] const std::string& bytes() const { return bytes_; }
   // Replies that were ready at once, and follow this one. They must be taken before it ends.
   void add_behind(std::string_view bytes) {
@@ -77,6 +83,7 @@ class PendingReply {
   bool done = false;
   bool silent = false;       // CLIENT REPLY OFF or SKIP: to be thrown away.
   uint64_t group = 0;        // The number of the group in which its request goes; 0: it goes alone.
+  uint64_t position = 0;     // Among all places of its client.
   bool is_reported = false;  // The executor or its observer knows of the request already.
   SentCommand sent;
 
@@ -103,8 +110,25 @@ class PendingReplies {
   // Count the places since the client connected.
   [[nodiscard]] uint64_t added() const { return handed_over_ + waiting_.size(); }
   [[nodiscard]] uint64_t handed_over() const { return handed_over_; }
-  // Some request has yet to run; the replies of the others are only held.
-  [[nodiscard]] bool has_requests() const { return held_ != waiting_.size(); }
+  // Some request has yet to run, or may run again; the replies of the others are only held.
+  [[nodiscard]] bool has_requests() const {
+    return held_ != waiting_.size() || !speculative.empty();
+  }
+  // Whether a request that goes in this group, or alone with 0, runs after all earlier ones.
+  [[nodiscard]] bool runs_last(uint64_t group) const {
+    if (!has_requests()) return true;
+    return group != 0 && speculative.empty() &&
+           std::ranges::all_of(waiting_, [group](const Waiting& each) {
+             return each.is_held || each.place->group == group;
+           });
+  }
+  [[nodiscard]] bool are_all_done() const {
+    return std::ranges::all_of(waiting_, [](const Waiting& each) { return each.place->done; });
+  }
+  // REQUIRES: handed_over() <= position < added().
+  [[nodiscard]] PendingReply& at(uint64_t position) const {
+    return *waiting_[position - handed_over_].place;
+  }
   // The place that was added last. REQUIRES: !empty().
   [[nodiscard]] PendingReply& last() const { return *waiting_.back().place; }
 
@@ -116,6 +140,7 @@ class PendingReplies {
       if (is_exclusive) exclusive_[mark_of(token)] = true;
     }
     ++size_;
+    place->position = this->added();
     Waiting& added = waiting_.emplace_back();
     added.place = std::move(place);
     added.is_exclusive = is_exclusive;
@@ -169,6 +194,10 @@ class PendingReplies {
   bool hand_over(ByteBuffer* out) {
     bool has_batch = false;
     for (; !waiting_.empty() && waiting_.front().place->done; waiting_.pop_front()) {
+      if (!speculative.empty() && speculative.all().front().position == handed_over_) {
+        if (speculative.are_stale()) break;
+        speculative.drop_first();
+      }
       const Waiting& first = waiting_.front();
       if (!first.place->silent) out->append(first.place->bytes());
       if (first.replies > 1) out->append(first.place->take_behind());
@@ -182,6 +211,8 @@ class PendingReplies {
     has_several_keys_ = false;
     return true;
   }
+
+  SpeculativeReads speculative;
 
  private:
   struct Waiting {

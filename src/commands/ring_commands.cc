@@ -255,7 +255,8 @@ void await_key(Context& c) {
   // A key that exists has just got an element, or this replica has yet to learn that it is gone.
   constexpr double kBriefS = 0.002;
   for (std::string_view name : keys) {
-    if (!Key(c, name, Key::Use::kPeek).exists()) continue;
+    const Key key(c, name, Key::Use::kPeek);
+    if (!key.exists() || is_owed(key)) continue;
     if (c.session.takes_only_local) return c.reply.bulk(name);
     timeout_s = kBriefS;
   }

@@ -61,7 +61,8 @@ struct BlockingPops::Blocking {
   [[nodiscard]] std::span<const RequestKey> sources() const {
     return std::span(request.keys).first(is_move(*spec) ? 1 : request.keys.size());
   }
-  // The command's kin that does not block, on one source.
+  [[nodiscard]] bool keeps_place() const { return request.facts.wait.id != 0; }
+  // The command on one source, without waiting. Where it has no place, its kin that does not block.
   [[nodiscard]] RoutedRequest attempt(const RequestKey& source) const {
     RoutedRequest one{
         .keys = {source}, .facts = request.facts, .level = request.level, .write = true};
@@ -74,6 +75,11 @@ struct BlockingPops::Blocking {
       one.keys = request.keys;
       parts.insert(parts.end(), args.begin() + 2, args.end() - 1);
     }
+    if (keeps_place()) {
+      one.facts.wait.step = WaitPlace::Step::kTries;
+      parts.front() = spec->name;
+      parts.insert(counts_keys(*spec) ? parts.begin() + 1 : parts.end(), "0");
+    }
     append_request(&one.command, parts);
     return one;
   }
@@ -85,7 +91,9 @@ struct BlockingPops::Blocking {
   // For a request that waits for the next slice.
   [[nodiscard]] SessionFacts waiting_facts() const {
     SessionFacts facts = request.facts;
-    facts.wait.waits_on = facts.wait.id != 0 && end_us > monotonic_us() + kSliceUs;
+    if (keeps_place() && end_us > monotonic_us() + kSliceUs) {
+      facts.wait.step = WaitPlace::Step::kWaitsOn;
+    }
     return facts;
   }
   [[nodiscard]] std::string next_slice() const { return std::to_string(next_slice_s()); }
@@ -104,6 +112,13 @@ struct BlockingPops::Blocking {
     for (const RequestKey& key : request.keys) all.push_back(key.token);
     return all;
   }
+  // RING AWAIT answers with the name of a key.
+  void note_call(std::string_view reply) {
+    if (!is_awaiting || !keeps_place()) return;
+    for (const RequestKey& source : sources()) {
+      if (source.name == bulk_of_reply(reply)) called.push_back(source);
+    }
+  }
   [[nodiscard]] std::vector<uint32_t> all_sources() const {
     std::vector<uint32_t> all(sources().size());
     std::iota(all.begin(), all.end(), 0);
@@ -121,6 +136,8 @@ struct BlockingPops::Blocking {
   int64_t refused_us = kNever;  // Since then the ring has refused all its slices.
   Phase phase = Phase::kDeciding;
   uint64_t place_id = 0;
+  bool is_awaiting = false;             // Its requests are RING AWAIT.
+  std::vector<RequestKey> called = {};  // Their leaders keep its place.
 };
 
 void BlockingPops::begin(Client& client, const CommandSpec& spec, Args args,
@@ -266,12 +283,14 @@ void BlockingPops::begin_taking(const Blocked& blocked, std::vector<RoutedReques
     auto unless_refused = [this, blocked, race, i](std::string reply) {
       std::vector<uint64_t>& unanswered = taking_.at(blocked->client);
       std::erase(unanswered, race->requests[i]);
+      blocked->note_call(reply);
       if (!race->first_reply) {
         race->first_reply = std::move(reply);
         withdraw(unanswered);
       }
       if (!unanswered.empty()) return;
       blocked->move(Blocking::Phase::kAsking, Blocking::Phase::kDeciding);
+      blocked->is_awaiting = false;
       taking_.erase(blocked->client);
       if (race->first_reply == Coordinator::kWithdrawnReply || race->first_reply == kMovedError) {
         return wait_again(blocked, /*has_looked=*/false);
@@ -289,7 +308,11 @@ void BlockingPops::try_sources(const Blocked& blocked, size_t first, size_t end)
   if (first == end) return wait_for_source(blocked);
   InFlightRequests::Then then = [this, blocked, first, end](std::string reply) {
     if (!is_empty_pop(reply)) {
-      reply = blocking_reply(*blocked->spec, blocked->sources()[first].name, std::move(reply));
+      const std::string& name = blocked->sources()[first].name;
+      if (!is_error_reply(reply)) {
+        std::erase_if(blocked->called, [&](const RequestKey& key) { return key.name == name; });
+      }
+      if (!blocked->keeps_place()) reply = blocking_reply(*blocked->spec, name, std::move(reply));
       return answer(*blocked, std::move(reply));
     }
     // A client that has only finished sending gets what any source has.
@@ -333,7 +356,7 @@ void BlockingPops::wait_for_source(const Blocked& blocked) {
   const std::span<const RequestKey> all = blocked->sources();
   std::vector<Token> tokens = blocked->tokens();
   tokens.resize(all.size());
-  const bool is_led = blocked->request.facts.wait.id != 0;
+  const bool is_led = blocked->keeps_place();
   const Level level = is_led ? Level::kDcQuorum : Level::kDcOne;
   Plan plan = planner_.plan_in_any_rack(tokens, false, true, level);
   if (plan.kind != Plan::Kind::kScatter) plan.groups = {blocked->all_sources()};
@@ -352,8 +375,15 @@ void BlockingPops::wait_for_source(const Blocked& blocked) {
     words.push_back(slice);
     append_request(&request.command, words);
   }
+  blocked->called.clear();
+  blocked->is_awaiting = true;
   // An element wakes one client only, which must not be one that has gone.
-  begin_taking(blocked, std::move(requests), [this, blocked](std::string reply) {
+  const int64_t late_us = monotonic_us() + kSliceUs * 9 / 10;
+  begin_taking(blocked, std::move(requests), [this, blocked, late_us](std::string reply) {
+    // At the end of a slice all leaders keep its place.
+    if (blocked->keeps_place() && monotonic_us() > late_us) {
+      blocked->called.assign(blocked->sources().begin(), blocked->sources().end());
+    }
     if (is_error_reply(reply)) return answer(*blocked, std::move(reply));
     blocked->refused_us = kNever;
     if (!waits_on(*blocked)) return;
@@ -484,6 +514,12 @@ bool BlockingPops::waits_on(Blocking& blocking, bool has_looked) {
 void BlockingPops::answer(Blocking& blocking, std::string reply) {
   blocking.move(Blocking::Phase::kDeciding, Blocking::Phase::kAnswered);
   replies_.settle(blocking.client, blocking.place, std::move(reply));
+  for (const RequestKey& key : blocking.called) {
+    RoutedRequest leave{.keys = {key}, .facts = blocking.request.facts, .level = Level::kDcQuorum};
+    leave.facts.wait = {blocking.place_id, WaitPlace::Step::kLeaves};
+    append_request(&leave.command, {"RING", "AWAIT", "LIST", key.name, "0"});
+    in_flight_.ask(blocking.client, std::move(leave), [](const std::string&) {});
+  }
 }
 
 }  // namespace dyno

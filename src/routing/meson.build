@@ -3,6 +3,7 @@ dyno_routing_sources = files(
   'moved_requests.cc',
   'request_router.cc',
   'ring_gate.cc',
+  'stale_reads.cc',
 )
 subdir('requests')
 subdir('scatter')

@@ -4,8 +4,10 @@
 #include <algorithm>
 #include <utility>
 
+#include "engine/base/system_clock.h"
 #include "engine/execution/permissions.h"
 #include "protocol/words.h"
+#include "src/peers/serving/request_text.h"
 #include "src/routing/requests/stream_read.h"
 #include "src/routing/transactions/cross_owner.h"
 
@@ -88,15 +90,52 @@ Take RequestRouter::take_on_any_key(Client& client, const KeyedCommand& command)
 
 Take RequestRouter::take_on_named_keys(Client& client, const KeyedCommand& command,
                                        bool may_use_any) {
+  tokens_.clear();
+  for (int index : command.indexes) {
+    const bool is_known = command.hash != nullptr && index == 1;
+    tokens_.push_back(is_known ? command.hash->token
+                               : planner_.token_of(command.args[static_cast<size_t>(index)]));
+  }
+  if (!client.pending.has_requests()) return dispatch(client, command, may_use_any);
+  if (!is_read_only(command.spec)) {
+    if (!client.pending.speculative.admit_write(tokens_)) return park(client);
+    return dispatch(client, command, may_use_any);
+  }
+  const int64_t now_us = monotonic_us();
+  const Take taken = dispatch(client, command, may_use_any);
+  if (taken != Take::kParked) speculate(client, command, taken, now_us);
+  return taken;
+}
+
+void RequestRouter::speculate(Client& client, const KeyedCommand& command, Take taken,
+                              int64_t now_us) {
+  PendingReplies& pending = client.pending;
+  SpeculativeReads::Read read{.position = pending.added(), .taken_us = now_us};
+  if (taken == Take::kTaken) {
+    const PendingReply& place = pending.last();
+    if (place.silent || pending.runs_last(place.group)) return;
+    read.position = place.position;
+    read.group = place.group;
+  } else if (!client.led.is_on || client.reply_mode != ReplyMode::kOn) {
+    return;
+  }
+  if (!planner_.rule_of(client, /*write=*/false).has_leader() || !uses_locks()) return;
+  client.led.is_speculative = taken == Take::kHere;
+  read.token = tokens_.front();
+  if (std::ranges::adjacent_find(tokens_, std::not_equal_to()) != tokens_.end())
+    read.tokens = tokens_;
+  if (command.bytes.starts_with('*')) {
+    read.request = command.bytes;
+  } else {
+    append_request(&read.request, {command.args.begin(), command.args.end()});
+  }
+  pending.speculative.add(std::move(read));
+}
+
+Take RequestRouter::dispatch(Client& client, const KeyedCommand& command, bool may_use_any) {
   const CommandSpec& spec = command.spec;
   const Args args = command.args;
   const std::vector<int>& indexes = command.indexes;
-  tokens_.clear();
-  for (int index : indexes) {
-    const bool is_known = command.hash != nullptr && index == 1;
-    tokens_.push_back(is_known ? command.hash->token
-                               : planner_.token_of(args[static_cast<size_t>(index)]));
-  }
   const std::span<const Token> tokens = tokens_;
   // A command that will fail as a whole runs here, too, since its parts might succeed.
   if (lacks_last_value(spec, args)) return Take::kHere;

@@ -7,7 +7,8 @@
 // A pipeline continues meanwhile, except where order could show. A request for a key of a pending
 // one waits, unless both go in one group, or only read without leaders. Blocking
 // commands wait until nothing is pending. So do commands that may use keys which they do not name:
-// scripts, and SORT with patterns.
+// scripts, and SORT with patterns. With leaders, a read that does not wait is speculative
+// (stale_reads.h).
 #pragma once
 
 #include <span>
@@ -56,6 +57,10 @@ class RequestRouter {
   [[nodiscard]] Take take_on_any_key(Client& client, const KeyedCommand& command);
   [[nodiscard]] Take take_on_named_keys(Client& client, const KeyedCommand& command,
                                         bool may_use_any = false);
+  // These two find the command's tokens in tokens_.
+  [[nodiscard]] Take dispatch(Client& client, const KeyedCommand& command, bool may_use_any);
+  // For a read that was just dispatched, while earlier requests are pending.
+  void speculate(Client& client, const KeyedCommand& command, Take taken, int64_t now_us);
   // No one node can run the command, for the reason that `refusal` gives.
   [[nodiscard]] Take take_without_owner(Client& client, const KeyedCommand& command,
                                         std::span<const Token> tokens, Route route,

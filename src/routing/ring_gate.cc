@@ -41,6 +41,7 @@ RingGate::RingGate(const RingState& ring, Replica& replica, Executor& executor,
       waits_(ring, lane, replica.clock(), planner_, writers_, replies_, in_flight_),
       wide_(ring, executor, config, planner_, replies_, in_flight_, waits_) {
   in_flight_.set_rerouter(moved_);
+  if (cross_) stale_.emplace(home, executor.commands(), planner_, replies_, *cross_);
   if (search == nullptr) return;
   searches_ = std::make_unique<RingSearches>(RingSearches::Parts{
       *search, ring, config, home, planner_, replies_, in_flight_, waits_.alarms()});
@@ -50,8 +51,10 @@ RingGate::RingGate(const RingState& ring, Replica& replica, Executor& executor,
 RingGate::~RingGate() = default;
 
 Take RingGate::take(Client& client, Args args, std::string_view bytes, const KeyHash* hash) {
+  // The last command has had to wait, and comes again.
+  if (client.led.is_on && client.led.is_speculative) client.pending.speculative.drop_last();
   client.led.is_on = false;
-  if (is_closed_) [[unlikely]]
+  if (is_closed_ || client.pending.speculative.are_stale()) [[unlikely]]
     return park(client);
   const CommandSpec* spec = executor_.commands().find(args);
   if (spec == nullptr || !client.authenticated) return Take::kHere;
@@ -147,8 +150,12 @@ Take RingGate::take_special(Client& client, Special special, const KeyedCommand&
       return wide_.take_feed(client, args);
     case Special::kSwap:
       return replies_.refuse(client, "ERR SWAPDB is not possible on a ring");
-    default:
-      return wide_.take_wide(client, special, args);
+    default: {
+      const Take taken = wide_.take_wide(client, special, args);
+      // A KEYS that has waited here begins anew elsewhere.
+      if (taken == Take::kTaken) client.attempts = {};
+      return taken;
+    }
   }
 }
 

@@ -25,6 +25,7 @@
 #include <algorithm>
 #include <cstdint>
 #include <memory>
+#include <optional>
 #include <span>
 #include <string>
 #include <string_view>
@@ -35,6 +36,7 @@
 #include "src/routing/request_router.h"
 #include "src/routing/requests/held_replies.h"
 #include "src/routing/scatter/cluster_wide_commands.h"
+#include "src/routing/stale_reads.h"
 #include "src/routing/transactions/transaction_router.h"
 
 namespace dyno {
@@ -89,6 +91,7 @@ class RingGate final : public LaneGate {
   }
   void flush_answered() override {
     held_.release();
+    if (stale_) stale_->begin_ready();
     replies_.flush();
   }
   void look_at_waits() override;
@@ -115,6 +118,7 @@ class RingGate final : public LaneGate {
   InFlightRequests in_flight_;
   HeldReplies held_;
   std::unique_ptr<CrossOwner> cross_;  // May be null.
+  std::optional<StaleReads> stale_;    // Likewise.
   MovedRequests moved_;
   RequestBatcher batcher_;
   BlockingPops pops_;

@@ -183,6 +183,7 @@ unit_names = [
   'src/clients/client_log',
   'src/clients/client_pause',
   'src/clients/pending_replies',
+  'src/clients/speculative_reads',
   'src/config/certificate_names',
   'src/config/config',
   'src/config/config_file',

@@ -56,6 +56,12 @@ class DeadlineHeap {
   }
   // Items whose deadline has come; time is proportional to their number.
   [[nodiscard]] uint32_t count_due(int64_t now_ms) const { return count_due_below(0, now_ms); }
+  // The soonest deadline of the others, likewise; INT64_MAX if there is none.
+  [[nodiscard]] int64_t soonest_after(int64_t now_ms, uint64_t index = 0) const {
+    if (index >= size_) return INT64_MAX;
+    if (items_[index].deadline_ms > now_ms) return items_[index].deadline_ms;
+    return std::min(soonest_after(now_ms, 2 * index + 1), soonest_after(now_ms, 2 * index + 2));
+  }
   [[nodiscard]] size_t memory_bytes() const {
     return items_ == nullptr ? 0 : memory::usable_bytes(items_);
   }

@@ -116,16 +116,30 @@ size_t HashFields::count_due(int64_t now_ms) const {
   return count() - live;
 }
 
-int64_t HashFields::next_deadline() const {
-  if (is_large())
-    return large().deadlines.size() == 0 ? kNoDeadline : large().deadlines.top().deadline_ms;
-  if (!is_packed_timed()) return kNoDeadline;
+int64_t HashFields::next_deadline(int64_t now_ms) const {
   int64_t soonest = INT64_MAX;
-  for_each(kBeforeAll, [&](const FieldView& view) {
-    if (view.deadline_ms != kNoDeadline) soonest = std::min(soonest, view.deadline_ms);
-    return true;
-  });
+  if (is_large()) {
+    soonest = large().deadlines.soonest_after(now_ms);
+  } else if (is_packed_timed()) {
+    for_each(now_ms, [&](const FieldView& view) {
+      if (view.deadline_ms != kNoDeadline) soonest = std::min(soonest, view.deadline_ms);
+      return true;
+    });
+  }
   return soonest == INT64_MAX ? kNoDeadline : soonest;
+}
+
+int64_t HashFields::lasts_until() const {
+  if (is_large()) {
+    const auto& deadlines = large().deadlines;
+    return deadlines.size() < count() ? INT64_MAX : deadlines.at(deadlines.size() - 1).deadline_ms;
+  }
+  int64_t latest = 0;
+  for_each(kBeforeAll, [&](const FieldView& view) {
+    latest = view.deadline_ms == kNoDeadline ? INT64_MAX : std::max(latest, view.deadline_ms);
+    return latest != INT64_MAX;
+  });
+  return latest;
 }
 
 std::optional<FieldView> HashFields::find_due(int64_t now_ms) const {

@@ -154,8 +154,10 @@ class HashFields {
   // Without those that are due.
   [[nodiscard]] size_t count_live(int64_t now_ms) const { return count() - count_due(now_ms); }
   [[nodiscard]] size_t count_due(int64_t now_ms) const;
-  // The soonest deadline, or kNoDeadline.
-  [[nodiscard]] int64_t next_deadline() const;
+  // The soonest deadline that is not due, or kNoDeadline.
+  [[nodiscard]] int64_t next_deadline(int64_t now_ms = kBeforeAll) const;
+  // Some field stays until then at least; INT64_MAX: for ever. REQUIRES: some field has a deadline.
+  [[nodiscard]] int64_t lasts_until() const;
 
   // A field that is not due.
   [[nodiscard]] FieldPlace find(std::string_view field, int64_t now_ms) const;

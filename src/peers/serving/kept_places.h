@@ -16,15 +16,15 @@ namespace dyno {
 
 class KeptPlaces {
  public:
-  // A client that has not come back by then has gone, or was served by another node.
-  static constexpr int64_t kKeptMs = 200;
-
   explicit KeptPlaces(Executor& executor) : executor_(executor) {}
 
-  // REQUIRES: the waiter is kAway.
-  void keep(int64_t now_ms, uint64_t id, std::shared_ptr<Waiter> waiter);
+  // A client that has not come back in time has gone, or was served by another node. REQUIRES: the
+  // waiter is kAway.
+  void keep(int64_t until_ms, uint64_t id, std::shared_ptr<Waiter> waiter);
   // For Session::former_waiter; null if there is none.
   [[nodiscard]] std::shared_ptr<Waiter> find(uint64_t id) const;
+  // A request of that command has ended. If it has taken an element or `leaves`, those behind it go on.
+  void note_visit(uint64_t id, bool leaves);
   void give_up_old(int64_t now_ms);
 
  private:
@@ -33,6 +33,8 @@ class KeptPlaces {
     uint64_t id = 0;
     std::shared_ptr<Waiter> waiter;
   };
+
+  void give_up(uint64_t id, const std::shared_ptr<Waiter>& waiter);
 
   Executor& executor_;
   std::deque<Kept> kept_;  // The oldest first.

@@ -7,4 +7,5 @@ dyno_server_sources += files(
   'remote_runs_waits.cc',
   'request_text.cc',
   'session_facts.cc',
+  'step_expiry.cc',
 )

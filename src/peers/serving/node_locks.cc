@@ -24,9 +24,13 @@ std::string group_for(std::string_view key) {
 }  // namespace
 
 NodeLocks::NodeLocks(const Log& log, uint64_t process)
-    : log_(log), process_(process), table_([this] {
-        for (LaneHost* thread : threads_) thread->disk_moved();
-      }) {}
+    : log_(log),
+      process_(process),
+      table_(
+          [this] {
+            for (LaneHost* thread : threads_) thread->disk_moved();
+          },
+          [this](std::span<const SlotIndex> slots) { note_atomic_write(slots); }) {}
 
 int64_t NodeLocks::clock_us() {
   return monotonic_us();

@@ -13,6 +13,7 @@
 #include "engine/execution/key_locks.h"
 #include "ring/transactions/lock_table.h"
 #include "ring/transactions/transaction_host.h"
+#include "src/peers/serving/atomic_write_times.h"
 
 namespace dyno {
 
@@ -29,6 +30,7 @@ class NodeLocks final : public KeyLocks {
 
   [[nodiscard]] LockTable& table() { return table_; }
   [[nodiscard]] const LockTable& table() const { return table_; }
+  [[nodiscard]] const AtomicWriteTimes& atomic_writes() const { return atomic_writes_; }
   [[nodiscard]] TransactionCounts& counts() { return counts_; }
   [[nodiscard]] TransactionId next_id() { return {process_, ++last_number_}; }
 
@@ -41,7 +43,13 @@ class NodeLocks final : public KeyLocks {
   [[nodiscard]] bool holds_up(std::span<const Token> tokens, bool writes) override {
     return table_.holds_up(tokens, writes);
   }
+  [[nodiscard]] bool holds_up_slot(SlotIndex slot, bool waits) override {
+    return table_.holds_up_reader(tokens_of(slot), waits);
+  }
   [[nodiscard]] bool is_locked(Token token) const override { return table_.is_locked(token); }
+  AtomicWrite note_atomic_write(std::span<const SlotIndex> slots) override {
+    return atomic_writes_.note(clock_us(), slots);
+  }
 
  private:
   [[nodiscard]] static int64_t clock_us();
@@ -49,6 +57,7 @@ class NodeLocks final : public KeyLocks {
   const Log& log_;
   const uint64_t process_;
   std::vector<LaneHost*> threads_;
+  AtomicWriteTimes atomic_writes_;
   LockTable table_;
   TransactionCounts counts_;
   std::atomic<uint64_t> last_number_{0};

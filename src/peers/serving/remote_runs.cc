@@ -275,6 +275,9 @@ void RemoteRuns::try_current(bool is_late) {
   session.queues_for_ring = false;
   session.owns_locks = job.order.has_value();
   job.wait = facts ? facts->wait : WaitPlace{};
+  session.last_atomic_write = {};
+  session.wait_id = job.wait.id;
+  session.never_blocks = job.wait.step >= WaitPlace::Step::kTries;
   session.former_waiter = job.wait.id == 0 ? nullptr : places_.find(job.wait.id);
   if (facts && job.order) apply_order(job.order->order(), session, &*facts);
   if (!facts) {
@@ -335,6 +338,18 @@ bool RemoteRuns::serves_layout(uint32_t switched) const {
          (!view->awaits_handoff || view->is_handoff_late);
 }
 
+Quiet RemoteRuns::quiet_of(const Job& job, AtomicWrite own) {
+  const Outbox::Run& run = job.run;
+  // All that a transaction sees was written before its locks.
+  if (job.order && job.order->order().verb != LockOrder::Verb::kLock) return {};
+  const std::shared_ptr<const Leaders>& leaders = lane_.replicas().view().leaders;
+  if (run.tenures == nullptr || leaders == nullptr || leaders->has_older_nodes) return {};
+  // It does not know when its predecessor has written.
+  if (elections_ != leaders->elections) node_.locks.note_atomic_write({});
+  elections_ = leaders->elections;
+  return {node_.locks.atomic_writes().quiet_us(monotonic_us(), run.keys, own)};
+}
+
 bool RemoteRuns::conclude(Job& job, Attempt attempt, std::unique_ptr<Client>& session) {
   Progress& made = attempt.progress;
   reply_bytes_ += made.replies.size();
@@ -352,13 +367,16 @@ bool RemoteRuns::conclude(Job& job, Attempt attempt, std::unique_ptr<Client>& se
   if (earlier.receipt.tenures() != nullptr) made.receipt.add(earlier.receipt);
   made.uses_any_key |= earlier.uses_any_key;
   if (attempt.ran == Ran::kDone) {
+    if (job.wait.id != 0)
+      places_.note_visit(job.wait.id, job.wait.step == WaitPlace::Step::kLeaves);
+    const Quiet quiet = quiet_of(job, session->last_atomic_write);
     if (auto order = std::exchange(job.order, std::nullopt)) {
       made.replies =
           order->conclude(order_place(), job.run, made.replies, &made.receipt, &made.frames);
     }
     lane_.ran(ring_now(), job.run.run,
               {std::move(made.replies), std::move(made.frames), made.is_logged ? log_->end() : 0,
-               std::move(made.receipt), made.uses_any_key});
+               std::move(made.receipt), made.uses_any_key, /*was_served=*/false, quiet});
     return true;
   }
   if (attempt.ran == Ran::kBlocked) {

@@ -172,6 +172,7 @@ class RemoteRuns {
   [[nodiscard]] OrderRun::Place order_place();
   // The node owns what that layout says, and has the writes of the former owners.
   [[nodiscard]] bool serves_layout(uint32_t switched) const;
+  [[nodiscard]] Quiet quiet_of(const Job& job, AtomicWrite own = {});
   // Tells the lane the result. False: the job keeps the commands that have not run, and must wait.
   [[nodiscard]] bool conclude(Job& job, Attempt attempt, std::unique_ptr<Client>& session);
   void take_back(Job& job, Attempt attempt);
@@ -191,6 +192,7 @@ class RemoteRuns {
   void begin_wait(const Job& job, std::unique_ptr<Client> session);
   // Answers a blocked command as at its timeout, unless it is being served.
   void end_wait(uint64_t run, bool may_keep_place = false);
+  void keep_place(WaitPlace wait, const std::shared_ptr<Waiter>& waiter);
   void forget_blocked(uint64_t run);
   void served(uint64_t run, const std::shared_ptr<Waiter>& waiter);
 
@@ -205,6 +207,7 @@ class RemoteRuns {
   int64_t spent_us_ = 0;    // Likewise.
   int64_t began_us_ = 0;    // When current_ began to run.
   size_t away_count_ = 0;
+  uint64_t elections_ = 0;  // As of the last run in a tenure.
   bool is_behind_ = false;
   std::unique_ptr<Client> session_;
   struct Blocked {

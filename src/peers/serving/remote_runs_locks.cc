@@ -3,7 +3,6 @@
 // The part of RemoteRuns for transactions over several owners: their orders, and the runs that have
 // to wait for their locks.
 #include <algorithm>
-#include <mutex>
 #include <utility>
 
 #include "engine/base/system_clock.h"
@@ -11,6 +10,7 @@
 #include "src/peers/serving/node_locks.h"
 #include "src/peers/serving/remote_runs.h"
 #include "src/peers/serving/request_text.h"
+#include "src/peers/serving/step_expiry.h"
 
 namespace dyno {
 namespace {
@@ -67,6 +67,7 @@ bool RemoteRuns::passes_locks(bool* is_late) {
   Coordinator::Ran ran;
   ran.receipt.begin(job.run.tenures);
   ran.reply = job.order->conclude(order_place(), job.run, {}, &ran.receipt, &ran.frames);
+  ran.quiet = quiet_of(job);
   job.order.reset();
   lane_.ran(ring_now(), std::exchange(job.run, {}).run, std::move(ran));
   return false;
@@ -89,17 +90,8 @@ void RemoteRuns::try_script(Client& session, const SessionFacts& facts, Job& job
 bool RemoteRuns::has_lapsed(const Job& job, int64_t began_ms) {
   Participant* participant = job.order->participant();
   if (participant == nullptr) return false;
-  Keyspace& keyspace = node_.context.keyspace;
-  int64_t earliest_ms = INT64_MAX;
-  for (const RequestKey& key : job.run.keys) {
-    const KeyHash hash = keyspace.hash(key.name);
-    const std::lock_guard lock(keyspace.slot(hash.slot()).lock);
-    const uint64_t* word = keyspace.find_word(hash, key.db, key.name);
-    const Entry* entry = word == nullptr ? nullptr : EntryTable::node(*word);
-    const bool expires = entry != nullptr && entry->has_deadline() && !entry->is_expired(began_ms);
-    const int64_t deadline_ms = expires ? entry->deadline() : INT64_MAX;
-    earliest_ms = std::min(earliest_ms, participant->exchange_deadline(key, deadline_ms));
-  }
+  const int64_t earliest_ms =
+      exchange_expiry(node_.context.executor, *participant, job.run, began_ms);
   return earliest_ms <= std::max(unix_time_ms(), stamp_ms(store_.clock()));
 }
 

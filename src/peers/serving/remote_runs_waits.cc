@@ -37,7 +37,11 @@ void RemoteRuns::served(uint64_t run, const std::shared_ptr<Waiter>& waiter) {
     return;
   }
   if (found->second.session->waiter != waiter) return;
-  if (waiter->keys.size() > 1) node_.context.executor.leave_queues(waiter);
+  if (waiter->state.load() == Waiter::kAway) {
+    keep_place(found->second.wait, waiter);
+  } else if (waiter->keys.size() > 1) {
+    node_.context.executor.leave_queues(waiter);
+  }
   std::string reply(waiter->reply.view());
   reply_bytes_ += reply.size();
   const bool is_served = !waiter->has_to_ask_again.load();
@@ -61,14 +65,17 @@ void RemoteRuns::time_out(int64_t now_ms) {
 void RemoteRuns::end_wait(uint64_t run, bool may_keep_place) {
   const std::shared_ptr<Waiter> waiter = blocked_.at(run).session->waiter;
   const WaitPlace wait = blocked_.at(run).wait;
-  const bool keeps_place = may_keep_place && wait.waits_on;
+  const bool keeps_place = may_keep_place && wait.step == WaitPlace::Step::kWaitsOn;
   if (!waiter->claim(keeps_place ? Waiter::kAway : Waiter::kClaimed)) return;
-  keeps_place ? places_.keep(unix_time_ms(), wait.id, waiter)
-              : node_.context.executor.leave_queues(waiter);
+  keeps_place ? keep_place(wait, waiter) : node_.context.executor.leave_queues(waiter);
   Reply reply(&waiter->reply, waiter->protocol);
   reply.null_array();
   forget_blocked(run);
   lane_.ran(ring_now(), run, {std::string(waiter->reply.view())});
+}
+
+void RemoteRuns::keep_place(WaitPlace wait, const std::shared_ptr<Waiter>& waiter) {
+  places_.keep(unix_time_ms() + node_.context.config.ring.timeout_ms.load() / 10, wait.id, waiter);
 }
 
 void RemoteRuns::forget_blocked(uint64_t run) {

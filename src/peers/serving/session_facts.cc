@@ -66,7 +66,7 @@ std::string encode(const SessionFacts& facts) {
   if (facts.switched) put(&out, *facts.switched);
   if ((flags & kExtended) != 0) {
     put(&out, facts.wait.id);
-    put(&out, static_cast<uint8_t>(facts.wait.waits_on));
+    put(&out, static_cast<uint8_t>(facts.wait.step));
     put_text(&out, facts.part_of);
     put(&out, facts.writer);
   }
@@ -90,10 +90,11 @@ std::optional<SessionFacts> decode_session_facts(std::string_view bytes) {
   if (good && (flags & kLimited) != 0) good = get_text(&bytes, &facts.user);
   if (good && (flags & kOfLayout) != 0) good = get(&bytes, &facts.switched.emplace());
   if (good && (flags & kExtended) != 0) {
-    uint8_t waits_on = 0;
-    good = get(&bytes, &facts.wait.id) && get(&bytes, &waits_on) &&
+    uint8_t step = 0;
+    good = get(&bytes, &facts.wait.id) && get(&bytes, &step) &&
+           step <= static_cast<uint8_t>(WaitPlace::Step::kLeaves) &&
            get_text(&bytes, &facts.part_of) && get(&bytes, &facts.writer);
-    facts.wait.waits_on = waits_on != 0;
+    facts.wait.step = static_cast<WaitPlace::Step>(step);
   }
   facts.no_touch = (flags & kNoTouch) != 0;
   facts.is_transaction = (flags & kTransaction) != 0;

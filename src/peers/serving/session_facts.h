@@ -11,7 +11,7 @@
 //                     then node:u16 follows
 //                   8 not everything is allowed to a script or a transaction: then size:u32
 //                     byte[size] follows, the user as Acl::describe_for() has it
-//                   16 after the parts of all other flags follow place:u64 waits_on:u8 size:u32
+//                   16 after the parts of all other flags follow place:u64 step:u8 size:u32
 //                     byte[size] writer:u64, for `wait`, `part_of` and `writer`. Never to a node of
 //                     65b616d2
 //                   32 scripts may use keys that they have not declared
@@ -39,8 +39,16 @@ struct WatchedVersion {
 
 // A blocking command waits in slices (src/routing/blocking_pops.h), and keeps its place in between.
 struct WaitPlace {
-  uint64_t id = 0;        // The same in all its slices; 0: it keeps none.
-  bool waits_on = false;  // Another slice follows if this one times out.
+  // The numbers are part of the protocol.
+  enum class Step : uint8_t {
+    kWaitsLast = 0,
+    kWaitsOn = 1,  // Another slice follows if this one times out.
+    kTries = 2,    // It takes what is not owed to others, and does not wait.
+    kLeaves = 3,   // It has ended elsewhere, and gives up its place.
+  };
+
+  uint64_t id = 0;  // The same in all its slices; 0: it keeps none.
+  Step step = Step::kWaitsLast;
 };
 
 struct SessionFacts {

@@ -7,6 +7,7 @@
 #include "engine/base/error_counts.h"
 #include "engine/script/script_keys.h"
 #include "protocol/check.h"
+#include "protocol/contains.h"
 
 namespace dyno {
 
@@ -42,7 +43,17 @@ void ClientReplies::settle(uint64_t client, const ReplyPlace& place, std::string
     if (Client* found = find_client(client)) found->has_unlogged_writes = true;
   }
   place->settle(std::move(bytes));
-  if (answered_.empty() || answered_.back() != client) answered_.push_back(client);
+  note_ready(client);
+}
+
+void ClientReplies::note_seen(uint64_t client, const PendingReply* place, int64_t written_us) {
+  Client* found = find_client(client);
+  if (found == nullptr) return;
+  const uint64_t position = place != nullptr ? place->position : found->pending.handed_over();
+  if (found->pending.speculative.note_seen(position, place != nullptr ? place->group : 0,
+                                           written_us)) {
+    if (!contains(with_stale_reads_, client)) with_stale_reads_.push_back(client);
+  }
 }
 
 Take ClientReplies::refuse(Client& client, std::string_view error) {

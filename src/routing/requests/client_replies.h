@@ -46,6 +46,7 @@ inline void hold_pipeline(Client& client, size_t until = 0) {
   led.is_on = planner.rule(level).has_leader();
   if (!led.is_on) return Take::kHere;
   led.only_reads = only_reads;
+  led.is_speculative = false;
   led.level = level;
   led.tokens.assign(tokens.begin(), tokens.end());
   led.receipt.begin(planner.tenures());
@@ -67,6 +68,14 @@ class ClientReplies {
   void settle(uint64_t client, const ReplyPlace& place, std::string bytes, bool is_counted = false);
   // Answers with an error, given without '-' and line end.
   [[nodiscard]] Take refuse(Client& client, std::string_view error);
+  // See SpeculativeReads::note_seen(). Without a place, the request is before all.
+  void note_seen(uint64_t client, const PendingReply* place, int64_t written_us);
+  // The clients whose reads have become stale. Whoever reads them again takes them out.
+  [[nodiscard]] std::vector<uint64_t>& with_stale_reads() { return with_stale_reads_; }
+  // Replies that were not ready to be handed over now are.
+  void note_ready(uint64_t client) {
+    if (answered_.empty() || answered_.back() != client) answered_.push_back(client);
+  }
   // Hands complete replies to their clients.
   void flush();
 
@@ -79,6 +88,7 @@ class ClientReplies {
   ClientHome& home_;
   const RoutePlanner& planner_;
   std::vector<uint64_t> answered_;  // Clients with replies to be handed over.
+  std::vector<uint64_t> with_stale_reads_;
 };
 
 }  // namespace dyno

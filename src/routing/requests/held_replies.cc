@@ -22,7 +22,12 @@ bool HeldReplies::hold(Client& client) {
   LedCommand& led = client.led;
   led.is_on = false;
   const std::string_view reply = client.out.view().substr(client.reply_begun);
-  if (reply.empty()) return false;
+  if (reply.empty()) {
+    if (led.is_speculative) client.pending.speculative.drop_last();
+    return false;
+  }
+  // Its reply may be replaced, and so needs a place of its own.
+  if (led.is_speculative) is_last_open_ = false;
   Held* held = open_for(client);
   // The commit of a write shows all that a lease would.
   const bool needs_time = held == nullptr || led.tokens.size() != 1 || !led.receipt.has_written();
@@ -31,13 +36,16 @@ bool HeldReplies::hold(Client& client) {
   if (held != nullptr) {
     held->receipt.add(led.receipt);
   } else if (led.receipt.empty()) {
-    return false;
+    if (!led.is_speculative) return false;
+    replies_.settle(client.id, replies_.add_held(client), std::string(reply), /*is_counted=*/true);
+    client.out.truncate(client.reply_begun);
+    return true;
   } else {
     const int64_t deadline_us = now_us + config_.ring.timeout_ms.load() * kMicrosPerMs;
     ReplyPlace place = replies_.add_held(client);
     held = &held_.emplace_back(Held{client.id, std::move(place), led.receipt, led.level, now_us,
                                     deadline_us, client.pending.size()});
-    is_last_open_ = true;
+    is_last_open_ = !led.is_speculative;
     watch_.note_added();
   }
   held->bytes += reply;

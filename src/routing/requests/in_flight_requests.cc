@@ -97,12 +97,13 @@ int64_t InFlightRequests::timeout_us(std::string_view command) const {
   return config_.ring.timeout_ms.load() * kMicrosPerMs + std::ssize(command) / kBytesPerUs;
 }
 
-void InFlightRequests::send(Request request, uint64_t writer, Then then) {
+void InFlightRequests::send(Request request, uint64_t writer, uint64_t reader, Then then) {
   const Now now{monotonic_us(), unix_time_ms()};
   request.id = unanswered_.add();
   request.deadline_us = now.mono_us + timeout_us(request.command);
   Unanswered& unanswered = *unanswered_.find(request.id);
-  unanswered.receiver = Step{writer, writer == 0, std::move(then), /*is_plain=*/true};
+  unanswered.receiver =
+      Step{writer != 0 ? writer : reader, writer == 0, std::move(then), /*is_plain=*/true};
   unanswered.since_us = request.write ? now.mono_us : kNever;
   unanswered.level = request.level;
   unanswered.write = request.write;
@@ -131,6 +132,10 @@ void InFlightRequests::answer(Outbox::Answer& answer, int64_t now_us) {
     const auto waited_us = static_cast<uint64_t>(now_us - unanswered->since_us);
     times_.add(unanswered->write, unanswered->level, waited_us,
                group != nullptr ? group->size() : 1);
+  }
+  if (answer.quiet.us != Quiet::kEver) {
+    // Two clocks may differ by a tenth.
+    note_seen(unanswered->receiver, now_us - int64_t{answer.quiet.us} / 10 * 9);
   }
   // A pop that has found nothing has written nothing.
   const bool is_empty = unanswered->kind == RoutedRequest::Kind::kPop && is_empty_pop(answer.bytes);
@@ -205,6 +210,20 @@ void InFlightRequests::reroute(Unanswered unanswered, Request request) {
       replies_.settle(group[i].client, group[i].place, reply_for(group[i].only_reads, replies[i]));
     }
   });
+}
+
+void InFlightRequests::note_seen(const Receiver& receiver, int64_t written_us) {
+  if (const auto* group = std::get_if<std::vector<OwedReply>>(&receiver)) {
+    uint64_t noted = 0;
+    for (const OwedReply& each : *group) {
+      if (std::exchange(noted, each.client) == each.client) continue;
+      replies_.note_seen(each.client, each.place.get(), written_us);
+    }
+  } else if (const auto* owed = std::get_if<OwedReply>(&receiver)) {
+    replies_.note_seen(owed->client, owed->place.get(), written_us);
+  } else {
+    replies_.note_seen(std::get<Step>(receiver).client, nullptr, written_us);
+  }
 }
 
 void InFlightRequests::note_writer(uint64_t client, NodeIndex writer) {

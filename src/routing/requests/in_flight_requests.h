@@ -62,8 +62,8 @@ class InFlightRequests {
   // least one.
   void ask_all(uint64_t client, std::vector<RoutedRequest> requests, AllThen then);
   // For a transaction over several owners: `then` gets the answer as it is. `writer` is the client
-  // for which it changes data, or 0.
-  void send(Request request, uint64_t writer, Then then);
+  // for which it changes data, and `reader` the one for which it locks; either may be 0.
+  void send(Request request, uint64_t writer, uint64_t reader, Then then);
   // See Coordinator::withdraw(). REQUIRES: an unanswered request of the kind kPop.
   void withdraw(uint64_t id);
 
@@ -107,6 +107,8 @@ class InFlightRequests {
   void deliver(const std::vector<OwedReply>& group, NodeIndex writer, const Outbox::Answer& answer);
   void deliver(const Step& step, NodeIndex writer, Outbox::Answer& answer);
   void reroute(Unanswered unanswered, Request request);
+  // Tells the clients' speculative reads of the last atomic write that the request may have seen.
+  void note_seen(const Receiver& receiver, int64_t written_us);
   void note_writer(uint64_t client, NodeIndex writer);
 
   Lane& lane_;

@@ -191,9 +191,16 @@ class Composer {
     const bool has_ends = spec_.name.ends_with("LMOVE");
     const bool from_left = has_ends && is_word(args_[3], "LEFT");
     const bool to_left = !has_ends || is_word(args_[4], "LEFT");
-    std::string found = steps_.run({"LINDEX", key(0), from_left ? "0" : "-1"});
+    std::vector<StepWords> looks = {{"LINDEX", key(0), from_left ? "0" : "-1"}};
+    // A client that waits leaves the element to those before it.
+    const bool waits = steps_.session().wait_id != 0;
+    if (waits) looks.push_back({"RING", "AWAIT", "LIST", key(0), "0"});
+    const std::vector<std::string> seen =
+        waits ? steps_.run_all(looks) : std::vector{steps_.run(looks.front())};
+    if (is_null_reply(seen.back())) return if_empty;
+    const std::string& found = seen.front();
     const std::optional<std::string_view> element = bulk_of_reply(found);
-    if (!element) return is_error_reply(found) ? found : if_empty;
+    if (!element) return found;
     std::string reply = steps_.run({to_left ? "LPUSH" : "RPUSH", key(1), *element});
     if (!is_error_reply(reply))
       reply = after_write(steps_.run({from_left ? "LPOP" : "RPOP", key(0)}));

@@ -309,6 +309,7 @@ void CrossOwner::run_steps(Job& job) {
   session.protocol = job.request.facts.protocol;
   session.no_touch = job.request.facts.no_touch;
   session.permissions = job.permissions;
+  session.wait_id = job.request.facts.wait.id;
   if (job.trace) session.script_trace = &*job.trace;
   workers_.run([this, &job](StepWorkers::Worker& worker) { run_program(job, worker); },
                [this, &job] {

@@ -51,7 +51,7 @@ class LaneTransactions final : public TransactionHost {
   }
   [[nodiscard]] const Topology& topology() const override { return lane_.topology(); }
   void send(Sent sent, std::function<void(std::string)> then) override {
-    in_flight_.send(std::move(sent.request), sent.writer, std::move(then));
+    in_flight_.send(std::move(sent.request), sent.writer, sent.reader, std::move(then));
   }
   void call_at(int64_t mono_us, std::function<void()> call) override {
     alarms_.set(mono_us, std::move(call));

@@ -27,6 +27,7 @@ SessionFacts LockedSteps::facts() const {
           .protocol = static_cast<uint8_t>(session_.protocol),
           .no_touch = session_.no_touch,
           .is_reported = true,
+          .wait = {session_.wait_id},
           .part_of = std::string(part_of_)};
 }
 

@@ -17,7 +17,8 @@ import unittest
 
 import local_ring
 from judged_ring import JudgedRing
-from resp_client import Closed, Error
+from resp_client import Closed, Error, encode
+from ring_leaders import led_ring
 from tally import ALLOWANCE, heavy, until
 
 ACCOUNTS = ["account%d" % i for i in range(8)]
@@ -336,6 +337,87 @@ class Undone(unittest.TestCase):
             client.must("EVAL", script, 2, a, b)
             self.assertEqual(client.must("MGET", a, b), [b"anew", b"1"])
 
+    def test_nor_does_a_field_that_it_has_used(self):
+        script = SPIN + """redis.call('INCR', KEYS[2])
+            local before = redis.call(unpack(ARGV)) spin(0.4)
+            return {before, redis.call(unpack(ARGV))}"""
+        with JudgedRing(nodes=2) as ring, ring.client(ring.nodes[3]) as client:
+            ring.await_ready()
+            a, b = (ring.keys_of(node, 1)[0] for node in ring.nodes[:2])
+            for read, answer, restarts in [
+                (("HGET", a, "stays"), b"1", 0),
+                (("EXISTS", a), 1, 0),
+                (("HGET", a, "goes"), None, 1),
+                (("HLEN", a), 1, 1),
+            ]:
+                before = total(ring, "ring_cross_owner_restarts")
+                client.must("HSET", a, "stays", 1, "goes", 2)
+                client.must("HPEXPIRE", a, 300, "FIELDS", 1, "goes")
+                self.assertEqual(client.must("EVAL", script, 2, a, b, *read), [answer] * 2)
+                self.assertLessEqual(total(ring, "ring_cross_owner_restarts") - before, restarts)
+            self.assertEqual(client.must("GET", b), b"4")
+
+    def test_walks_show_nothing_of_a_script_that_is_undone(self):
+        # DBSIZE has its client's node run it, step by step.
+        script = SPIN + """redis.call('DBSIZE') redis.call('DEL', 'old')
+            redis.call('MSET', 'new', 1, 'newer', 1) spin(100)"""
+        with JudgedRing() as ring, concurrent.futures.ThreadPoolExecutor() as pool:
+            ring.await_ready()
+            leader, entry = ring.leader("old"), ring.nodes[-1]
+            ring.call(leader, "MSET", "old", 1, "other", 1)
+
+            def scan():
+                names, cursor = [], None
+                with ring.client(leader) as client:
+                    while cursor != b"0":
+                        cursor, page = client.must("SCAN", cursor or 0)
+                        names += page
+                return names
+
+            with ring.client(entry) as client:
+                client.send("EVAL", script, 0)
+                until(lambda: ring.call(leader, "DBSIZE") == 3, "it has written")
+                walks = [pool.submit(scan), pool.submit(ring.call, leader, "KEYS", "*")]
+                drawn = [pool.submit(ring.call, leader, "RANDOMKEY") for _ in range(3)]
+                time.sleep(0.3)
+                ring.kill(entry)
+            for walk in walks:
+                self.assertEqual(sorted(walk.result()), [b"old", b"other"])
+            self.assertLessEqual({each.result() for each in drawn}, {b"old", b"other"})
+
+    def test_a_pipeline_sees_no_part_although_its_first_read_is_late(self):
+        with led_ring(nodes=2) as (ring, *_):
+            a, b = (ring.keys_of(node, 1)[0] for node in ring.nodes[:2])
+            writer = ring.nodes[2]
+            # The second key is read at the client's node, or at another.
+            for entry, first in itertools.product(
+                [ring.nodes[1], ring.nodes[5]], [("GET", a), ("INCRBY", a, 0)]
+            ):
+                ring.call(writer, "MSET", a, 1, b, 1)
+                link = ring.links[entry, ring.nodes[0]]
+                with self.subTest(first=first[0], entry=entry.port), ring.client(entry) as client:
+                    link.hold(back=False)
+                    before = ring.figure(ring.nodes[1], "keyspace_hits")
+                    client.send_raw(encode(first) + encode(("GET", b)) + encode(("PING",)))
+                    until(lambda n=before: ring.figure(ring.nodes[1], "keyspace_hits") > n, "b")
+                    ring.call(writer, "MSET", a, 2, b, 2)
+                    link.release()
+                    seen, *rest = client.read_all(3)
+                    self.assertEqual([int(seen), *rest], [2, b"2", b"PONG"])
+
+    def test_a_pipeline_reads_nothing_twice_because_of_its_own_writes(self):
+        with JudgedRing(nodes=2) as ring, ring.client(ring.nodes[3]) as client:
+            ring.await_ready()
+            (a, near), (b,) = ring.keys_of(ring.nodes[0], 2), ring.keys_of(ring.nodes[1], 1)
+            self.assertEqual(client.pipeline([("GET", a), ("GET", b)]), [None, None])
+            before = total(ring, "ring_cross_owner_commands")
+            for number in range(20):
+                keys = ["{%s}%d" % (key, number) for key in (a, near)]
+                replies = client.pipeline([("MSET", keys[0], 1, keys[1], 1), ("GET", b)])
+                self.assertEqual(replies, [b"OK", None])
+                time.sleep(0.05)
+            self.assertLess(total(ring, "ring_cross_owner_commands") - before, 10)
+
     def test_two_gets_never_see_a_part(self):
         with JudgedRing(nodes=2) as ring, concurrent.futures.ThreadPoolExecutor() as pool:
             ring.await_ready()
@@ -352,6 +434,9 @@ class Undone(unittest.TestCase):
             with ring.client(ring.nodes[3]) as client:
                 while not writer.done():
                     seen += [int(client.must("GET", key)) for key in (a, b)]
+                    replies = client.pipeline([("GET", a), ("MGET", b, a), ("GET", b)] * 8)
+                    for reply in replies:
+                        seen += map(int, reply) if isinstance(reply, list) else [int(reply)]
             writer.result()
             self.assertEqual(seen, sorted(seen))
 

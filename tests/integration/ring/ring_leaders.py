@@ -15,9 +15,13 @@ from held_link import HeldLink
 class LedRing(local_ring.Ring):
     """Nothing is set but the timeout, and the test may hold each link."""
 
-    def __init__(self):
-        options = ["--ring-timeout=10s"]
-        super().__init__(base=(), options=options, route=lambda _, node: HeldLink(node.peer))
+    def __init__(self, nodes=1):
+        super().__init__(
+            nodes=nodes,
+            base=(),
+            options=["--ring-timeout=10s"],
+            route=lambda _, node: HeldLink(node.peer),
+        )
 
     def hold(self, nodes, others):
         for a in nodes:
@@ -38,9 +42,10 @@ class LedRing(local_ring.Ring):
 
 
 @contextlib.contextmanager
-def led_ring():
-    with LedRing() as ring:
-        ring.await_leader(ring.nodes[0], "k")
+def led_ring(nodes=1):
+    with LedRing(nodes) as ring:
+        for leader in ring.nodes[:nodes]:
+            ring.await_leader(leader, ring.keys_of(leader, 1)[0])
         ring.await_true("all are ready", lambda: all(map(ring.is_ready, ring.nodes)))
         yield ring, *ring.nodes
 

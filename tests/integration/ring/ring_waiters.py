@@ -95,6 +95,40 @@ class OneRing(unittest.TestCase):
             self.assertEqual(found, expected, words)
 
 
+class Latecomers(unittest.TestCase):
+    def test_they_leave_the_element_to_a_waiter_that_is_on_its_way(self):
+        with led_ring(nodes=2) as (ring, leader, other, pusher, late, _, entry):
+            a, b = (ring.keys_of(node, 1)[0] for node in (leader, other))
+            move = "BLMOVE", a, b, "LEFT", "LEFT"
+            alone = [("RPUSH", a, "v")]
+            across = [("MULTI",), *alone, ("DEL", b), ("EXEC",)]
+
+            def await_waits(count):
+                until(lambda: total(ring, "ring_blocked_here_for_others") == count, "the waits")
+
+            for waits, push, later in [
+                (("BLPOP", a, b), alone, ("BLPOP", a)),
+                (("BLPOP", a, b), alone, ("BRPOP", b, a)),
+                (("BLPOP", a, b), alone, move),
+                (move, alone, ("BLPOP", a)),
+                (("BLPOP", a), across, ("BLPOP", a)),
+            ]:
+                with contextlib.ExitStack() as stack, self.subTest(waits=waits, later=later):
+                    first, second, third = (
+                        stack.enter_context(ring.client(node)) for node in (entry, late, pusher)
+                    )
+                    await_waits(0)
+                    third.must("DEL", a, b)
+                    first.send(*waits, 0)
+                    await_waits(2 if waits == ("BLPOP", a, b) else 1)
+                    ring.links[entry, leader].hold(back=False)
+                    third.pipeline(push)
+                    taken = second.call(*later, 0.001)
+                    ring.release()
+                    self.assertIsNone(taken)
+                    self.assertIn(first.read_reply(), [[a.encode(), b"v"], b"v"])
+
+
 class Failover(unittest.TestCase):
     def test_an_element_that_was_popped_comes_from_the_next_leader(self):
         with led_ring() as (ring, leader, second, third), ring.client(third) as client:

@@ -26,7 +26,7 @@ void pop_or_wait(Context& c) {
   if (!read_timeout(c, c.args.back(), &timeout_s)) return;
   for (std::string_view name : keys) {
     Key key(c, name, kWriteUse);
-    if (!key.exists()) continue;
+    if (!key.exists() || is_owed(key)) continue;
     if (!key.allows(Type::kList)) return;
     return pop_with_key(c, key, End);
   }
@@ -51,7 +51,7 @@ void move_or_wait(Context& c, ListEnd from, ListEnd to, decltype(Waiter::serve) 
   if (!read_timeout(c, c.args.back(), &timeout_s)) return;
   Key source(c, c.args[1], kWriteUse);
   if (!source.allows(Type::kList)) return;
-  if (source.exists()) return move_one(c, source, c.args[2], from, to);
+  if (source.exists() && !is_owed(source)) return move_one(c, source, c.args[2], from, to);
   block(c, {.keys = c.args.subspan(1, 1),
             .type = Type::kList,
             .timeout_s = timeout_s,
@@ -94,7 +94,7 @@ void blmpop(Context& c) {
   if (!read_multi_pop(c, 2, &pop) || !read_timeout(c, c.args[1], &timeout_s)) return;
   for (std::string_view name : pop.keys) {
     Key key(c, name, kWriteUse);
-    if (!key.exists()) continue;
+    if (!key.exists() || is_owed(key)) continue;
     if (!key.allows(Type::kList)) return;
     return pop_many_with_key(c, key, pop.end, pop.count);
   }

@@ -123,7 +123,7 @@ bool MultiPop::read(Context& c, size_t at) {
 bool pop_first(Context& c, Args keys, End end, int64_t count, PopReply form) {
   for (std::string_view name : keys) {
     Key key(c, name, Key::Use::kWrite);
-    if (!key.exists()) continue;
+    if (!key.exists() || is_owed(key)) continue;
     if (key.allows(Type::kZSet)) pop(key, end, count, form);
     return true;
   }
