@@ -101,6 +101,10 @@ void World::note_committed(std::string_view frames) {
 
 void World::look_at_commits(NodeIndex node) {
   std::vector<std::pair<uint64_t, std::string>> committed;
+  const auto leads = [](const Process& process) {
+    return process.up &&
+           process.steward->consensus().describe().find(": leads") != std::string::npos;
+  };
   std::erase_if(uncommitted_, [&](const auto& each) {
     const auto& [frame, tenure, index] = each.second;
     if (frame.origin != node) return false;
@@ -108,6 +112,9 @@ void World::look_at_commits(NodeIndex node) {
     // Its node may still get it from another one, if it is in doubt.
     const bool is_lost = tenure->is_lost(index) && !tenure->is_doubtful();
     if (is_lost) probe<"write undone">();
+    if (is_lost && std::ranges::none_of(processes_, leads)) {
+      processes_[node].has_undone_alone_us = now_us_;
+    }
     return is_lost;
   });
   std::ranges::sort(committed);

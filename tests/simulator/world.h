@@ -134,6 +134,7 @@ class World {
     bool paused = false;
     bool has_ended = false;  // For good: the node has left, or is to be removed.
     int64_t started_us = 0;
+    int64_t has_undone_alone_us = -1;  // When it last undid a write while no node was a leader.
     uint64_t life = 0;  // Counts starts and crashes; events meant for another life are dropped.
     uint32_t incarnation = 0;
     bool has_published = false;          // With the data that it has now.
