@@ -192,12 +192,12 @@ def content(client, key):
     return kind, value, client.must("PEXPIRETIME", key)
 
 
-def everything(client, databases=16):
-    """The whole data set: (database, key) -> content."""
+def everything(client, databases=16, among=None):
+    """The whole data set, or what it has of `among`: (database, key) -> content."""
     found = {}
     for db in range(databases):
         client.must("SELECT", db)
-        keys = client.must("KEYS", "*")
+        keys = [key for key in client.must("KEYS", "*") if among is None or (db, key) in among]
         # Nearly all are strings, which need no round trips of their own.
         values = client.pipeline([("GET", key) for key in keys], chunk=100)
         ends = client.pipeline([("PEXPIRETIME", key) for key in keys])

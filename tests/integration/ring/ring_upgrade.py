@@ -126,7 +126,7 @@ def upgrades_under_load(name, mode, level, old, new):
         ring.await_settled()
         for node in ring.nodes:
             with ring.client(node) as client:
-                after = {key: value for key, value in everything(client).items() if key in before}
+                after = everything(client, among=before)
             same(differences(before, after), "", "%s %s" % (node.dc, node.rack))
         same(ring.serves_alone(ring.nodes[1]), level == "dc_primary", "one rack serves alone")
 
