@@ -9,7 +9,7 @@
 #include "src/peers/ring_node.h"
 #include "src/search/index_access.h"
 #include "src/storage/memory_budget.h"
-#include "src/storage/record_names.h"
+#include "src/storage/writing/record_names.h"
 
 namespace dyno {
 namespace {

@@ -1,7 +1,6 @@
 # Sources of src/storage/.
 dyno_storage_sources = files(
   'disk_tier.cc',
-  'foreign_flushes.cc',
   'hint_file.cc',
   'kept_values.cc',
   'page_store.cc',
@@ -9,7 +8,6 @@ dyno_storage_sources = files(
   'scratch_values.cc',
   'scrubber.cc',
   'slot_heat.cc',
-  'slot_records.cc',
   'snapshots.cc',
   'spill.cc',
   'spill_eviction.cc',
@@ -25,3 +23,4 @@ dyno_storage_sources = files(
   'write_log_recovery.cc',
 )
 dyno_server_sources += dyno_storage_sources + files('memory_budget.cc')
+subdir('writing')

@@ -13,8 +13,8 @@
 #include "engine/keyspace/cold_keys.h"
 #include "src/os/named_thread.h"
 #include "src/storage/given_up_keys.h"
-#include "src/storage/slot_records.h"
 #include "src/storage/value_store.h"
+#include "src/storage/writing/slot_records.h"
 
 namespace dyno {
 namespace {

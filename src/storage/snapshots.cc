@@ -20,9 +20,9 @@
 #include "src/config/member_record.h"
 #include "src/os/named_thread.h"
 #include "src/stats/log.h"
-#include "src/storage/record_names.h"
 #include "src/storage/scrubber.h"
 #include "src/storage/write_log.h"
+#include "src/storage/writing/record_names.h"
 
 namespace dyno {
 namespace {

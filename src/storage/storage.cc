@@ -15,9 +15,9 @@
 #include "src/config/ring_membership.h"
 #include "src/os/named_thread.h"
 #include "src/os/process_memory.h"
-#include "src/storage/record_names.h"
 #include "src/storage/spill.h"
 #include "src/storage/swapped_databases.h"
+#include "src/storage/writing/record_names.h"
 
 namespace dyno {
 namespace {

@@ -11,8 +11,8 @@
 #include "engine/disk/folder.h"
 #include "src/os/process_memory.h"
 #include "src/storage/given_up_keys.h"
-#include "src/storage/record_names.h"
 #include "src/storage/storage.h"
+#include "src/storage/writing/record_names.h"
 
 namespace dyno {
 namespace {

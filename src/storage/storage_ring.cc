@@ -12,9 +12,9 @@
 #include "protocol/number.h"
 #include "ring/repair/former_replicas.h"
 #include "ring/repair/prehistory.h"
-#include "src/storage/foreign_flushes.h"
-#include "src/storage/record_names.h"
 #include "src/storage/storage.h"
+#include "src/storage/writing/foreign_flushes.h"
+#include "src/storage/writing/record_names.h"
 
 namespace dyno {
 namespace {

@@ -18,8 +18,8 @@
 #include "engine/replica/merge.h"
 #include "protocol/check.h"
 #include "src/os/named_thread.h"
-#include "src/storage/foreign_flushes.h"
-#include "src/storage/record_names.h"
+#include "src/storage/writing/foreign_flushes.h"
+#include "src/storage/writing/record_names.h"
 
 namespace dyno {
 namespace {

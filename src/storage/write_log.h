@@ -38,7 +38,7 @@
 #include "ring/core/range_set.h"
 #include "src/config/config.h"
 #include "src/stats/log.h"
-#include "src/storage/frame_queue.h"
+#include "src/storage/writing/frame_queue.h"
 
 namespace dyno {
 

@@ -6,9 +6,9 @@
 #include <utility>
 
 #include "engine/base/system_clock.h"
-#include "src/storage/foreign_flushes.h"
-#include "src/storage/slot_records.h"
 #include "src/storage/write_log.h"
+#include "src/storage/writing/foreign_flushes.h"
+#include "src/storage/writing/slot_records.h"
 
 namespace dyno {
 namespace {

@@ -54,7 +54,7 @@ ORDER = """
     engine/search engine/maintenance
     ring/core ring/replication ring/membership ring/repair ring/consensus ring/change
     ring/transactions ring/coordinator ring
-    src/os src/config src/stats src/clients src/acl src/storage
+    src/os src/config src/stats src/clients src/acl src/storage/writing src/storage
     src/peers/host src/peers/store src/peers/links src/peers/members src/peers/serving
     src/peers/news src/peers
     src/routing/requests src/routing/scatter src/routing/transactions src/routing

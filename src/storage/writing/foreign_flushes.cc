@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "src/storage/foreign_flushes.h"
+#include "src/storage/writing/foreign_flushes.h"
 
 #include <sstream>
 
-#include "src/storage/record_names.h"
+#include "src/storage/writing/record_names.h"
 
 namespace dyno {
 

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "src/storage/slot_records.h"
+#include "src/storage/writing/slot_records.h"
 
 #include <mutex>
 #include <vector>
