@@ -20,7 +20,6 @@ dyno_storage_sources = files(
   'value_store.cc',
   'warm_up.cc',
   'write_log.cc',
-  'write_log_recovery.cc',
 )
 dyno_server_sources += dyno_storage_sources + files('memory_budget.cc')
 subdir('writing')

@@ -163,13 +163,13 @@ std::string Storage::open(int64_t started_ms) {
   if (why.empty()) why = read_clock_and_flushes();
   if (why.empty() && is_alone()) why = read_heat();
   if (!why.empty()) return "storage: " + options.path + ": " + why;
+  FormatIdentity::Texts identities{
+      identity_of(context_.config, kFormatWithStreams),
+      identity_of(context_.config, kFormatWithDatabases), [this](uint32_t types, bool has_further) {
+        return identity_of(context_.config, format_with(types, has_further));
+      }};
   log_ = std::make_unique<WriteLog>(*replica_, store_, context_.config.storage,
-                                    queue_bytes_max(context_), context_.log);
-  log_->set_identities({identity_of(context_.config, kFormatWithStreams),
-                        identity_of(context_.config, kFormatWithDatabases),
-                        [this](uint32_t types, bool has_further) {
-                          return identity_of(context_.config, format_with(types, has_further));
-                        }});
+                                    queue_bytes_max(context_), std::move(identities), context_.log);
   values_ = std::make_unique<KeptValues>(*replica_, store_, *log_);
   sync_waiters_ = std::make_unique<SyncWaiters>(*log_, store_);
   warm_up_ = std::make_unique<WarmUp>(*replica_, store_, context_.log);
@@ -249,7 +249,7 @@ void Storage::write_heat() {
 std::string Storage::read_clock_and_flushes() {
   std::string bytes;
   if (std::string why = store_.get(record_names::kClock, &bytes); !why.empty()) return why;
-  const Stamp clock = WriteLog::stamp_of(bytes);
+  const Stamp clock = stamp_of_bytes(bytes);
   replica_->clock().advance_to(clock);
   if (const int64_t ahead_ms = stamp_ms(clock) - unix_time_ms();
       !is_alone() && ahead_ms >= kAheadMs) {
@@ -270,13 +270,11 @@ std::string Storage::read_clock_and_flushes() {
 
 void Storage::start(Spill& spill) {
   auto release = [this] { context_.disk_moved(); };
-  log_->start(
-      release,
-      [this](const std::string& why) {
-        context_.refuse_writes(why);
-        scrubber_->note_failure(why);
-      },
-      [this](SlotIndex slot) { return warm_up_->has(slot); });
+  const auto note_state = [this](const std::string& why) {
+    context_.refuse_writes(why);
+    scrubber_->note_failure(why);
+  };
+  log_->start({release, note_state, [this](SlotIndex slot) { return warm_up_->has(slot); }});
   replica_->set_log(log_.get());
   const Stamp horizon = is_alone() ? replica_->clock().last() : kept_.known.horizon;
   warm_up_->set_on_read([this, &spill, horizon](SlotIndex slot, int db, std::string_view name) {

@@ -127,7 +127,7 @@ class Storage {
     bool lacks_writes = false;  // Acknowledged ones, by damage; until the others have repaired it.
     bool has_holes = false;     // See Steward::note_holes().
     Stamp early_flush = 0;      // See Steward::note_early_flush().
-    WriteLog::Known known;
+    KnownData known;
     std::string ring;  // See RingIdentity::begin(), also for what follows.
     int64_t flushed_ms = 0;
     bool has_data_aside = false;

@@ -75,8 +75,8 @@ std::string Storage::open_ring_records() {
     log_->begin(kept_.known);
     batch.put(record_names::kFounder, std::to_string(founder));
     // An empty directory knows nothing, even if the node ends before it has stored more.
-    batch.put(record_names::kKnown, WriteLog::bytes_of_known(kept_.known));
-    WriteLog::add_lineage(kept_.known.lineage, &batch);
+    batch.put(record_names::kKnown, kept_.known.bytes());
+    add_lineage(kept_.known.lineage, &batch);
   }
   return store_.write(batch, true);
 }
@@ -173,8 +173,8 @@ void Storage::found_ring() {
     batch.erase(name);
   }
   batch.put(record_names::kFounder, std::to_string(ring.incarnation()));
-  batch.put(record_names::kKnown, WriteLog::bytes_of_known({}));
-  WriteLog::add_lineage({.born = ring.view()->born}, &batch);
+  batch.put(record_names::kKnown, KnownData().bytes());
+  add_lineage({.born = ring.view()->born}, &batch);
   add_epoch(*ring.topology(), ring.self(), &batch);
   if (const std::string why = store_.write(batch, true); !why.empty()) log_->report_failure(why);
 }
@@ -185,18 +185,18 @@ std::string Storage::read_known() {
   if (std::string why = store_.get(record_names::kClock, &clock); !why.empty()) return why;
   if (std::string why = store_.get(record_names::kKnown, &bytes); !why.empty()) return why;
   kept_.has_data = !clock.empty() || !bytes.empty();
-  const bool is_newcomer = !WriteLog::read_known(bytes, &kept_.known) && !clock.empty();
+  const bool is_newcomer = !kept_.known.read(bytes) && !clock.empty();
   Lineage& lineage = kept_.known.lineage;
   if (std::string why = store_.get(record_names::kBorn, &bytes); !why.empty()) return why;
   lineage.born = parse_uint64(bytes).value_or(0);
   if (is_newcomer) {
     kept_.known.complete = kBeforeAnyRing;
-    lineage.born = birth_before_any_ring(WriteLog::stamp_of(clock));
+    lineage.born = birth_before_any_ring(stamp_of_bytes(clock));
   }
   if (std::string why = store_.get(record_names::kGaps, &bytes); !why.empty()) return why;
   if (!read_extension(bytes, kGapsTag, &lineage.gaps)) return "the record of gaps is damaged";
   if (std::string why = store_.get(record_names::kDropped, &bytes); !why.empty()) return why;
-  lineage.dropped = WriteLog::stamp_of(bytes);
+  lineage.dropped = stamp_of_bytes(bytes);
   if (std::string why = store_.get(record_names::kWasStale, &bytes); !why.empty()) return why;
   lineage.was_stale = !bytes.empty();
   return {};

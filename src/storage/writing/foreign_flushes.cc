@@ -1,8 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "src/storage/writing/foreign_flushes.h"
 
+#include <optional>
 #include <sstream>
 
+#include "protocol/check.h"
 #include "src/storage/writing/record_names.h"
 
 namespace dyno {
@@ -20,6 +22,18 @@ RangeSet ranges_of_text(std::string_view text) {
   RangeSet ranges;
   for (TokenRange range{}; words >> range.first >> range.last;) ranges.push_back(range);
   return ranges;
+}
+
+std::string order_to_keep_flushes(const RangeSet& held) {
+  std::string order;
+  Change::append(RecordKey::other("held"), text_of_ranges(held), true, &order);
+  return order;
+}
+
+RangeSet take_held_ranges(std::string_view* frames) {
+  const std::optional<Change> order = Change::take(frames);
+  DYNO_CHECK(order.has_value());
+  return ranges_of_text(order->bytes);
 }
 
 std::string erase_foreign_flushes(RocksStore& store, const HashRule& rule, const RangeSet& held) {

@@ -16,6 +16,11 @@ namespace dyno {
 [[nodiscard]] std::string text_of_ranges(const RangeSet& ranges);
 [[nodiscard]] RangeSet ranges_of_text(std::string_view text);
 
+// What a batch of FrameQueue::kForeignSlots begins with.
+[[nodiscard]] std::string order_to_keep_flushes(const RangeSet& held);
+// Takes that off the batch, and returns its ranges.
+[[nodiscard]] RangeSet take_held_ranges(std::string_view* frames);
+
 // First erases all keys outside of `held`, since files still have those that a flush hides. Returns
 // why it has failed; it must then be repeated before anything else is written.
 [[nodiscard]] std::string erase_foreign_flushes(RocksStore& store, const HashRule& rule,

@@ -12,6 +12,9 @@
 #include <string_view>
 #include <vector>
 
+#include "engine/disk/record.h"
+#include "engine/replica/delta/delta.h"
+#include "protocol/check.h"
 #include "protocol/token.h"
 
 namespace dyno {
@@ -79,5 +82,28 @@ class FrameQueue {
   std::vector<Start> starts_;
   size_t large_bytes_ = 0;
 };
+
+[[nodiscard]] inline size_t bytes_in(std::span<const std::string_view> frames) {
+  size_t bytes = 0;
+  for (const std::string_view frame : frames) bytes += frame.size();
+  return bytes;
+}
+
+// Reads a batch. Calls visit_delta(delta, frame, whether it is the frame's only one) and
+// visit_change(key, change).
+template <class VisitDelta, class VisitChange>
+void for_each_queued(std::string_view queue, VisitDelta&& visit_delta, VisitChange&& visit_change) {
+  std::vector<Delta> deltas;
+  while (!queue.empty()) {
+    if (const std::optional<Change> change = Change::take(&queue)) {
+      visit_change(RecordKey::read(change->key), *change);
+      continue;
+    }
+    const std::string_view frame = take_frame(&queue);
+    std::string refused = read_frame(frame, &deltas);
+    DYNO_CHECK(refused.empty());
+    for (const Delta& delta : deltas) visit_delta(delta, frame, deltas.size() == 1);
+  }
+}
 
 }  // namespace dyno

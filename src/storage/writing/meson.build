@@ -1,5 +1,12 @@
 dyno_writing_sources = files(
+  'append_queue.cc',
   'foreign_flushes.cc',
+  'format_identity.cc',
+  'group_commit.cc',
+  'known_records.cc',
+  'missed_writes.cc',
+  'record_writer.cc',
   'slot_records.cc',
+  'store_rewrite.cc',
 )
 dyno_server_sources += dyno_writing_sources

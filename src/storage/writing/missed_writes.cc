@@ -1,0 +1,69 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "src/storage/writing/missed_writes.h"
+
+#include "protocol/check.h"
+#include "src/storage/writing/foreign_flushes.h"
+
+namespace dyno {
+
+bool MissedWrites::keeps_frames() {
+  if (frames_.byte_count() >= bytes_max_) has_gap_ = true;
+  return !has_gap_;
+}
+
+void MissedWrites::add(const FrameQueue& queue) {
+  keeps_frames() ? frames_.append(queue) : add_slots_of(queue);
+}
+
+void MissedWrites::add(std::span<const std::string_view> frames,
+                       std::optional<SlotIndex> replaced) {
+  if (keeps_frames()) return frames_.append(frames, replaced);
+  for (const std::string_view frame : frames) add_slots_of(FrameQueue::Batch{frame, replaced});
+}
+
+void MissedWrites::keep_only_slots() {
+  add_slots_of(take_frames());
+  has_gap_ = true;
+}
+
+void MissedWrites::keep_slots_if(const std::function<bool(SlotIndex)>& is_wanted) {
+  for (SlotIndex slot = 0; slot < kSlotCount; ++slot) {
+    if (slots_.changed[slot] && !is_wanted(slot)) slots_.changed.reset(slot);
+  }
+}
+
+bool MissedWrites::are_all_slots(const std::function<bool(SlotIndex)>& holds) const {
+  for (SlotIndex slot = 0; slot < kSlotCount; ++slot) {
+    if (slots_.changed[slot] && !holds(slot)) return false;
+  }
+  return true;
+}
+
+void MissedWrites::end() {
+  DYNO_CHECK(frames_.empty());
+  has_gap_ = false;
+  slots_ = {};
+  held_ranges_.reset();
+}
+
+void MissedWrites::add_slots_of(const FrameQueue& queue) {
+  for (size_t i = 0; i < queue.batch_count(); ++i) add_slots_of(queue.batch(i));
+}
+
+void MissedWrites::add_slots_of(FrameQueue::Batch batch) {
+  if (batch.replaced == FrameQueue::kForeignSlots) {
+    const RangeSet held = take_held_ranges(&batch.frames);
+    held_ranges_ = intersected(held_ranges_.value_or(held), held);
+  } else if (batch.replaced) {
+    slots_.add(*batch.replaced, true);
+  }
+  const auto add_delta = [this](const Delta& delta, std::string_view, bool) {
+    // All flushes are written again in any case.
+    if (!is_flush(delta)) slots_.add(hash_key(delta.key, rule_).slot(), false);
+  };
+  for_each_queued(batch.frames, add_delta, [this](const RecordKey& key, const Change&) {
+    if (key.slot != RecordKey::kOther) slots_.add(key.slot, true);
+  });
+}
+
+}  // namespace dyno
