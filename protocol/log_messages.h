@@ -30,8 +30,11 @@ struct EntryPiece {
   std::string_view frames;
   std::string_view outcomes = {};  // In the last piece.
   std::string_view records = {};
+  uint64_t frame_bytes = 0;  // Of all its pieces.
 
-  void visit(auto& codec) { codec(term, stamp, seal, offset, is_last, frames, outcomes, records); }
+  void visit(auto& codec) {
+    codec(term, stamp, seal, offset, is_last, frames, outcomes, records, frame_bytes);
+  }
 };
 
 // Raft's AppendEntries. Without pieces it is a heartbeat.

@@ -38,6 +38,9 @@ class BodyWriter {
   void write(Number number) { out_->append(reinterpret_cast<const char*>(&number), sizeof number); }
   void write(bool flag) { out_->push_back(flag ? 1 : 0); }
   void write(std::string_view bytes) {
+    // Or the few bytes that follow a large value would make the string copy it once more.
+    constexpr size_t kLargeBytes = size_t{1} << 20;
+    if (bytes.size() >= kLargeBytes) out_->reserve(out_->size() + bytes.size() + bytes.size() / 16);
     write(static_cast<uint32_t>(bytes.size()));
     out_->append(bytes);
   }

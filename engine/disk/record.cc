@@ -77,6 +77,17 @@ void Change::append(const RecordKey& key, std::string_view bytes, bool replaces,
   changes->append(bytes);
 }
 
+std::string Change::joined(std::span<const Change> changes) {
+  size_t size = 0;
+  for (const Change& each : changes)
+    size += sizeof(ChangeHead) + each.key.size() + each.bytes.size();
+  std::string all;
+  all.reserve(size);
+  for (const Change& each : changes)
+    append(RecordKey::read(each.key), each.bytes, each.replaces, &all);
+  return all;
+}
+
 std::optional<Change> Change::take(std::string_view* changes) {
   if (changes->size() < sizeof(ChangeHead)) return std::nullopt;
   const ChangeHead head = head_at(changes->data());

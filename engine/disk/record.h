@@ -51,6 +51,8 @@ struct RecordKey {
 struct Change {
   static void append(const RecordKey& key, std::string_view bytes, bool replaces,
                      std::string* changes);
+  // In the form that take() reads.
+  [[nodiscard]] static std::string joined(std::span<const Change> changes);
   // Takes the first change off `changes`; nothing if it is malformed. The views point into them.
   [[nodiscard]] static std::optional<Change> take(std::string_view* changes);
   // REQUIRES: a change that take() has accepted begins there.

@@ -9,6 +9,7 @@
 #include <rocksdb/table.h>
 #include <rocksdb/write_batch.h>
 
+#include <algorithm>
 #include <optional>
 #include <span>
 #include <utility>
@@ -18,6 +19,7 @@
 #include "engine/disk/rocks_versions.h"
 #include "engine/disk/store_damage.h"
 #include "protocol/check.h"
+#include "protocol/shared_bytes.h"
 
 namespace dyno {
 namespace {
@@ -196,6 +198,32 @@ std::string Journal::write(std::string changes, bool sync) {
   return {};
 }
 
+std::string Journal::write_large(std::span<const Change> changes, bool sync) {
+  size_t bytes = 0;
+  for (const Change& change : changes) bytes += change.bytes.size();
+  // Less would make more files than the buffers do.
+  if (bytes >= buffer_bytes_ / 2) return settle_with(changes);
+  return write(Change::joined(changes), sync);
+}
+
+// After a failure the buffer is as it was, so the changes may be repeated.
+std::string Journal::settle_with(std::span<const Change> later) {
+  const std::lock_guard in_order(writing_);
+  std::unique_lock lock(mutex_);
+  if (std::string why = await_thread(lock); !why.empty()) return why;
+  const Settling settling{filling_, next_page_, turn_, later};
+  lock.unlock();
+  if (std::string why = settle_now(settling); !why.empty()) return why;
+  auto empty = std::make_shared<WriteBuffer>();
+  lock.lock();
+  filling_ = std::move(empty);
+  sealed_end_ = next_page_;
+  turn_ = 1 - turn_;
+  // The buffer is freed without the lock.
+  lock.unlock();
+  return {};
+}
+
 std::string Journal::sync() {
   return use_log([this] { return sync_log(*db_); });
 }
@@ -293,15 +321,9 @@ void Journal::run() {
     std::unique_lock lock(mutex_);
     changed_.wait(lock, [this] { return stopping_ || (sealed_ != nullptr && failure_.empty()); });
     if (stopping_) return;
-    const std::shared_ptr<const WriteBuffer> buffer = sealed_;
-    const uint64_t end = sealed_end_;
-    const size_t family = 1 - turn_;
+    const Settling settling{sealed_, sealed_end_, 1 - turn_};
     lock.unlock();
-    const std::string failure = add_file(*buffer, end);
-    if (failure.empty()) {
-      *first_kept_ = end;
-      (void)drop_pages(family);  // If this fails, so does the next write.
-    }
+    const std::string failure = settle_now(settling);
     lock.lock();
     failure_ = failure;
     if (failure.empty()) sealed_.reset();
@@ -311,10 +333,18 @@ void Journal::run() {
   }
 }
 
-std::string Journal::add_file(const WriteBuffer& buffer, uint64_t end) {
+std::string Journal::settle_now(const Settling& settling) {
+  if (std::string why = add_file(settling); !why.empty()) return why;
+  *first_kept_ = settling.end;
+  (void)drop_pages(settling.family);  // If this fails, so does the next write.
+  return {};
+}
+
+std::string Journal::add_file(const Settling& settling) {
   const std::string path = db_->GetName() + "/" + std::string(kFileName);
   rocksdb::Options options = db_->GetOptions();
-  if (buffer.size() <= kSparseChangesMax) sharpen_filter(&options);
+  if (settling.buffer->size() + settling.later.size() <= kSparseChangesMax)
+    sharpen_filter(&options);
   // After a crash this may be a second name of a file that RocksDB has taken over.
   rocksdb::Status status = options.env->FileExists(path);
   if (status.ok()) status = options.env->DeleteFile(path);
@@ -322,13 +352,29 @@ std::string Journal::add_file(const WriteBuffer& buffer, uint64_t end) {
   rocksdb::SstFileWriter file(rocksdb::EnvOptions(options), options, nullptr,
                               /*invalidate_page_cache=*/false);
   status = file.Open(path);
-  if (status.ok()) status = fill_file(buffer, end, &file);
+  size_t largest_bytes = 0;
+  if (status.ok()) status = fill_file(settling, &file, &largest_bytes);
   rocksdb::ExternalSstFileInfo finished;
   if (status.ok()) status = file.Finish(&finished);
   std::string why = status.ok() ? sync() : text(status);
   if (why.empty()) why = ingest(finished);
-  if (!why.empty()) options.env->DeleteFile(path).PermitUncheckedError();
+  why.empty() ? note_file(largest_bytes) : options.env->DeleteFile(path).PermitUncheckedError();
   return why;
+}
+
+// A compaction holds a block of each of its files, and a large record is one block. So such files
+// must not wait until there are dozens.
+void Journal::note_file(size_t largest_bytes) {
+  constexpr size_t kFilesMin = 3;
+  constexpr size_t kBuffers = 4;
+  if (largest_bytes <= SharedBytes::kWorthBytes) return;
+  large_bytes_ += largest_bytes;
+  if (++large_files_ < kFilesMin || large_bytes_ < kBuffers * buffer_bytes_) return;
+  large_files_ = large_bytes_ = 0;
+  // All files of the journal have this key.
+  const std::string key = RecordKey::other(kSettledName).bytes();
+  const rocksdb::Slice range(key);
+  db_->SuggestCompactRange(db_->DefaultColumnFamily(), &range, &range).PermitUncheckedError();
 }
 
 // RocksDB 7 does not note that its list of files fails here. It aborts when it resumes afterwards,
@@ -369,12 +415,13 @@ std::string Journal::drop_pages(size_t family) {
   });
 }
 
-rocksdb::Status Journal::fill_file(const WriteBuffer& buffer, uint64_t end,
-                                   rocksdb::SstFileWriter* file) {
+rocksdb::Status Journal::fill_file(const Settling& settling, rocksdb::SstFileWriter* file,
+                                   size_t* largest_bytes) {
   rocksdb::Status status;
   std::string room;
   auto add = [&](std::span<const Change> of_key) {
     const std::optional<Change> change = fold_.join(of_key, &room);
+    if (change) *largest_bytes = std::max(*largest_bytes, change->bytes.size());
     status = change ? add_change(*change, file) : not_folded();
     return status.ok();
   };
@@ -384,9 +431,10 @@ rocksdb::Status Journal::fill_file(const WriteBuffer& buffer, uint64_t end,
     if (!has_keys) others.assign(changes.begin(), changes.end());
     return !has_keys || for_each_key(changes, add);
   };
-  if (!buffer.for_each_slot(add_slot)) return status;
+  if (!settling.buffer->for_each_slot({settling.later.begin(), settling.later.end()}, add_slot))
+    return status;
   const std::string settled_key = RecordKey::other(kSettledName).bytes();
-  const std::string first_unsettled = numbered_name(end);
+  const std::string first_unsettled = numbered_name(settling.end);
   others.push_back({settled_key, first_unsettled, true});
   (void)for_each_key(others, add);
   return status;

@@ -12,6 +12,9 @@
 //   open     The pages that are not settled are read into the buffer. A gap in their numbers is
 //            damage: RocksDB overlooks some logs that are missing or cut short.
 //
+// A batch with large values gets no page, which would mean two more copies of them in memory, and
+// one more on disk. It is settled at once, in one file with the buffer.
+//
 //   page := number:u64 (big-endian)  ->  changes
 //
 // Each file of records also says how many pages are settled, so no page is ever applied twice. It
@@ -29,6 +32,7 @@
 #include <functional>
 #include <memory>
 #include <mutex>
+#include <span>
 #include <string>
 #include <string_view>
 #include <thread>
@@ -81,6 +85,8 @@ class Journal {
   // As RocksStore::write(). Waits while both buffers are full. Once settling has failed, it fails
   // too, until resume() succeeds.
   [[nodiscard]] std::string write(std::string changes, bool sync);
+  // The same for a batch with large values.
+  [[nodiscard]] std::string write_large(std::span<const Change> changes, bool sync);
   [[nodiscard]] std::string sync();
   // Returns when everything written before is settled, and in no log.
   [[nodiscard]] std::string settle();
@@ -135,10 +141,23 @@ class Journal {
   [[nodiscard]] std::string read_pages(Salvage salvage);
   [[nodiscard]] std::string delete_pages_from(uint64_t first);
 
+  [[nodiscard]] std::string settle_with(std::span<const Change> later);
+
+  // What becomes a file: a buffer, whose last page is before `end`, and changes that follow it.
+  struct Settling {
+    std::shared_ptr<const WriteBuffer> buffer;
+    uint64_t end = 0;
+    size_t family = 0;  // Of its pages.
+    std::span<const Change> later = {};
+  };
+
   void run();
-  [[nodiscard]] std::string add_file(const WriteBuffer& buffer, uint64_t end);
-  [[nodiscard]] rocksdb::Status fill_file(const WriteBuffer& buffer, uint64_t end,
-                                          rocksdb::SstFileWriter* file);
+  // One thread at a time.
+  [[nodiscard]] std::string settle_now(const Settling& settling);
+  [[nodiscard]] std::string add_file(const Settling& settling);
+  [[nodiscard]] rocksdb::Status fill_file(const Settling& settling, rocksdb::SstFileWriter* file,
+                                          size_t* largest_bytes);
+  void note_file(size_t largest_bytes);
   [[nodiscard]] std::string ingest(const rocksdb::ExternalSstFileInfo& file);
   [[nodiscard]] std::string drop_pages(size_t family);
 
@@ -150,6 +169,10 @@ class Journal {
   // RocksDB leaves the pages before this one out of the files that it writes.
   const std::shared_ptr<std::atomic<uint64_t>> first_kept_;
   std::thread thread_;
+  // For whoever settles: the files with a large record since compaction was last asked for, and the
+  // sum of the largest of each.
+  size_t large_files_ = 0;
+  size_t large_bytes_ = 0;
 
   std::mutex writing_;      // Keeps pages in the order of their numbers. Locked before mutex_.
   uint64_t next_page_ = 0;  // Guarded by writing_.

@@ -20,6 +20,7 @@
 #include "engine/disk/rocks_options.h"
 #include "engine/disk/rocks_status.h"
 #include "engine/disk/rocks_store_files.h"
+#include "protocol/check.h"
 
 namespace dyno {
 namespace {
@@ -52,6 +53,23 @@ std::string apply(RecordFold& fold, std::span<const Change> changes, std::string
 
 }  // namespace
 
+void RocksStore::Batch::share(const RecordKey& key, SharedBytes bytes, bool replaces) {
+  if (key.slot == RecordKey::kOther) others_at_.push_back(changes_.size());
+  const bool is_shared = bytes.size() >= SharedBytes::kWorthBytes;
+  if (is_shared) shared_[changes_.size()] = bytes;
+  Change::append(key, is_shared ? std::string_view() : bytes.view(), replaces, &changes_);
+}
+
+std::vector<Change> RocksStore::Batch::all_changes() const {
+  std::vector<Change> all;
+  for (std::string_view rest = changes_; !rest.empty();) {
+    const auto shared = shared_.find(changes_.size() - rest.size());
+    all.push_back(*Change::take(&rest));
+    if (shared != shared_.end()) all.back().bytes = shared->second.view();
+  }
+  return all;
+}
+
 RocksStore::RocksStore() = default;
 RocksStore::~RocksStore() {
   close();
@@ -76,13 +94,13 @@ void RocksStore::close() {
 }
 
 std::string RocksStore::write(Batch& batch, bool sync) {
-  std::string changes = std::exchange(batch.changes_, {});
-  const std::vector<size_t> others_at = std::exchange(batch.others_at_, {});
+  Batch taken = std::exchange(batch, {});
   std::shared_lock lock(mutex_);
   if (files_ == nullptr) return std::string(kIsShut);
-  if (!options_.is_scratch) return write_durable(std::move(changes), others_at, sync);
-  rocksdb::WriteBatch records(changes.size());
-  std::string_view rest = changes;
+  if (!options_.is_scratch) return write_durable(std::move(taken), sync);
+  DYNO_CHECK(!taken.has_shared());
+  rocksdb::WriteBatch records(taken.byte_count());
+  std::string_view rest = taken.changes();
   while (const std::optional<Change> change = Change::take(&rest)) {
     // A batch in memory cannot fail.
     (change->bytes.empty() ? records.Delete(change->key) : records.Put(change->key, change->bytes))
@@ -103,17 +121,22 @@ std::string RocksStore::write(Batch& batch, bool sync) {
   }
 }
 
-std::string RocksStore::write_durable(std::string changes, std::span<const size_t> others_at,
-                                      bool sync) {
-  std::vector<std::pair<std::string, std::string>> others;
-  for (const size_t at : others_at) {
-    const Change change = Change::at(&changes[at]);
-    others.emplace_back(RecordKey::read(change.key).name, change.bytes);
+std::string RocksStore::write_durable(Batch batch, bool sync) {
+  SharedRecords others;
+  for (const size_t at : batch.others_at_) {
+    const Change change = Change::at(&batch.changes_[at]);
+    const auto shared = batch.shared_.find(at);
+    others.emplace_back(
+        RecordKey::read(change.key).name,
+        shared != batch.shared_.end() ? shared->second : SharedBytes(std::string(change.bytes)));
   }
-  if (std::string why = files_->journal->write(std::move(changes), sync); !why.empty()) return why;
+  Journal& journal = *files_->journal;
+  std::string why = batch.has_shared() ? journal.write_large(batch.all_changes(), sync)
+                                       : journal.write(std::move(batch.changes_), sync);
+  if (!why.empty()) return why;
   const std::lock_guard lock(others_mutex_);
   for (auto& [name, bytes] : others) {
-    if (bytes.empty() && name.starts_with(RecordKey::kPassingPrefix)) {
+    if (bytes.size() == 0 && name.starts_with(RecordKey::kPassingPrefix)) {
       others_.erase(name);
     } else {
       others_[name] = std::move(bytes);
@@ -219,7 +242,7 @@ std::string RocksStore::get_passing(std::vector<std::pair<std::string, std::stri
   };
   if (std::string why = read_slot(RecordKey::kOther, take); !why.empty()) return why;
   const std::lock_guard lock(others_mutex_);
-  others_.insert(records->begin(), records->end());
+  for (const auto& [name, bytes] : *records) others_.try_emplace(name, bytes);
   return {};
 }
 

@@ -36,6 +36,7 @@
 #include "engine/disk/store_failure.h"
 #include "engine/disk/store_folder.h"
 #include "engine/replica/delta/stamp.h"
+#include "protocol/shared_bytes.h"
 #include "protocol/token.h"
 
 namespace rocksdb {
@@ -87,9 +88,13 @@ class RocksStore {
       others_at_.push_back(changes_.size());
       put(RecordKey::other(name), bytes);
     }
+    // As merge() or put(), but large bytes are not copied. REQUIRES: it is no scratch store.
+    void share(const RecordKey& key, SharedBytes bytes, bool replaces);
     void erase(const RecordKey& key) { put(key, {}); }
     void erase(std::string_view name) { put(name, {}); }
     void reserve(size_t bytes) { changes_.reserve(bytes); }
+    [[nodiscard]] bool has_shared() const { return !shared_.empty(); }
+    // These two leave out the shared ones.
     [[nodiscard]] size_t byte_count() const { return changes_.size(); }
     [[nodiscard]] std::string_view changes() const { return changes_; }
     // Whoever may split it should write it now.
@@ -97,8 +102,14 @@ class RocksStore {
 
    private:
     friend class RocksStore;
+    // The change at that place in changes_ has these bytes instead of none.
+    using Shared = std::map<size_t, SharedBytes>;
+
+    [[nodiscard]] std::vector<Change> all_changes() const;
+
     std::string changes_;
     std::vector<size_t> others_at_;  // Where those begin that are not of keys.
+    Shared shared_;
   };
 
   struct Figures {
@@ -243,8 +254,7 @@ class RocksStore {
   [[nodiscard]] std::string open_intact();
   [[nodiscard]] std::string salvage_logs();
   [[nodiscard]] std::string open_files(bool salvages = false);
-  [[nodiscard]] std::string write_durable(std::string changes, std::span<const size_t> others_at,
-                                          bool sync);
+  [[nodiscard]] std::string write_durable(Batch batch, bool sync);
   [[nodiscard]] std::string resume_files(bool* forgets);
   // REQUIRES: mutex_ is held exclusively.
   [[nodiscard]] std::string reopen();
@@ -272,7 +282,7 @@ class RocksStore {
 
   std::mutex others_mutex_;
   // For rewrite(), since damage may hit them, too. Not in a scratch store.
-  std::map<std::string, std::string> others_;
+  std::map<std::string, SharedBytes> others_;
 };
 
 }  // namespace dyno

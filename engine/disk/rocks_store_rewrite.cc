@@ -98,7 +98,8 @@ std::string RocksStore::yield_to(RocksStore& successor) {
   {
     const std::lock_guard others_lock(others_mutex_);
     for (const auto& [name, bytes] : others_) {
-      if (!successor.others_.contains(name)) others.put(name, bytes);
+      if (!successor.others_.contains(name))
+        others.share(RecordKey::other(name), bytes, /*replaces=*/true);
     }
   }
   std::string why = successor.write(others, /*sync=*/true);

@@ -29,7 +29,7 @@ bool WriteBuffer::add(std::string changes) {
     const char* const first = rest.data();
     const std::optional<Change> change = Change::take(&rest);
     if (!change) return false;
-    const uint16_t index = index_of(RecordKey::read(change->key).slot);
+    const uint16_t index = index_of_change(*change);
     uint32_t& in_bucket = last_in_bucket_[bucket_of(change->key)];
     links_.push_back({reinterpret_cast<uintptr_t>(first), index, last_[index], in_bucket});
     last_[index] = in_bucket = static_cast<uint32_t>(links_.size() - 1);
@@ -38,7 +38,8 @@ bool WriteBuffer::add(std::string changes) {
 }
 
 // Following the links would wait for memory at every step. This is a counting sort.
-bool WriteBuffer::for_each_slot(const std::function<bool(std::span<Change>)>& visit) const {
+bool WriteBuffer::for_each_slot(std::vector<Change> later,
+                                const std::function<bool(std::span<Change>)>& visit) const {
   constexpr size_t kAhead = 16;
   std::vector<uint32_t> ends(kSlotCount + 1);
   for (const Link& link : links_) ++ends[link.index];
@@ -46,12 +47,15 @@ bool WriteBuffer::for_each_slot(const std::function<bool(std::span<Change>)>& vi
   std::vector<const char*> sorted(size() + kAhead);
   for (const Link& link : links_) sorted[ends[link.index]++] = link.change();
   std::vector<Change> changes;
+  std::ranges::stable_sort(later, {}, index_of_change);
+  auto next = later.begin();
   size_t at = 0;
-  for (const uint32_t end : ends) {
-    for (changes.clear(); at < end; ++at) {
+  for (size_t index = 0; index < ends.size(); ++index) {
+    for (changes.clear(); at < ends[index]; ++at) {
       prefetch_change(sorted[at + kAhead]);
       changes.push_back(Change::at(sorted[at]));
     }
+    while (next != later.end() && index_of_change(*next) == index) changes.push_back(*next++);
     if (!changes.empty() && !visit(changes)) return false;
   }
   return true;

@@ -31,8 +31,9 @@ class WriteBuffer {
   [[nodiscard]] size_t memory_bytes() const { return text_bytes_ + size() * sizeof(Link); }
 
   // Calls visit(changes of a slot) for each slot that has any, in the order of their records, until
-  // it returns false. Returns whether it reached the end.
-  [[nodiscard]] bool for_each_slot(const std::function<bool(std::span<Change>)>& visit) const;
+  // it returns false. Returns whether it reached the end. `later` count as if they had been added.
+  [[nodiscard]] bool for_each_slot(std::vector<Change> later,
+                                   const std::function<bool(std::span<Change>)>& visit) const;
   // Append the changes of a slot, or those of one key. All are in the order of their arrival.
   void find(SlotIndex slot, std::vector<Change>* changes) const;
   void find(std::string_view key, std::vector<Change>* changes) const;
@@ -53,6 +54,9 @@ class WriteBuffer {
   [[nodiscard]] static size_t bucket_of(std::string_view key);
   [[nodiscard]] static uint16_t index_of(SlotIndex slot) {
     return std::min<uint16_t>(slot, kSlotCount);
+  }
+  [[nodiscard]] static uint16_t index_of_change(const Change& change) {
+    return index_of(RecordKey::read(change.key).slot);
   }
 
   std::deque<std::string> texts_;

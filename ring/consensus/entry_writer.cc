@@ -40,7 +40,7 @@ void EntryWriter::add_outcome(Token token, uint64_t ticket, std::string_view rep
 }
 
 void EntryWriter::write_from(size_t first, const std::function<void()>& store) {
-  const Part& part = parts_[first];
+  Part& part = parts_[first];
   std::string outcomes;
   for (const auto& [tenure, outcome] : outcomes_) {
     if (tenure == part.tenure) outcomes += outcome;
@@ -48,7 +48,8 @@ void EntryWriter::write_from(size_t first, const std::function<void()>& store) {
   Tenure::Written written{.tokens = part.has_flush ? std::span<const Token>() : part.tokens,
                           .stamp = part.stamp,
                           .frames = part.frames,
-                          .outcomes = outcomes};
+                          .outcomes = outcomes,
+                          .spare_frames = &part.frames};
   const auto write = [&](const std::function<void()>& then) {
     if (part.draft != nullptr) return part.draft->write(written, then);
     written.ticket = receipt_->take_ticket();

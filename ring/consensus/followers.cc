@@ -97,6 +97,7 @@ void Followers::add_pieces(Follower& follower, Append* message) const {
                         .substr(follower.offset - of_frames, kMessageBytes - piece.frames.size());
     const uint64_t end = follower.offset + piece.frames.size() + piece.records.size();
     piece.is_last = end == entry.frames.size() + entry.records.size();
+    piece.frame_bytes = entry.frames.size();
     if (piece.is_last) piece.outcomes = entry.outcomes;
     const uint64_t size = kPieceHeadBytes + end - follower.offset + piece.outcomes.size();
     message->pieces.push_back(piece);

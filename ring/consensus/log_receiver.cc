@@ -6,6 +6,22 @@
 #include <utility>
 
 namespace dyno {
+namespace {
+
+// A string that grows by itself is copied again and again, and may end with twice its size.
+void append_frames(const EntryPiece& piece, std::string* frames) {
+  // The size is trusted with only so many times what has arrived.
+  constexpr uint64_t kTrust = 64;
+  const size_t needed = frames->size() + piece.frames.size();
+  if (needed > frames->capacity()) {
+    std::string larger;
+    larger.reserve(std::min(piece.frame_bytes, kTrust * needed));
+    *frames = std::move(larger.append(*frames));
+  }
+  *frames += piece.frames;
+}
+
+}  // namespace
 
 void LogReceiver::truncate(uint64_t index, uint64_t* commit, Changes* changes) {
   std::ranges::move(log_.truncate(std::max(index, log_.base())),
@@ -44,7 +60,7 @@ bool LogReceiver::add_pieces(const Append& message, uint64_t* commit, Changes* c
                         partial_->term == piece.term &&
                         partial_->frames.size() + partial_->records.size() == piece.offset;
       if (!fits) return false;
-      partial_->frames += piece.frames;
+      append_frames(piece, &partial_->frames);
       partial_->records += piece.records;
       if (piece.is_last) {
         partial_->outcomes = piece.outcomes;

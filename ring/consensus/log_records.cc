@@ -10,6 +10,7 @@ namespace {
 // Applied entries that stay on disk for members that lack them.
 constexpr uint64_t kAppliedEntriesMax = 1024;
 constexpr uint64_t kAppliedBytesMax = uint64_t{4} << 20;
+constexpr size_t kPieceBytes = SharedBytes::kWorthBytes;
 // If nothing else is to be written.
 constexpr int64_t kSaveAppliedUs = 100 * kMicrosPerMs;
 
@@ -24,6 +25,15 @@ struct EntryName {
   uint64_t index = 0;
 
   void visit(auto& codec) { codec(group, term, index); }
+  auto operator<=>(const EntryName&) const = default;
+};
+struct PieceName {
+  EntryName entry;
+  bool is_records = false;
+  uint32_t number = 0;
+
+  void visit(auto& codec) { codec(entry, is_records, number); }
+  auto operator<=>(const PieceName&) const = default;
 };
 struct EntryBody {
   Stamp stamp = 0;
@@ -40,26 +50,62 @@ std::string record_name(auto name) {
   return std::string(kLogRecordPrefix) + body_of(name);
 }
 
+// None for bytes that stay in the entry's own record.
+uint32_t piece_count(size_t bytes) {
+  return bytes <= kPieceBytes ? 0 : static_cast<uint32_t>((bytes + kPieceBytes - 1) / kPieceBytes);
+}
+
+using Pieces = std::map<PieceName, std::string_view>;
+
+// `own` is what the entry's own record has of them.
+std::string join_pieces(const Pieces& pieces, PieceName first, std::string_view own) {
+  const auto begin = pieces.lower_bound(first);
+  const auto end = pieces.upper_bound({first.entry, first.is_records, UINT32_MAX});
+  std::string bytes(own);
+  bytes.reserve(static_cast<size_t>(std::distance(begin, end)) * kPieceBytes);
+  for (auto piece = begin; piece != end; ++piece) bytes += piece->second;
+  return bytes;
+}
+
 }  // namespace
 
-std::pair<std::string, std::string> record_of(GroupId group, const LogEntry& entry) {
-  return {record_name(EntryName{group, entry.term, entry.index}),
-          body_bytes(EntryBody{entry.stamp, entry.seal, entry.is_own, entry.frames, entry.outcomes,
-                               entry.records})};
+SharedRecords records_of(GroupId group, const SharedEntry& entry) {
+  const EntryName name{group, entry->term, entry->index};
+  SharedRecords records(1);
+  const auto cut = [&](bool is_records, std::string_view bytes) {
+    const uint32_t count = piece_count(bytes.size());
+    for (uint32_t i = 0; i < count; ++i) {
+      records.emplace_back(record_name(PieceName{name, is_records, i}),
+                           SharedBytes(entry, bytes.substr(i * kPieceBytes, kPieceBytes)));
+    }
+    return count == 0 ? bytes : std::string_view();
+  };
+  const EntryBody body{entry->stamp,    entry->seal,
+                       entry->is_own,   cut(false, entry->frames),
+                       entry->outcomes, cut(true, entry->records)};
+  records.front() = {record_name(name), SharedBytes(body_bytes(body))};
+  return records;
 }
 
 std::map<GroupId, KeptLog> read_logs(const Records& records) {
+  const auto rest_of = [](std::string_view name) { return name.substr(kLogRecordPrefix.size()); };
+  Pieces pieces;
+  for (const auto& [name, bytes] : records) {
+    if (PieceName piece; read_body(rest_of(name), &piece)) pieces[piece] = bytes;
+  }
   std::map<GroupId, KeptLog> logs;
   for (const auto& [name, bytes] : records) {
-    const std::string_view rest = std::string_view(name).substr(kLogRecordPrefix.size());
+    const std::string_view rest = rest_of(name);
+    if (PieceName piece; read_body(rest, &piece)) continue;
     EntryName entry;
     EntryBody body;
     StateName group;
     KeptState state;
     if (read_body(rest, &entry) && read_body(bytes, &body)) {
       logs[entry.group].entries.push_back(std::make_shared<LogEntry>(
-          LogEntry{entry.term, entry.index, body.stamp, body.seal, std::string(body.frames),
-                   body.is_own, std::string(body.outcomes), std::string(body.records)}));
+          LogEntry{entry.term, entry.index, body.stamp, body.seal,
+                   join_pieces(pieces, {entry, false}, body.frames), body.is_own,
+                   std::string(body.outcomes), join_pieces(pieces, {entry, true}, body.records)}));
     } else if (read_body(rest, &group) && read_body(bytes, &state)) {
       logs[group.group].state = std::move(state);
     }
@@ -92,7 +138,7 @@ std::vector<SharedEntry> LogRecords::restore(KeptLog* kept, EntryLog* log) {
   while (members.contains(base)) --base;
   log->reset(base, state.history);
   while (auto next = members.extract(log->last() + 1)) {
-    written_.emplace_back(next.key(), next.mapped()->term);
+    written_.emplace_back(*next.mapped());
     log->append(std::move(next.mapped()));
   }
   for (auto& [index, entry] : members) {
@@ -107,9 +153,8 @@ std::vector<SharedEntry> LogRecords::restore(KeptLog* kept, EntryLog* log) {
   return strays;
 }
 
-void LogRecords::put(const LogEntry& entry) {
-  const auto [name, bytes] = record_of(group_, entry);
-  disk_->put(name, bytes);
+void LogRecords::put(const SharedEntry& entry) {
+  disk_->put_together(records_of(group_, entry));
 }
 
 void LogRecords::save(Now now, KeptState state, uint64_t trimmed, uint64_t needed) {
@@ -122,7 +167,7 @@ void LogRecords::save(Now now, KeptState state, uint64_t trimmed, uint64_t neede
   state.last = saved_.last;
   const bool has_news = state != saved_ || rewrites || saved_.last > log_.last() ||
                         saved_.applied < log_.base() || saved_.applied > applied;
-  const bool may_erase = !written_.empty() && written_.front().first <= trimmed;
+  const bool may_erase = !written_.empty() && written_.front().index <= trimmed;
   if (!has_news && !has_entries && now.mono_us < due_us_) {
     if (applied == saved_.applied && !may_erase) return;
     due_us_ = std::min(due_us_, now.mono_us + kSaveAppliedUs);
@@ -138,35 +183,44 @@ void LogRecords::save(Now now, KeptState state, uint64_t trimmed, uint64_t neede
   disk_->put(record_name(StateName{group_}), body_of(saved_));
   if (has_voted) vote_position_ = disk_->end();
   for (size_t i = 0; rewrites && i < written_.size(); ++i) {
-    if (written_[i].first > log_.base()) put(*log_.at(written_[i].first));
+    if (written_[i].index > log_.base()) put(log_.at(written_[i].index));
   }
   while (last_written_ < log_.last()) {
-    const LogEntry& entry = *log_.at(++last_written_);
-    if (!entry.is_own || !entry.has_writes() || rewrites) put(entry);
-    written_.emplace_back(entry.index, entry.term);
+    const SharedEntry& entry = log_.at(++last_written_);
+    if (!entry->is_own || !entry->has_writes() || rewrites) put(entry);
+    written_.emplace_back(*entry);
   }
   if (rewrites) unstored_.clear();
   unstored_.emplace_back(last_written_, disk_->end());
   const uint64_t old = applied - std::min(applied, kAppliedEntriesMax);
   erase_through(std::max(trimmed, std::min(old, needed - 1)));
-  while (!written_.empty() && written_.front().first < needed &&
-         log_.bytes_between(written_.front().first - 1, applied) > kAppliedBytesMax) {
-    erase_through(written_.front().first);
+  while (!written_.empty() && written_.front().index < needed &&
+         log_.bytes_between(written_.front().index - 1, applied) > kAppliedBytesMax) {
+    erase_through(written_.front().index);
   }
 }
 
 void LogRecords::erase_through(uint64_t index) {
-  for (; !written_.empty() && written_.front().first <= index; written_.pop_front()) {
-    erase({.term = written_.front().second, .index = written_.front().first});
+  for (; !written_.empty() && written_.front().index <= index; written_.pop_front()) {
+    erase_records(written_.front());
   }
 }
 
-void LogRecords::erase(const LogEntry& entry) {
-  if (disk_ != nullptr) disk_->put(record_name(EntryName{group_, entry.term, entry.index}), {});
+void LogRecords::erase_records(const Written& entry) {
+  if (disk_ == nullptr) return;
+  const EntryName name{group_, entry.term, entry.index};
+  SharedRecords erased{{record_name(name), {}}};
+  for (const bool is_records : {false, true}) {
+    const uint32_t count = piece_count(is_records ? entry.record_bytes : entry.frame_bytes);
+    for (uint32_t i = 0; i < count; ++i) {
+      erased.emplace_back(record_name(PieceName{name, is_records, i}), SharedBytes());
+    }
+  }
+  disk_->put_together(std::move(erased));
 }
 
 void LogRecords::truncate(uint64_t index) {
-  while (!written_.empty() && written_.back().first > index) written_.pop_back();
+  while (!written_.empty() && written_.back().index > index) written_.pop_back();
   for (auto& [last, position] : unstored_) last = std::min(last, index);
   last_written_ = std::min(last_written_, index);
   stored_ = std::min(stored_, index);

@@ -5,6 +5,8 @@
 //
 //   "log" group:u64                       KeptState
 //   "log" group:u64 term:u64 index:u64    an entry, until it is trimmed or long applied
+//   the same, is_records:bool number:u32  a piece of a large entry's frames or records, which are
+//                                         left out of its own record. All come and go together.
 //
 // The leader's own entries are written ahead of the changes that they have made to its keys
 // (shared_logs.h), so a restart knows which keys it may have to undo.
@@ -18,6 +20,7 @@
 #include <utility>
 #include <vector>
 
+#include "protocol/shared_bytes.h"
 #include "ring/consensus/election.h"
 #include "ring/consensus/entry_log.h"
 #include "ring/core/log_disk.h"
@@ -36,6 +39,8 @@ class RecordDisk {
 
   // Without bytes, the record is erased.
   virtual void put(std::string_view name, std::string_view bytes) = 0;
+  // The disk takes all of them or none.
+  virtual void put_together(SharedRecords records) = 0;
   // Behind all that the node has written or merged.
   [[nodiscard]] virtual LogPosition end() = 0;
   // If not, lane 0 is drained again when the disk has made progress.
@@ -69,7 +74,8 @@ struct KeptLog {
 
 // Records that cannot be read are left out.
 [[nodiscard]] std::map<GroupId, KeptLog> read_logs(const Records& records);
-[[nodiscard]] std::pair<std::string, std::string> record_of(GroupId group, const LogEntry& entry);
+// The entry's own record, followed by its pieces, which are not copied.
+[[nodiscard]] SharedRecords records_of(GroupId group, const SharedEntry& entry);
 
 class LogRecords {
  public:
@@ -83,7 +89,7 @@ class LogRecords {
   // before the log is trimmed. The entries from `needed` on stay in any case.
   void save(Now now, KeptState state, uint64_t trimmed, uint64_t needed = UINT64_MAX);
   // The entry has left the log, and the keys.
-  void erase(const LogEntry& entry);
+  void erase(const LogEntry& entry) { erase_records(Written(entry)); }
   // The log has no entries after this one any more.
   void truncate(uint64_t index);
   // The group has ended.
@@ -96,7 +102,22 @@ class LogRecords {
   [[nodiscard]] int64_t next_timeout() const { return due_us_; }
 
  private:
-  void put(const LogEntry& entry);
+  // Enough of an entry to name its records.
+  struct Written {
+    explicit Written(const LogEntry& entry)
+        : term(entry.term),
+          index(entry.index),
+          frame_bytes(entry.frames.size()),
+          record_bytes(entry.records.size()) {}
+
+    uint64_t term;
+    uint64_t index;
+    size_t frame_bytes;
+    size_t record_bytes;
+  };
+
+  void put(const SharedEntry& entry);
+  void erase_records(const Written& entry);
   void erase_through(uint64_t index);
 
   const GroupId group_;
@@ -106,7 +127,7 @@ class LogRecords {
   int64_t due_us_ = kNever;
   uint64_t recoveries_ = 0;
   LogPosition vote_position_ = 0;
-  std::deque<std::pair<uint64_t, uint64_t>> written_;  // Index and term of each entry on disk.
+  std::deque<Written> written_;  // The entries on disk.
   uint64_t last_written_ = 0;
   std::deque<std::pair<uint64_t, LogPosition>> unstored_;
   uint64_t stored_ = 0;

@@ -2,6 +2,7 @@
 #include "ring/consensus/shared_logs.h"
 
 #include <algorithm>
+#include <iterator>
 
 #include "protocol/contains.h"
 #include "ring/core/planted_fault.h"
@@ -28,7 +29,7 @@ void SharedLogs::note_closed(GroupId group, const SharedEntry& entry) {
   unstored_.emplace_back(group, entry);
 }
 
-Records SharedLogs::take_records() {
+SharedRecords SharedLogs::take_records() {
   std::unique_lock lock(mutex_);
   const std::vector<SharedTenure> tenures = summary_.undecided;
   lock.unlock();
@@ -36,8 +37,10 @@ Records SharedLogs::take_records() {
   lock.lock();
   const auto entries = std::exchange(unstored_, {});
   lock.unlock();
-  Records records;
-  for (const auto& [group, entry] : entries) records.push_back(record_of(group, *entry));
+  SharedRecords records;
+  for (const auto& [group, entry] : entries) {
+    std::ranges::move(records_of(group, entry), std::back_inserter(records));
+  }
   return records;
 }
 

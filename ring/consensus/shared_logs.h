@@ -40,7 +40,7 @@ class SharedLogs final : public Tenure::Keeper {
 
   // For the thread that writes the disk, after it has taken some changes of keys: the records that
   // must be written before them.
-  [[nodiscard]] Records take_records();
+  [[nodiscard]] SharedRecords take_records();
 
   // For lanes.
   // True once when lane 0 has entries to send.

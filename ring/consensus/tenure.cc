@@ -38,7 +38,9 @@ uint64_t Tenure::write(const Written& written, const std::function<void()>& stor
   const std::lock_guard lock(mutex_);
   const size_t bytes =
       open_ == nullptr ? 0 : open_->frames.size() + open_->outcomes.size() + open_->records.size();
-  if (bytes >= kFullEntryBytes || written.is_apart) close_locked();
+  // Large frames are not copied, neither now nor when the entry grows.
+  const bool is_large = written.frames.size() >= kFullEntryBytes;
+  if (bytes >= kFullEntryBytes || is_large || written.is_apart) close_locked();
   const bool opens = open_ == nullptr;
   if (opens) {
     open_ = std::make_shared<LogEntry>(
@@ -50,7 +52,11 @@ uint64_t Tenure::write(const Written& written, const std::function<void()>& stor
     keeper_.note_opened(self_.lock(), written.stamp);
   }
   open_->seal = std::max(open_->seal, written.seal);
-  open_->frames += written.frames;
+  if (is_large && written.spare_frames != nullptr) {
+    open_->frames = std::move(*written.spare_frames);
+  } else {
+    open_->frames += written.frames;
+  }
   open_->records += written.records;
   open_->outcomes += written.outcomes;
   if (written.ticket != 0) append_outcome(written.ticket, written.reply, &open_->outcomes);

@@ -16,6 +16,7 @@
 #include <memory>
 #include <mutex>
 #include <span>
+#include <string>
 #include <string_view>
 #include <utility>
 #include <vector>
@@ -52,6 +53,8 @@ class Tenure {
     std::string_view outcomes = {};  // Of other requests.
     std::string_view records = {};
     bool is_apart = false;  // It gets an entry of its own.
+    // Unless null, the string of `frames`, which the entry may take instead of copying it.
+    std::string* spare_frames = nullptr;
   };
 
   // Its first entry gets the index `first`.

@@ -59,16 +59,15 @@ void WriteLog::stop() {
 
 // --- Other threads ------------------------------------------------------------------------------
 
-void WriteLog::enqueue(std::span<const std::string_view> frames,
-                       std::optional<SlotIndex> replaced) {
+void WriteLog::enqueue(const FrameQueue::Append& more) {
   bool wakes = false;
   {
     const std::lock_guard lock(mutex_);
     if (is_failing()) {
-      missed_.add(frames, replaced);
-      queue_.count(bytes_in(frames));
+      missed_.add(more);
+      queue_.count(more.byte_count());
     } else {
-      queue_.append(frames, replaced);
+      queue_.append(more);
     }
     thread_position = queue_.position();
     wakes = sleep_ == Sleep::kUntilAny || (sleep_ == Sleep::kUntilEnough && queue_.has_enough());
@@ -78,12 +77,22 @@ void WriteLog::enqueue(std::span<const std::string_view> frames,
   if (wakes) wake_.notify_one();
 }
 
+void WriteLog::enqueue_frames(std::span<const std::string_view> frames,
+                              std::optional<SlotIndex> replaced) {
+  const size_t bytes = bytes_in(frames);
+  if (bytes < SharedBytes::kWorthBytes) return enqueue({frames, replaced});
+  const auto large = std::make_shared<LargeAppend>();
+  large->frames.reserve(bytes);
+  for (const std::string_view frame : frames) large->frames += frame;
+  enqueue({.replaced = replaced, .large = large});
+}
+
 void WriteLog::append(std::span<const std::string_view> frames) {
-  enqueue(frames, std::nullopt);
+  enqueue_frames(frames, std::nullopt);
 }
 
 void WriteLog::replace_slot(SlotIndex slot, std::string_view frames) {
-  enqueue({&frames, 1}, slot);
+  enqueue_frames({&frames, 1}, slot);
 }
 
 void WriteLog::replace_key(SlotIndex slot, int db, std::string_view name, std::string_view frame) {
@@ -96,13 +105,25 @@ void WriteLog::forget(SlotIndex slot, int db, std::string_view name, Stamp horiz
 
 void WriteLog::keep_flushes(std::span<const TokenRange> ranges) {
   const std::string order = order_to_keep_flushes({ranges.begin(), ranges.end()});
-  enqueue(std::array{std::string_view(order)}, FrameQueue::kForeignSlots);
+  enqueue_frames(std::array{std::string_view(order)}, FrameQueue::kForeignSlots);
 }
 
 void WriteLog::append_change(const RecordKey& key, std::string_view bytes, bool replaces) {
   std::string change;
   Change::append(key, bytes, replaces, &change);
   append(std::array{std::string_view(change)});
+}
+
+void WriteLog::put_together(SharedRecords records) {
+  if (bytes_in(records) >= SharedBytes::kWorthBytes) {
+    return enqueue(
+        {.large = std::make_shared<LargeAppend>(LargeAppend{.records = std::move(records)})});
+  }
+  std::string changes;
+  for (const auto& [name, bytes] : records) {
+    Change::append(RecordKey::other(name), bytes.view(), /*replaces=*/true, &changes);
+  }
+  append(std::array{std::string_view(changes)});
 }
 
 void WriteLog::append_known() {
@@ -171,8 +192,7 @@ uint64_t WriteLog::appended() const {
 }
 
 int64_t WriteLog::waited_us() const {
-  const int64_t oldest_us = queue_.oldest_us();
-  return oldest_us == 0 ? 0 : monotonic_us() - oldest_us;
+  return queue_.waited_us(monotonic_us());
 }
 
 void WriteLog::look_at_time() {
@@ -347,7 +367,7 @@ void WriteLog::fail(const std::string& reason, const FrameQueue& unwritten, size
   const bool is_new = outage_.fail(reason, unix_time_ms());
   missed_.keep_refused(unwritten, first);
   if (is_new) missed_.begin(queue_.frames().byte_count());
-  missed_.add(queue_.frames());
+  missed_.add_batches(queue_.frames());
   queue_.clear();
   lock.unlock();
   written_.notify_all();
@@ -366,7 +386,7 @@ void WriteLog::recover() {
   if (forgets) {
     known_.note_lost();
     const std::lock_guard lock(mutex_);
-    missed_.add(writer_.unsynced());
+    missed_.add_slots(writer_.unsynced());
   }
   if (!failure.empty()) return fail(failure);
   uint64_t position = 0;

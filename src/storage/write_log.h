@@ -88,6 +88,8 @@ class WriteLog final : public FrameLog {
   void put(std::string_view name, std::string_view bytes) {
     append_change(RecordKey::other(name), bytes, /*replaces=*/true);
   }
+  // The disk takes all of them or none.
+  void put_together(SharedRecords records);
   // The writing thread asks it for such records after it has taken some frames, and writes them
   // first. Once; it must outlive the thread.
   void put_ahead(SharedLogs& logs) { writer_.put_ahead(logs); }
@@ -118,7 +120,7 @@ class WriteLog final : public FrameLog {
   [[nodiscard]] bool is_full() const { return queue_.is_full(); }
   // Called regularly by the network threads: checks whether the disk is late.
   void look_at_time();
-  // How long the oldest frame has waited to be written; 0: there is none.
+  // See AppendQueue.
   [[nodiscard]] int64_t waited_us() const;
   [[nodiscard]] bool is_failing() const { return outage_.is_failing(); }
   [[nodiscard]] uint64_t failures() const { return outage_.failures(); }
@@ -158,7 +160,8 @@ class WriteLog final : public FrameLog {
   // The thread sleeps until there is any frame, or enough of them.
   enum class Sleep : uint8_t { kAwake, kUntilAny, kUntilEnough };
 
-  void enqueue(std::span<const std::string_view> frames, std::optional<SlotIndex> replaced);
+  void enqueue(const FrameQueue::Append& more);
+  void enqueue_frames(std::span<const std::string_view> frames, std::optional<SlotIndex> replaced);
   void append_change(const RecordKey& key, std::string_view bytes, bool replaces);
 
   void run();

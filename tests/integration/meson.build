@@ -61,6 +61,7 @@ foreach name : [
   'job_queues',
   'keeps_data',
   'key_specs',
+  'large_values',
   'live_import',
   'long_absence',
   'memory_return',

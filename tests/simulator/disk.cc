@@ -44,8 +44,9 @@ void Disk::keep_flushes(std::span<const TokenRange> ranges) {
 void Disk::hand_over(Stamp clock) {
   constexpr int64_t kOftenMs = 50;
   if (logs_ != nullptr) {
-    const Records ahead = logs_->take_records();
-    puts_.insert(puts_.begin(), ahead.begin(), ahead.end());
+    const Records later = std::exchange(puts_, {});
+    put_together(logs_->take_records());
+    puts_.insert(puts_.end(), later.begin(), later.end());
   }
   const bool has_news =
       !appended_.empty() || !puts_.empty() || (!is_empty() && lineage_.gaps != lineage().gaps);

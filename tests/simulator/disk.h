@@ -46,6 +46,9 @@ class Disk final : public FrameLog, public LogDisk, public RecordDisk {
   void put(std::string_view name, std::string_view bytes) override {
     puts_.emplace_back(name, bytes);
   }
+  void put_together(SharedRecords records) override {
+    for (const auto& [name, bytes] : records) put(name, bytes.view());
+  }
   uint64_t recoveries() override { return 0; }
   std::string survival() override { return survival_.empty() ? std::to_string(copy_) : survival_; }
   [[nodiscard]] Records log_records() const;

@@ -18,6 +18,9 @@ struct ModelRecordDisk final : RecordDisk {
   void put(std::string_view name, std::string_view bytes) override {
     puts.emplace_back(name, bytes);
   }
+  void put_together(SharedRecords together) override {
+    for (const auto& [name, bytes] : together) put(name, bytes.view());
+  }
   LogPosition end() override { return puts.size(); }
   bool has(LogPosition position) override { return position <= synced; }
   uint64_t recoveries() override { return recovered; }

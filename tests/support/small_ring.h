@@ -399,8 +399,7 @@ class SmallRing {
     }
   }
   bool settle(NodeIndex node) {
-    for (const auto& [name, bytes] : shared_logs[node]->take_records())
-      disks[node].put(name, bytes);
+    disks[node].put_together(shared_logs[node]->take_records());
     Outbox box = std::exchange(lanes[node]->drain(now), {});
     for (const auto& [peer, address] : box.dials) {
       if (cut_.contains({node, peer})) {

@@ -36,7 +36,7 @@ struct StoredNode {
     FrameQueue queue;
     for (const ReplicaNode::Written& each : std::exchange(node.written, {})) {
       const std::string_view frame = each.frame;
-      queue.append({&frame, 1}, std::nullopt);
+      queue.append({{&frame, 1}});
     }
     return queue;
   }

@@ -18,6 +18,7 @@ class LogRecordDisk final : public RecordDisk {
   LogRecordDisk(Storage& storage, const Config::Storage& config, LogDisk& lane_log, uint64_t draw);
 
   void put(std::string_view name, std::string_view bytes) override { log_.put(name, bytes); }
+  void put_together(SharedRecords records) override { log_.put_together(std::move(records)); }
   [[nodiscard]] LogPosition end() override { return lane_log_.end(); }
   [[nodiscard]] bool has(LogPosition position) override {
     return lane_log_.has(position) && !log_.has_failed();

@@ -8,10 +8,10 @@
 
 namespace dyno {
 
-void AppendQueue::append(std::span<const std::string_view> frames,
-                         std::optional<SlotIndex> replaced) {
-  count(bytes_in(frames));
-  frames_.append(frames, replaced);
+void AppendQueue::append(const FrameQueue::Append& more) {
+  count(more.byte_count());
+  frames_.append(more);
+  if (more.large) large_bytes_.fetch_add(more.byte_count());
   memory_bytes_.store(frames_.memory_bytes(), std::memory_order_relaxed);
 }
 
@@ -39,7 +39,15 @@ void AppendQueue::clear() {
 bool AppendQueue::note_written() {
   const bool was_late = is_late();
   oldest_us_.store(frames_.empty() ? 0 : since_us_);
+  large_bytes_.store(frames_.large_bytes());
   return was_late;
+}
+
+int64_t AppendQueue::waited_us(int64_t now_us) const {
+  constexpr size_t kSlowBytesPerUs = 20;
+  const auto needed_us = static_cast<int64_t>(large_bytes_.load() / kSlowBytesPerUs);
+  const int64_t since_us = oldest_us();
+  return since_us == 0 ? 0 : std::max<int64_t>(now_us - since_us - needed_us, 0);
 }
 
 void AppendQueue::look_at_time(int64_t now_us) {

@@ -10,9 +10,6 @@
 #include <atomic>
 #include <cstddef>
 #include <cstdint>
-#include <optional>
-#include <span>
-#include <string_view>
 
 #include "src/storage/writing/frame_queue.h"
 
@@ -25,7 +22,7 @@ class AppendQueue {
 
   explicit AppendQueue(size_t bytes_max) : bytes_max_(bytes_max) {}
 
-  void append(std::span<const std::string_view> frames, std::optional<SlotIndex> replaced);
+  void append(const FrameQueue::Append& more);
   // Counts an append that is kept elsewhere.
   void count(size_t bytes);
   // Gives a position to something that has no bytes, so that it can be waited for.
@@ -54,6 +51,9 @@ class AppendQueue {
   }
   // Notices that the disk is late.
   void look_at_time(int64_t now_us);
+  // How long the oldest unwritten frame has waited, less the time that a slow but sound disk needs
+  // for the large appends.
+  [[nodiscard]] int64_t waited_us(int64_t now_us) const;
   // When the oldest unwritten frame was appended; 0: there is none.
   [[nodiscard]] int64_t oldest_us() const { return oldest_us_.load(); }
 
@@ -71,6 +71,7 @@ class AppendQueue {
   int64_t since_us_ = 0;  // Of the first of frames_.
   std::atomic<size_t> bytes_max_;
   std::atomic<size_t> memory_bytes_{0};  // Of frames_.
+  std::atomic<size_t> large_bytes_{0};   // That are not written, taken or not.
   std::atomic<int64_t> oldest_us_{0};
   std::atomic<int64_t> late_us_{0};  // What that was when the disk was last found late.
 };

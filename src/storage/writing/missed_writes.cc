@@ -11,14 +11,15 @@ bool MissedWrites::keeps_frames() {
   return !has_gap_;
 }
 
-void MissedWrites::add(const FrameQueue& queue) {
-  keeps_frames() ? frames_.append(queue) : add_slots_of(queue);
+void MissedWrites::add_batches(const FrameQueue& queue) {
+  keeps_frames() ? frames_.append_batches(queue) : add_slots_of(queue);
 }
 
-void MissedWrites::add(std::span<const std::string_view> frames,
-                       std::optional<SlotIndex> replaced) {
-  if (keeps_frames()) return frames_.append(frames, replaced);
-  for (const std::string_view frame : frames) add_slots_of(FrameQueue::Batch{frame, replaced});
+void MissedWrites::add(const FrameQueue::Append& more) {
+  if (keeps_frames()) return frames_.append(more);
+  FrameQueue alone;
+  alone.append(more);
+  add_slots_of(alone);
 }
 
 void MissedWrites::keep_only_slots() {

@@ -8,8 +8,6 @@
 #include <cstddef>
 #include <functional>
 #include <optional>
-#include <span>
-#include <string_view>
 #include <utility>
 
 #include "ring/core/range_set.h"
@@ -28,14 +26,14 @@ class MissedWrites {
   explicit MissedWrites(const HashRule& rule) : rule_(rule) {}
 
   // Keeps the batches from `first` on, which the disk has refused, whatever their size.
-  void keep_refused(const FrameQueue& queue, size_t first) { frames_.append(queue, first); }
+  void keep_refused(const FrameQueue& queue, size_t first) { frames_.append_batches(queue, first); }
   // The failure begins, while so much more is queued. Sets the limit.
   void begin(size_t queued_bytes) {
     bytes_max_ = frames_.byte_count() + queued_bytes + kLaterBytesMax;
   }
-  void add(const FrameQueue& queue);
-  void add(std::span<const std::string_view> frames, std::optional<SlotIndex> replaced);
-  void add(const DirtySlots& slots) { slots_.add(slots); }
+  void add_batches(const FrameQueue& queue);
+  void add(const FrameQueue::Append& more);
+  void add_slots(const DirtySlots& slots) { slots_.add(slots); }
   // Makes the gap cover the frames that were kept.
   void keep_only_slots();
   // Forgets the slots for which is_wanted() is false.

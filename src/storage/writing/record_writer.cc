@@ -10,13 +10,23 @@
 #include "src/storage/writing/slot_records.h"
 
 namespace dyno {
+namespace {
+
+void add_records(const SharedRecords& records, RocksStore::Batch* batch) {
+  for (const auto& [name, bytes] : records)
+    batch->share(RecordKey::other(name), bytes, /*replaces=*/true);
+}
+
+}  // namespace
 
 RecordWriter::Failure RecordWriter::write(const FrameQueue& queue, const KnownData& known,
                                           bool sync) {
   RocksStore::Batch batch;
   add_horizon(known.horizon, &batch);
-  if (SharedLogs* logs = ahead_.load()) {
-    for (const auto& [name, bytes] : logs->take_records()) batch.put(name, bytes);
+  if (SharedLogs* logs = ahead_.load()) add_records(logs->take_records(), &batch);
+  // Or else the frames of a large collection would be folded now, and not in the background.
+  if (batch.has_shared()) {
+    if (std::string why = store_.write(batch, false); !why.empty()) return {std::move(why), 0};
   }
   const size_t count = std::max<size_t>(queue.batch_count(), 1);
   for (size_t i = 0; i < count; ++i) {
@@ -47,34 +57,42 @@ std::string RecordWriter::add(FrameQueue::Batch queued, RocksStore::Batch* batch
       batch->erase({*queued.replaced, db, name});
     });
   }
-  add_frames(queued.frames, batch);
+  if (queued.large) add_records(queued.large->records, batch);
+  add_frames(queued, batch);
   return why;
 }
 
-void RecordWriter::add_frames(std::string_view frames, RocksStore::Batch* batch) {
+void RecordWriter::add_frames(const FrameQueue::Batch& queued, RocksStore::Batch* batch) {
+  constexpr size_t kShared = SharedBytes::kWorthBytes;
   // Each frame comes with its key once more.
-  batch->reserve(frames.size() + std::min(frames.size(), FrameQueue::kBatchBytes));
+  if (!queued.large)
+    batch->reserve(queued.frames.size() + std::min(queued.frames.size(), FrameQueue::kBatchBytes));
+  const auto add_change = [&](const RecordKey& key, std::string_view bytes, bool replaces) {
+    if (bytes.size() >= kShared && queued.large)
+      return batch->share(key, {queued.large, bytes}, replaces);
+    replaces ? batch->put(key, bytes) : batch->merge(key, bytes);
+  };
   FrameWriter alone;
-  auto add_delta = [&](const Delta& delta, std::string_view frame, bool is_only) {
+  const auto add_delta = [&](const Delta& delta, std::string_view frame, bool is_only) {
     if (is_flush(delta)) {
       FlushMap one;
       one.raise(flush_of(delta));
       return add_flushes(one, batch);
     }
-    if (!is_only) {
-      alone.clear();
-      for (const Fact& fact : delta.facts) alone.add(delta.db, delta.key, fact);
-      frame = alone.finish();
-    }
     replica_.keyspace().databases().note_use(delta.db);  // It may have only tombstones.
-    const SlotIndex slot = replica_.keyspace().hash(delta.key).slot();
-    unsynced_.add(slot, false);
-    batch->merge({slot, delta.db, delta.key}, frame);
+    const RecordKey key{replica_.keyspace().hash(delta.key).slot(), delta.db, delta.key};
+    unsynced_.add(key.slot, false);
+    if (is_only) return add_change(key, frame, /*replaces=*/false);
+    alone.clear();
+    for (const Fact& fact : delta.facts) alone.add(delta.db, delta.key, fact);
+    if (alone.byte_count() < kShared) return batch->merge(key, alone.finish());
+    const auto owner = std::make_shared<FrameWriter>(std::exchange(alone, {}));
+    batch->share(key, {owner, owner->finish()}, /*replaces=*/false);
   };
-  for_each_queued(frames, add_delta, [&](const RecordKey& key, const Change& change) {
+  for_each_queued(queued.frames, add_delta, [&](const RecordKey& key, const Change& change) {
     if (key.slot == RecordKey::kOther) return batch->put(key.name, change.bytes);
     unsynced_.add(key.slot, true);
-    change.replaces ? batch->put(key, change.bytes) : batch->merge(key, change.bytes);
+    add_change(key, change.bytes, change.replaces);
   });
 }
 

@@ -54,7 +54,7 @@ class RecordWriter {
  private:
   // Turns a batch of the queue into changes of records.
   [[nodiscard]] std::string add(FrameQueue::Batch queued, RocksStore::Batch* batch);
-  void add_frames(std::string_view frames, RocksStore::Batch* batch);
+  void add_frames(const FrameQueue::Batch& queued, RocksStore::Batch* batch);
   void add_flushes(const FlushMap& more, RocksStore::Batch* batch);
   void add_clock(RocksStore::Batch* batch);
 

@@ -5,6 +5,8 @@
 
 #include <doctest/doctest.h>
 
+#include "tests/support/model_record_disk.h"
+
 namespace dyno::held_exports_test {
 namespace {
 
@@ -73,7 +75,9 @@ TEST_CASE_FIXTURE(Exporting, "a watermark stays below a write until its receiver
 
 TEST_CASE_FIXTURE(Exporting, "the disk gets each entry once, and then it takes no more") {
   const uint64_t index = write();
-  const std::map<GroupId, KeptLog> kept = read_logs(logs.take_records());
+  ModelRecordDisk disk;
+  disk.put_together(logs.take_records());
+  const std::map<GroupId, KeptLog> kept = read_logs(disk.records());
   CHECK((kept.at(1).entries.at(0)->frames == "x" && kept.at(1).entries.at(0)->is_own));
   CHECK(logs.take_records().empty());
   CHECK(write() == index + 1);

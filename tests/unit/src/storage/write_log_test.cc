@@ -7,6 +7,7 @@
 
 #include <future>
 
+#include "engine/disk/log_damage.h"
 #include "tests/support/stored_node.h"
 
 namespace dyno::write_log_test {
@@ -25,6 +26,14 @@ struct Logged : StoredNode {
     node.replica.set_log(&writes);
   }
 
+  void lose_power() {
+    faults->cut_power();
+    writes.stop();
+    store.close();
+    faults->lose_unsynced();
+    REQUIRE(store.open({.path = folder + "/db", .files = faults}) == "");
+  }
+
   Config config;
   Log log{config.log};
   bool has_failed = false;
@@ -37,6 +46,48 @@ TEST_CASE_FIXTURE(Logged, "a drained write is in the store") {
   REQUIRE(writes.drain(kPatienceMs));
   CHECK(writes.safe() == WriteLog::position_of_thread());
   CHECK(stored("key") == "1");
+}
+
+TEST_CASE_FIXTURE(Logged, "large values keep their order with the writes around them") {
+  const std::string large(size_t{7} << 20, 'v');
+  const std::string medium(SharedBytes::kWorthBytes, 'm');
+  node("MSET replaced old earlier 1");
+  node.run({"SET", "replaced", large});
+  node.run({"MSET", "{a}large", large, "{a}small", "2", "shrunk", large});
+  node.run({"SET", "medium", medium});
+  node("SET shrunk 3");
+  writes.put_together({{"log:1", SharedBytes(large)}, {"log:2", SharedBytes("4")}});
+  writes.stop();
+  for (const bool is_reopened : {false, true}) {
+    if (is_reopened) lose_power();
+    CHECK(
+        (stored("replaced") == large && stored("{a}large") == large && stored("medium") == medium));
+    CHECK((stored("earlier") == "1" && stored("{a}small") == "2" && stored("shrunk") == "3"));
+    CHECK((record("log:1") == large && record("log:2") == "4"));
+  }
+}
+
+TEST_CASE_FIXTURE(Logged, "a large value is written once, and stays in no buffer") {
+  constexpr size_t kBytes = size_t{7} << 20;
+  node.run({"SET", "large", std::string(kBytes, 'v')});
+  REQUIRE(writes.drain(kPatienceMs));
+  CHECK(bytes_of_logs(folder + "/db") < kBytes / 4);
+  CHECK(store.figures().memory_bytes < kBytes);
+  lose_power();
+  CHECK(stored("large").size() == kBytes);
+}
+
+TEST_CASE_FIXTURE(Logged, "a large value whose file fails is written when the disk recovers") {
+  const std::string large(size_t{7} << 20, 'v');
+  node("SET earlier 1");
+  REQUIRE(writes.drain(kPatienceMs));
+  faults->ending = "settling";
+  faults->failing_appends = 1;
+  node.run({"SET", "large", large});
+  failed.get_future().wait();
+  REQUIRE(writes.drain(kPatienceMs));
+  lose_power();
+  CHECK((stored("earlier") == "1" && stored("large") == large));
 }
 
 TEST_CASE_FIXTURE(Logged, "a disk that recovers gets what it has missed, kept or not") {

@@ -15,7 +15,7 @@ constexpr size_t kBytesMax = 1000;
 void append(AppendQueue& queue, size_t bytes) {
   const std::string frame(bytes, 'f');
   const std::string_view view = frame;
-  queue.append({&view, 1}, std::nullopt);
+  queue.append({{&view, 1}});
 }
 
 TEST_CASE("positions count all bytes, wherever they are kept") {
@@ -44,6 +44,19 @@ TEST_CASE("it is worth a write when half full, and has room again once it is tak
   FrameQueue taken;
   queue.take(&taken);
   CHECK(!queue.is_full());
+}
+
+TEST_CASE("a disk does not seem to hang while it writes a large value") {
+  constexpr int64_t kSecondUs = 1'000'000;
+  AppendQueue queue(kBytesMax);
+  queue.append({.large = std::make_shared<LargeAppend>(LargeAppend{std::string(40'000'000, 'v')})});
+  FrameQueue taken;
+  queue.take(&taken);
+  CHECK(queue.waited_us(queue.oldest_us() + 2 * kSecondUs) == 0);
+  CHECK(queue.waited_us(queue.oldest_us() + 5 * kSecondUs) == 3 * kSecondUs);
+  append(queue, 1);
+  CHECK(!queue.note_written());
+  CHECK(queue.waited_us(queue.oldest_us() + kSecondUs) == kSecondUs);
 }
 
 TEST_CASE("a late frame makes it full until that frame is written") {

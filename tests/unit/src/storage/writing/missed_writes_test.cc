@@ -22,7 +22,7 @@ struct Missing {
     add(frame.finish(), std::nullopt);
   }
   void add(std::string_view frame, std::optional<SlotIndex> replaced) {
-    missed.add({&frame, 1}, replaced);
+    missed.add({{&frame, 1}, replaced});
   }
   bool is_dirty(std::string_view name) {
     return missed.slots().changed[hash_key(name, rule).slot()];

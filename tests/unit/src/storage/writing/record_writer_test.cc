@@ -28,7 +28,7 @@ TEST_CASE_FIXTURE(StoredNode, "a flush and a replaced slot remove what the store
   node("SET replaced 1");
   node("SET kept 1");
   FrameQueue queue = take_frames();
-  queue.append({}, slot_of_key("replaced"));
+  queue.append({.replaced = slot_of_key("replaced")});
   REQUIRE(writer.write(queue, {}, false).why == "");
   CHECK(writer.take_flushed());
   CHECK(!writer.take_flushed());
