@@ -7,7 +7,6 @@
 #include <vector>
 
 #include "engine/execution/live_key.h"
-#include "engine/replica/delta/frame_cut.h"
 #include "engine/replica/key_export.h"
 #include "engine/replica/origin_write.h"
 #include "engine/replica/plain_counter.h"
@@ -21,6 +20,10 @@ namespace {
 
 // Up to this many frames, a token's frame is found by a linear search.
 constexpr size_t kFewFrames = 16;
+
+// A follower answers nobody while it merges a frame. So once a leader's write needs several frames
+// anyway, the further ones are this small. Its log keeps them together.
+constexpr size_t kLoggedFrameBytes = size_t{64} << 10;
 
 // The memory of a longer key is not kept for the next command.
 constexpr size_t kKeptKeyBytes = 4096;
@@ -65,7 +68,7 @@ FrameWriter& Origin::Pending::frame(Token token, Cut cut) {
     TokenFrame& open = frames[place - 1];
     const size_t bytes = open.frame.byte_count();
     // The next frame would begin with the key's name again, which may be long.
-    if (bytes < kFullFrameBytes + 2 * open.frame.key_bytes()) return open.frame;
+    if (bytes < full_bytes + 2 * open.frame.key_bytes()) return open.frame;
     const bool goes_on =
         cut == Cut::kNo || (cut == Cut::kRatherNot && !std::exchange(open.is_overdue, true));
     if (goes_on && bytes < kFrameBytesMax / 3) return open.frame;
@@ -88,6 +91,7 @@ FrameWriter& Origin::Pending::frame(Token token, Cut cut) {
 void Origin::Pending::clear_frames() {
   for (size_t i = 0; i < frame_count; ++i) frames[i].frame.clear();
   frame_count = closed_count = 0;
+  full_bytes = kFullFrameBytes;
   if (places.empty()) return;
   places = std::unordered_map<Token, size_t>();
   frames = std::vector<TokenFrame>();
@@ -355,6 +359,10 @@ void Origin::record(const Effect& effect) {
   if (!is_open && effect.kind == EffectKind::kListInsert && record_plain_push(effect)) return;
   if (is_open || comes_in_series(effect.kind)) {
     KeyState& state = open(effect.db, effect.key);
+    if (p.closed_count != 0 && p.full_bytes != kLoggedFrameBytes && replica_.sink() != nullptr &&
+        replica_.is_sole_writer(p.hash.token)) {
+      p.full_bytes = kLoggedFrameBytes;
+    }
     Write(replica_, effect, p.hash, state).run();
     // As objects, a million counters would take hundreds of megabytes.
     if (state->counters != nullptr) state->counters->pack();

@@ -11,6 +11,7 @@
 #include <utility>
 #include <vector>
 
+#include "engine/replica/delta/frame_cut.h"
 #include "engine/replica/log_rewrites.h"
 #include "engine/replica/origin.h"
 
@@ -33,6 +34,7 @@ struct Origin::Pending {
   std::vector<TokenFrame> frames;  // The first `frame_count` are in use.
   size_t frame_count = 0;
   size_t closed_count = 0;  // The first ones take no more facts, which would overtake the others.
+  size_t full_bytes = kFullFrameBytes;
   // The token's latest frame, counted from 1. Used only if there are more than a few frames.
   std::unordered_map<Token, size_t> places;
   // Frames that a flush has handed on. They are logged with the rest: a crash leaves all or none.

@@ -29,6 +29,30 @@ struct Pair {
   ReplicaNode follower{2};
 };
 
+TEST_CASE_FIXTURE(Pair, "a follower merges a large renamed collection in small steps") {
+  std::string write;
+  SUBCASE("a set") {
+    write = "SADD {t}from ";
+  }
+  SUBCASE("a list") {
+    write = "RPUSH {t}from ";
+  }
+  SUBCASE("a hash") {
+    write = "HSET {t}from field value ";
+  }
+  for (int i = 0; i < 3000; ++i) {
+    const std::string element = std::to_string(i) + std::string(1000, 'e');
+    (void)leader(write + element + (write.starts_with("HSET") ? " value" : ""));
+  }
+  deliver();
+  CHECK(leader("RENAME {t}from {t}to") == "+OK\r\n");
+  REQUIRE(leader.written.size() > 1);
+  for (size_t i = 1; i < leader.written.size(); ++i) CHECK(leader.written[i].frame.size() < 70'000);
+  deliver();
+  CHECK(follower("EXISTS {t}from {t}to") == ":1\r\n");
+  CHECK(follower.digest() == leader.digest());
+}
+
 TEST_CASE_FIXTURE(Pair, "the removal of many incremented fields is one small frame") {
   for (int i = 0; i < 1000; ++i) (void)leader("HINCRBY {t}h field" + std::to_string(i) + " 1");
   deliver();

@@ -7,7 +7,7 @@
 
 #include <future>
 
-#include "engine/disk/log_damage.h"
+#include "engine/disk/store_damage.h"
 #include "tests/support/stored_node.h"
 
 namespace dyno::write_log_test {
