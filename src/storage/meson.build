@@ -21,5 +21,5 @@ dyno_storage_sources = files(
   'warm_up.cc',
   'write_log.cc',
 )
-dyno_server_sources += dyno_storage_sources + files('memory_budget.cc')
 subdir('writing')
+dyno_server_sources += dyno_storage_sources + files('memory_budget.cc')

@@ -310,12 +310,10 @@ program_parts = static_library(
     '../../src/stats/slow_log.cc',
     '../../src/stats/system_log.cc',
     '../../src/storage/memory_budget.cc',
-    '../../src/storage/write_log.cc',
     '../../src/transfer/key_ledger.cc',
     '../../src/transfer/plain_file.cc',
   ),
   dyno_routing_sources,
-  dyno_writing_sources,
   dyno_bench_tested_sources,
   cpp_pch: dev_pch,
   implicit_include_directories: false,
@@ -370,7 +368,8 @@ endif
 foreach path : unit_names
   name = path.split('/')[-1]
   if get_option('dev')
-    kind = path.startswith('src/network/') ? loop_program : unit_program
+    needs_loop = path.startswith('src/network/') or path.startswith('src/storage/writ')
+    kind = needs_loop ? loop_program : unit_program
     program = executable(name + '_test', path + '_test.cc', kwargs: kind)
   endif
   test(

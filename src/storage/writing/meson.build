@@ -1,4 +1,4 @@
-dyno_writing_sources = files(
+dyno_storage_sources += files(
   'append_queue.cc',
   'foreign_flushes.cc',
   'format_identity.cc',
@@ -9,4 +9,3 @@ dyno_writing_sources = files(
   'slot_records.cc',
   'store_rewrite.cc',
 )
-dyno_server_sources += dyno_writing_sources
