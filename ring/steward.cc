@@ -235,8 +235,8 @@ Handled Steward::handle_question(Now now, LinkId link, NodeIndex from, const Pee
   std::string* out = &outbox_.to_links[link];
   if (message.kind == MessageKind::kHeartbeat) return answer_heartbeat(now, from, message, out);
   if (ChangeControl::is_question(message.kind)) return changes_.handle_question(message, out);
-  return answer_repair_question(now, from, message, repairs_.anti_entropy, store_, members_.reports,
-                                out);
+  return answer_repair_question(now, from, message, repairs_.anti_entropy.responder(),
+                                members_.reports, out);
 }
 
 Handled Steward::answer_pull(Now now, LinkId link, NodeIndex from, const PeerMessage& message) {
@@ -244,8 +244,8 @@ Handled Steward::answer_pull(Now now, LinkId link, NodeIndex from, const PeerMes
   if (!read_body(message.body, &pull) || pull.slot >= kSlotCount) return Handled::kBroken;
   const HeldExports::Reading reading = exports_.begin({tokens_of(pull.slot)});
   std::string answer;
-  const Handled handled = answer_repair_question(now, from, message, repairs_.anti_entropy, store_,
-                                                 members_.reports, &answer);
+  const Handled handled = answer_repair_question(
+      now, from, message, repairs_.anti_entropy.responder(), members_.reports, &answer);
   if (handled == Handled::kDone) exports_.send(link, reading, std::move(answer));
   return handled;
 }

@@ -4,15 +4,15 @@
 namespace dyno {
 
 Handled answer_repair_question(Now now, NodeIndex from, const PeerMessage& message,
-                               AntiEntropy& anti_entropy, Store& store, const PeerReports& reports,
+                               PullResponder& responder, const PeerReports& reports,
                                std::string* out) {
   constexpr size_t kDigestsSlotsMax = 1024;
   switch (message.kind) {
     case MessageKind::kRanges: {
       Ranges ranges;
-      if (!read_body(message.body, &ranges) || !AntiEntropy::may_be_asked(ranges))
+      if (!read_body(message.body, &ranges) || !PullResponder::may_be_asked(ranges))
         return Handled::kBroken;
-      DigestsAnswer answer = AntiEntropy::answer(store, ranges, reports.known());
+      DigestsAnswer answer = responder.answer(ranges, reports.known());
       write_message(MessageKind::kRangesAnswer, message.id, answer, out);
       return Handled::kDone;
     }
@@ -24,26 +24,26 @@ Handled answer_repair_question(Now now, NodeIndex from, const PeerMessage& messa
       for (const SlotSums& sums : digests.slots) {
         if (sums.slot >= kSlotCount) return Handled::kBroken;
       }
-      DigestsAnswer answer = AntiEntropy::answer(store, digests, reports.known());
+      DigestsAnswer answer = responder.answer(digests, reports.known());
       write_message(MessageKind::kDigestsAnswer, message.id, answer, out);
       return Handled::kDone;
     }
     case MessageKind::kList: {
       ListKeys list;
       if (!read_body(message.body, &list) || list.slot >= kSlotCount) return Handled::kBroken;
-      if (store.must_await(list.slot)) return Handled::kNotYet;
+      if (responder.must_await(list.slot)) return Handled::kNotYet;
       std::string bytes;
-      ListAnswer answer = AntiEntropy::answer(store, list, &bytes);
+      ListAnswer answer = responder.answer(list, &bytes);
       write_message(MessageKind::kListAnswer, message.id, answer, out);
       return Handled::kDone;
     }
     case MessageKind::kPull: {
       Pull pull;
       if (!read_body(message.body, &pull) || pull.slot >= kSlotCount) return Handled::kBroken;
-      if (store.must_await(pull.slot)) return Handled::kNotYet;
+      if (responder.must_await(pull.slot)) return Handled::kNotYet;
       PullAnswer answer;
       std::string bytes;
-      if (!anti_entropy.answer(now, from, pull, &answer, &bytes)) return Handled::kNotYet;
+      if (!responder.answer(now, from, pull, &answer, &bytes)) return Handled::kNotYet;
       write_message(MessageKind::kPullAnswer, message.id, answer, out);
       return Handled::kDone;
     }

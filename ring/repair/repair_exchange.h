@@ -9,17 +9,17 @@
 #include "protocol/peer_message.h"
 #include "ring/core/held_message.h"
 #include "ring/core/machine.h"
-#include "ring/core/store.h"
 #include "ring/core/topology.h"
 #include "ring/membership/peer_reports.h"
 #include "ring/repair/anti_entropy.h"
+#include "ring/repair/pull_responder.h"
 
 namespace dyno {
 
 // Appends the answer to `out`.
 [[nodiscard]] Handled answer_repair_question(Now now, NodeIndex from, const PeerMessage& message,
-                                             AntiEntropy& anti_entropy, Store& store,
-                                             const PeerReports& reports, std::string* out);
+                                             PullResponder& responder, const PeerReports& reports,
+                                             std::string* out);
 [[nodiscard]] Handled take_repair_answer(Now now, NodeIndex from, const PeerMessage& message,
                                          AntiEntropy& anti_entropy);
 

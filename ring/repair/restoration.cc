@@ -95,7 +95,7 @@ void Restoration::begin_losses(Now now) {
 
 void Restoration::end_losses(Now now) {
   constexpr size_t kKeysAtOnce = 4096;
-  const AntiEntropy::Damage& damage = anti_entropy_.damage();
+  const PeerDamage& damage = anti_entropy_.damage();
   size_t keys_left = kKeysAtOnce;
   for (SlotIndex slot = 0; slot < kSlotCount; ++slot) {
     if (!lost_->slots.contains(slot) || damage.omitted.contains(slot)) continue;

@@ -642,7 +642,7 @@ void RingNode::publish_steward() {
   uint64_t answers = 0;
   for (NodeIndex node : place.sharers) {
     if (!was_being_filled_[node].load()) continue;
-    answers += steward_->anti_entropy().answers_to(node);
+    answers += steward_->anti_entropy().responder().answers_to(node);
   }
   answers_to_filled_.store(answers);
   if (uint64_t drops = steward_->drops(); drops_.exchange(drops) != drops) {

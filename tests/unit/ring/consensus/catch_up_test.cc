@@ -50,10 +50,10 @@ struct Keys : LogParts {
       for (const Message& each : questions) {
         if (each.kind == MessageKind::kRanges) {
           repair.handle_ranges(now, node, each.id,
-                               AntiEntropy::answer(store, each.as<Ranges>(), {}));
+                               repair.responder().answer(each.as<Ranges>(), {}));
         } else {
           repair.handle_digests(now, node, each.id,
-                                AntiEntropy::answer(store, each.as<Digests>(), {}));
+                                repair.responder().answer(each.as<Digests>(), {}));
         }
       }
     }

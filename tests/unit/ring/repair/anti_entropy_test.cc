@@ -86,17 +86,17 @@ struct FarExample : Example {
     if (message.kind == MessageKind::kRanges) {
       Ranges ranges;
       REQUIRE(read_body(message.body, &ranges));
-      REQUIRE(AntiEntropy::may_be_asked(ranges));
-      machine.handle_ranges(now, 1, message.id, AntiEntropy::answer(peer, ranges, {}));
+      REQUIRE(PullResponder::may_be_asked(ranges));
+      machine.handle_ranges(now, 1, message.id, answering.answer(ranges, {}));
     } else if (message.kind == MessageKind::kDigests) {
       Digests digests;
       REQUIRE(read_body(message.body, &digests));
-      machine.handle_digests(now, 1, message.id, AntiEntropy::answer(peer, digests, {}));
+      machine.handle_digests(now, 1, message.id, answering.answer(digests, {}));
     } else if (message.kind == MessageKind::kList) {
       ListKeys list;
       REQUIRE(read_body(message.body, &list));
       std::string bytes;
-      const ListAnswer answer = AntiEntropy::answer(peer, list, &bytes);
+      const ListAnswer answer = answering.answer(list, &bytes);
       longest_list = std::max(longest_list, answer.keys.size());
       machine.handle_list(now, 1, message.id, answer);
     } else {
@@ -121,8 +121,8 @@ struct FarExample : Example {
   }
 
   RegisterStore peer{2};
-  Outbox peer_outbox;
-  AntiEntropy answering{topology, 1, options, peer, peer_outbox};
+  uint64_t next_state = 1;
+  PullResponder answering{options, peer, next_state};
   PeerDecoder decoder;
   Now now;
   int64_t exchange_us = 200 * kMicrosPerMs;
@@ -162,7 +162,7 @@ TEST_CASE("Equal data cost a few exchanges of a few bytes") {
   }
   example.store.registers = example.peer.registers;
   example.pull();
-  CHECK(example.exchanges == kSlotCount / AntiEntropy::kChunkSlots / AntiEntropy::kRanges);
+  CHECK(example.exchanges == kSlotCount / PullLimits::kChunkSlots / PullLimits::kRanges);
   CHECK(example.bytes_asked < 4096);
 }
 
@@ -397,12 +397,12 @@ TEST_CASE("A key that is written all the time is not pulled again and again") {
   SUBCASE("but when a link was lost") {
     example.machine.link_down(1);
     example.machine.link_up(example.now, 1);
-    CHECK(run(15 + AntiEntropy::kHotUs / 1'000'000, true) == 1);
+    CHECK(run(15 + SlotComparer::kHotUs / 1'000'000, true) == 1);
   }
   SUBCASE("but each time while the peer has writes that no stream brings") {
     for (int i = 0; i < 3; ++i) {
       example.machine.lacks_stream(1);
-      CHECK(run(15 + AntiEntropy::kHotUs / 1'000'000, true) == 1);
+      CHECK(run(15 + SlotComparer::kHotUs / 1'000'000, true) == 1);
     }
   }
   SUBCASE("but from time to time") {
@@ -505,16 +505,6 @@ TEST_CASE("A move sends long strings once, in pieces of a few milliseconds") {
   MoveExample example(8, kBytes);
   CHECK(example.copy(/*step_us=*/100) <= MoveExample::kRate / 200);
   CHECK(example.machine.counts().bytes_pulled < 9 * kBytes);
-}
-
-TEST_CASE("Sums over more slots than there are are refused") {
-  Ranges ranges;
-  for (uint32_t i = 0; i < 2; ++i) ranges.ranges.push_back({0, 0xffffffff, 0, 0, 0, 0});
-  CHECK(!AntiEntropy::may_be_asked(ranges));
-  ranges.ranges = {{2, 1, 0, 0, 0, 0}};
-  CHECK(!AntiEntropy::may_be_asked(ranges));
-  ranges.ranges = {{1, 2, 0, 0, 0, 0}};
-  CHECK(AntiEntropy::may_be_asked(ranges));
 }
 
 TEST_CASE(

@@ -16,8 +16,8 @@ struct Example : RepairParts {
     std::string bytes;
     write_message(kind, 7, body, &bytes);
     const PeerMessage message{kind, 0, 7, std::string_view(bytes).substr(kMessageHeadBytes)};
-    return answer_repair_question(now, 1, message, repairs.anti_entropy, store, members.reports,
-                                  &out);
+    return answer_repair_question(now, 1, message, repairs.anti_entropy.responder(),
+                                  members.reports, &out);
   }
 
   std::string out;

@@ -1,11 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
-//
-// Anti-entropy's answering side: what a node tells a peer that pulls from it. See anti_entropy.h.
+#include "ring/repair/pull_responder.h"
+
 #include <algorithm>
+#include <utility>
 
 #include "protocol/compression.h"
 #include "ring/core/planted_fault.h"
-#include "ring/repair/anti_entropy.h"
+#include "ring/repair/slot_chunks.h"
 
 namespace dyno {
 namespace {
@@ -46,59 +47,48 @@ void append_damage(Store& store, SlotIndex slot, bool has_omitted, std::string* 
 
 }  // namespace
 
-SlotDigest AntiEntropy::digest_of(Store& store, TokenRange range, bool live_only) {
-  SlotDigest sum;
-  for (uint32_t slot = slot_of(range.first); slot <= slot_of(range.last); ++slot) {
-    SlotDigest digest = store.digest(static_cast<SlotIndex>(slot), range, live_only);
-    sum.live += digest.live;
-    sum.dead += digest.dead;
-  }
-  return sum;
-}
-
-bool AntiEntropy::may_be_asked(const Ranges& ranges) {
+bool PullResponder::may_be_asked(const Ranges& ranges) {
   size_t slots = 0;
   for (const RangeSums& sums : ranges.ranges) {
     if (sums.first_token > sums.last_token) return false;
     slots += size_t{slot_of(sums.last_token)} - slot_of(sums.first_token) + 1;
   }
-  return ranges.ranges.size() <= kRanges && slots <= kRanges * kChunkSlots;
+  return ranges.ranges.size() <= PullLimits::kRanges &&
+         slots <= PullLimits::kRanges * PullLimits::kChunkSlots;
 }
 
-DigestsAnswer AntiEntropy::answer(Store& store, const Ranges& ranges,
-                                  std::vector<KnownNode> known) {
+DigestsAnswer PullResponder::answer(const Ranges& ranges, std::vector<KnownNode> known) {
   DigestsAnswer answer;
   answer.known = std::move(known);
   for (size_t i = 0; i < ranges.ranges.size(); ++i) {
     const RangeSums& sums = ranges.ranges[i];
     auto digest = [&](bool live_only) {
-      return digest_of(store, {sums.first_token, sums.last_token}, live_only);
+      return range_digest(store_, {sums.first_token, sums.last_token}, live_only);
     };
     if (!same(sums, ranges.live_only, digest)) answer.differ.push_back(static_cast<uint16_t>(i));
   }
   return answer;
 }
 
-DigestsAnswer AntiEntropy::answer(Store& store, const Digests& digests,
-                                  std::vector<KnownNode> known) {
+DigestsAnswer PullResponder::answer(const Digests& digests, std::vector<KnownNode> known) {
   DigestsAnswer answer;
   answer.known = std::move(known);
   TokenRange range{digests.first_token, digests.last_token};
   for (const SlotSums& sums : digests.slots) {
-    auto digest = [&](bool live_only) { return store.digest(sums.slot, range, live_only); };
+    auto digest = [&](bool live_only) { return store_.digest(sums.slot, range, live_only); };
     if (!same(sums, digests.live_only, digest)) answer.differ.push_back(sums.slot);
   }
   return answer;
 }
 
-ListAnswer AntiEntropy::answer(Store& store, const ListKeys& list, std::string* bytes) {
+ListAnswer PullResponder::answer(const ListKeys& list, std::string* bytes) {
   std::vector<KeyDigest> keys;
   ListAnswer answer;
   ListPage page;
   if (!read_extension(list.extensions, kListPageTag, &page)) page = {};
-  NextPage next{store.list(list.slot, {list.first_token, list.last_token}, page, &keys)};
+  NextPage next{store_.list(list.slot, {list.first_token, list.last_token}, page, &keys)};
   if (next.first_hash != 0) append_extension(kNextPageTag, next, bytes);
-  append_damage(store, list.slot, /*has_omitted=*/false, bytes);
+  append_damage(store_, list.slot, /*has_omitted=*/false, bytes);
   answer.extensions = *bytes;
   for (const KeyDigest& key : keys) {
     answer.keys.push_back({key.hash, key.version.low, key.version.high});
@@ -106,7 +96,7 @@ ListAnswer AntiEntropy::answer(Store& store, const ListKeys& list, std::string* 
   return answer;
 }
 
-size_t AntiEntropy::ask_ahead(const Pull& pull) {
+size_t PullResponder::ask_ahead(const Pull& pull) {
   // The values may be large, and the answer have room for one.
   constexpr size_t kKeysMax = 8;
   const PullTerms terms(pull);
@@ -117,8 +107,8 @@ size_t AntiEntropy::ask_ahead(const Pull& pull) {
   return first.size();
 }
 
-bool AntiEntropy::answer(Now now, NodeIndex from, const Pull& pull, PullAnswer* answer,
-                         std::string* bytes) {
+bool PullResponder::answer(Now now, NodeIndex from, const Pull& pull, PullAnswer* answer,
+                           std::string* bytes) {
   std::span<const uint64_t> hashes(pull.hashes);
   hashes = hashes.subspan(std::min<size_t>(pull.skip, hashes.size()));
   const TokenRange range{pull.first_token, pull.last_token};
@@ -129,8 +119,9 @@ bool AntiEntropy::answer(Now now, NodeIndex from, const Pull& pull, PullAnswer* 
   Difference difference;
   size_t count = 0;
   const uint64_t omissions = store_.omissions();
-  const size_t room_bytes = std::clamp<size_t>(terms.room.bytes, kFlightBytesMin, kFlightBytes);
-  const size_t pull_bytes = room_bytes / kPullsInFlight;
+  const size_t room_bytes =
+      std::clamp<size_t>(terms.room.bytes, PullLimits::kFlightBytesMin, PullLimits::kFlightBytes);
+  const size_t pull_bytes = room_bytes / PullLimits::kPullsInFlight;
   const size_t piece_bytes = std::min(room_bytes, options_.piece_bytes);
   auto give_piece = [&](const Kept& of, uint64_t offset) {
     piece = {of.state, offset, of.bytes.size()};
@@ -165,7 +156,7 @@ bool AntiEntropy::answer(Now now, NodeIndex from, const Pull& pull, PullAnswer* 
       give_piece(*kept, had.offset);
       kept_.erase(from);
     } else if (is_large && kept == nullptr) {
-      Kept& anew = kept_[from] = {next_question_++, std::move(*bytes), count, part, now.mono_us};
+      Kept& anew = kept_[from] = {next_id_++, std::move(*bytes), count, part, now.mono_us};
       give_piece(anew, 0);
       count = 0;
     } else if (is_large && bytes->size() <= terms.accepted.size) {
@@ -174,7 +165,7 @@ bool AntiEntropy::answer(Now now, NodeIndex from, const Pull& pull, PullAnswer* 
       kept_.erase(from);
     }
   }
-  if (const auto peer = peers_.find(from); peer != peers_.end()) ++peer->second.answers;
+  ++answers_[from];
   answer->next_skip = static_cast<uint32_t>(pull.skip + count);
   const size_t size = bytes->size();
   const bool is_whole = piece.size == 0 || piece.offset + size == piece.size;
@@ -188,6 +179,12 @@ bool AntiEntropy::answer(Now now, NodeIndex from, const Pull& pull, PullAnswer* 
   answer->states = std::string_view(*bytes).substr(0, size);
   answer->extensions = std::string_view(*bytes).substr(size);
   return true;
+}
+
+void PullResponder::handle_timeout(Now now) {
+  std::erase_if(kept_, [&](const auto& entry) {
+    return now.mono_us - entry.second.asked_us > 2 * options_.age.answer_max_us;
+  });
 }
 
 }  // namespace dyno
