@@ -19,7 +19,7 @@ constexpr size_t kBroadcastBytesMax = size_t{8} << 20;
 }  // namespace
 
 Lane::Lane(const Topology& topology, const Identity& identity, uint16_t number,
-           const LaneOptions& options, Store& store, SharedLogs& logs, Steward* steward)
+           const LaneOptions& options, Store store, SharedLogs& logs, Steward* steward)
     : topology_(topology),
       identity_(identity),
       number_(number),
@@ -28,8 +28,8 @@ Lane::Lane(const Topology& topology, const Identity& identity, uint16_t number,
       logs_(logs),
       steward_(steward),
       streams_(topology_, identity.self, options.stream, options.hint_disk),
-      coordinator_(topology_, identity.self, number, options.coordinator, store, logs, streams_,
-                   options.log_disk, outbox_),
+      coordinator_(topology_, identity.self, number, options.coordinator, store.keys, store.clock,
+                   logs, streams_, options.log_disk, outbox_),
       gateways_(topology_, identity.self, number, identity.lanes, options.stream, streams_),
       on_demand_(topology_, identity.self, number, options.mesh) {
   DYNO_CHECK((steward != nullptr) == (number == 0) && identity.incarnation > 0);
@@ -275,13 +275,13 @@ void Lane::ship(const Consensus::Committed& committed) {
                               lacks_it);
   // An inherited draft has the stamps of another rack, in whose name this node cannot write.
   if (stamp_rack(committed.entry->stamp) != topology_.node(identity_.self).rack_number) {
-    const std::vector<Token> tokens = store_.tokens_in(committed.entry->frames);
+    const std::vector<Token> tokens = store_.entries.tokens_in(committed.entry->frames);
     for (const NodeIndex node : streams_.receivers(tokens)) {
       if (lacks_it(node)) streams_.to(node)->skip(tokens);
     }
     return;
   }
-  for (Frame& frame : store_.split(committed.entry->frames, committed.entry->stamp)) {
+  for (Frame& frame : store_.entries.split(committed.entry->frames, committed.entry->stamp)) {
     streams_.publish(std::make_shared<const Frame>(std::move(frame)), nullptr, except);
   }
 }
@@ -414,7 +414,7 @@ void Lane::handle_timeout(Now now) {
   }
   if (now.mono_us >= next_mark_us_) {
     next_mark_us_ = now.mono_us + options_.mark_us;
-    Stamp watermark = store_.watermark();
+    Stamp watermark = store_.clock.watermark();
     outbox_.notes.push_back(MarkSeen{identity_.self, identity_.incarnation, number_, watermark, 0});
     for (const NodeIndex node : topology_.node(identity_.self).sharers) {
       streams_.to(node)->set_mark(logs_.limit_watermark(node, watermark), view_->published);

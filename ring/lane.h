@@ -116,7 +116,7 @@ class Lane {
  public:
   // `steward` is null except for lane 0. All references must outlive the lane.
   Lane(const Topology& topology, const Identity& identity, uint16_t number,
-       const LaneOptions& options, Store& store, SharedLogs& logs, Steward* steward);
+       const LaneOptions& options, Store store, SharedLogs& logs, Steward* steward);
   ~Lane();
 
   // The lane's own link to a node. Consumes whole messages and returns their number of bytes. The
@@ -311,7 +311,8 @@ class Lane {
   void ask_ahead(Inbound& inbound, std::span<const StreamReceiver::NumberedFrame> frames);
   void ask_ahead(HeldMessages& held);
   void apply_batch(Now now, NodeIndex origin, uint16_t lane, const Batch& batch);
-  void refuse(NodeIndex origin, StreamReceiver& stream, uint64_t number, Store::Refusal refusal);
+  void refuse(NodeIndex origin, StreamReceiver& stream, uint64_t number,
+              MergeStore::Refusal refusal);
   [[nodiscard]] Handled handle_refused(Now now, NodeIndex node, const PeerMessage& message);
   std::string handle_reset(AcceptedLink& link, std::string_view body);
   void tell_dirty(NodeIndex origin, uint16_t lane);
@@ -335,7 +336,7 @@ class Lane {
   std::string extensions_;  // Of every hello.
   const uint16_t number_;
   const LaneOptions options_;
-  Store& store_;
+  const Store store_;
   SharedLogs& logs_;
   Steward* const steward_;
   Outbox outbox_;

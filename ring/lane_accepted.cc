@@ -162,7 +162,7 @@ std::string Lane::handle_accepted(Now now, LinkId id, AcceptedLink& link,
     // Clients get their turn, and the other node merges the first answers meanwhile.
     const bool takes_long =
         message.kind == MessageKind::kList || message.kind == MessageKind::kPull;
-    if (takes_long && !store_.has_time()) {
+    if (takes_long && !store_.merges.has_time()) {
       not_yet_ = no_time_ = true;
       return "";
     }
@@ -207,7 +207,7 @@ std::string Lane::handle_accepted(Now now, LinkId id, AcceptedLink& link,
     case MessageKind::kReads: {
       Reads reads;
       good = message.body.size() <= Reads::kBytesMax && read_body(message.body, &reads);
-      if (good) store_.note_reads(reads.keys);
+      if (good) store_.keys.note_reads(reads.keys);
       return good ? "" : bad();
     }
     case MessageKind::kCatalog:
@@ -252,13 +252,13 @@ size_t Lane::expect(std::span<const StreamReceiver::NumberedFrame> frames) {
   std::array<std::string_view, kExpected> bytes;
   size_t count = std::min(frames.size(), bytes.size());
   for (size_t i = 0; i < count; ++i) bytes[i] = frames[i].frame.bytes;
-  return std::max<size_t>(store_.expect(std::span(bytes).first(count)), 1);
+  return std::max<size_t>(store_.merges.expect(std::span(bytes).first(count)), 1);
 }
 
 // Requests the values of each frame only once.
 void Lane::ask_ahead(Inbound& inbound, std::span<const StreamReceiver::NumberedFrame> frames) {
   for (const auto& [number, frame] : frames.first(std::min(frames.size(), kAskedAhead))) {
-    if (number > inbound.asked_ahead) store_.ask_ahead(frame.bytes);
+    if (number > inbound.asked_ahead) store_.merges.ask_ahead(frame.bytes);
     inbound.asked_ahead = std::max(inbound.asked_ahead, number);
   }
 }
@@ -272,18 +272,18 @@ void Lane::ask_ahead(HeldMessages& held) {
     }
     if (PullAnswer pulled;
         message.kind == MessageKind::kPullAnswer && read_body(message.body, &pulled)) {
-      store_.ask_ahead(pulled.states);
+      store_.merges.ask_ahead(pulled.states);
       return kAskedAhead / kAnswersAhead;
     }
     if (CompareAnswer compared;
         message.kind == MessageKind::kCompareAnswer && read_body(message.body, &compared)) {
       const size_t count = std::min(compared.keys.size(), kAskedAhead);
-      for (size_t i = 0; i < count; ++i) store_.ask_ahead(compared.keys[i].state);
+      for (size_t i = 0; i < count; ++i) store_.merges.ask_ahead(compared.keys[i].state);
       return count;
     }
     const std::vector<StreamFrame> frames = frames_of(message, identity_.self);
     const size_t count = std::min(frames.size(), kAskedAhead);
-    for (size_t i = 0; i < count; ++i) store_.ask_ahead(frames[i].bytes);
+    for (size_t i = 0; i < count; ++i) store_.merges.ask_ahead(frames[i].bytes);
     return count;
   });
 }
@@ -293,29 +293,30 @@ void Lane::apply_batch(Now now, NodeIndex origin, uint16_t lane, const Batch& ba
   Inbound& inbound = inbound_.at({origin, lane});
   StreamReceiver& stream = inbound.stream;
   std::vector<StreamReceiver::NumberedFrame> fresh = stream.receive(batch);
-  if (!fresh.empty()) store_.note_written_at(fresh.front().frame.stamp);
+  if (!fresh.empty()) store_.merges.note_written_at(fresh.front().frame.stamp);
   size_t expected = 0;
   for (size_t i = 0; i < fresh.size(); ++i) {
     if (i == expected) expected += expect(std::span(fresh).subspan(i));
     const auto& [number, frame] = fresh[i];
-    Store::Applied applied = store_.apply(frame.bytes, topology_.node(origin).rack_number);
+    MergeStore::Applied applied =
+        store_.merges.apply(frame.bytes, topology_.node(origin).rack_number);
     for (auto& [db, name] : applied.to_pull) {
       Token token = token_of(name, identity_.hash);
       coordinator_.pull_unmerged(now, origin, {db, std::move(name), token}, frame.stamp);
     }
     // The store tells this only once, even if the rest of the frame has to wait.
     if (!applied.to_pull.empty()) inbound.unmerged = number;
-    if (applied.refusal == Store::Refusal::kNotYet && !is_planted(PlantedFault::kSkipsAway)) {
+    if (applied.refusal == MergeStore::Refusal::kNotYet && !is_planted(PlantedFault::kSkipsAway)) {
       ask_ahead(inbound, std::span(fresh).subspan(i + 1));
       not_yet_ = true;
       return;
     }
-    if (applied.refusal == Store::Refusal::kNoTime) {
+    if (applied.refusal == MergeStore::Refusal::kNoTime) {
       not_yet_ = no_time_ = true;
       return;
     }
-    const bool is_refused =
-        applied.refusal == Store::Refusal::kBroken || applied.refusal == Store::Refusal::kTooEarly;
+    const bool is_refused = applied.refusal == MergeStore::Refusal::kBroken ||
+                            applied.refusal == MergeStore::Refusal::kTooEarly;
     if (is_refused && !is_planted(PlantedFault::kRefusedCounts)) {
       refuse(origin, stream, number, applied.refusal);
       break;
@@ -336,8 +337,8 @@ void Lane::apply_batch(Now now, NodeIndex origin, uint16_t lane, const Batch& ba
 }
 
 void Lane::refuse(NodeIndex origin, StreamReceiver& stream, uint64_t number,
-                  Store::Refusal refusal) {
-  std::string_view reason = refusal == Store::Refusal::kTooEarly
+                  MergeStore::Refusal refusal) {
+  std::string_view reason = refusal == MergeStore::Refusal::kTooEarly
                                 ? "a stamp of the far future"
                                 : "a frame that nobody may have written";
   if (!stream.refuse(number, reason)) return;

@@ -28,7 +28,7 @@ void Lane::add_links() {
 // `view_` is that of the new epoch.
 void Lane::install(Now now, const SharedTopology& topology) {
   topology_ = *topology;
-  store_.follow(topology);
+  store_.epochs.follow(topology);
   make_extensions();
   add_links();
   on_demand_.follow();

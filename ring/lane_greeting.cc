@@ -167,7 +167,7 @@ std::string Lane::check_hello(const Hello& hello, std::string_view from, NodeInd
   std::string why = check_place(*node, {hello.incarnation, claim->draw}, *claim);
   if (!why.empty() || identity_.ring == nullptr) return why;
   const bool is_ours =
-      identity_.ring->meet(stamp_ms(store_.clock()), topology_, *node, hello.extensions);
+      identity_.ring->meet(stamp_ms(store_.clock.clock()), topology_, *node, hello.extensions);
   return is_ours ? "" : "a node of another ring";
 }
 
@@ -239,7 +239,7 @@ bool Lane::handle_welcome(Now now, NodeIndex node, OwnLink& link, const PeerMess
   const bool keeps_hints = traits.takes_hints && !is_far(node);
   // A new process gets nothing of other streams that have begun. What they removed must not come
   // by this one, if its tombstones may have been dropped early.
-  const bool may_bring_back = hello.next == 0 && !keeps_hints && store_.is_crowded();
+  const bool may_bring_back = hello.next == 0 && !keeps_hints && store_.traits.is_crowded();
   if (why.empty() && sender != nullptr && (may_bring_back || !view_->nodes[node].is_awaited)) {
     sender->begin_anew();
   }

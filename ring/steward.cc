@@ -14,7 +14,7 @@
 namespace dyno {
 
 Steward::Steward(const Topology& topology, NodeIndex self, uint32_t incarnation,
-                 const StewardOptions& options, Store& store, SharedLogs& logs)
+                 const StewardOptions& options, Store store, SharedLogs& logs)
     : topology_(topology),
       shared_topology_(std::make_shared<const Topology>(topology)),
       settings_(options.settings),
@@ -26,9 +26,9 @@ Steward::Steward(const Topology& topology, NodeIndex self, uint32_t incarnation,
       pace_(topology_, self, options.mesh),
       addresses_(topology_, self, {incarnation, options.claim.draw}, options.claim),
       clocks_(topology_, self, options.may_leave_dc, members_),
-      data_(topology_, self, options.anti_entropy.age, store.clock(), members_),
-      claims_(topology_, self, options.lanes, store, members_, data_),
-      purge_(topology_, self, store, members_, data_, claims_),
+      data_(topology_, self, options.anti_entropy.age, store.clock.clock(), members_),
+      claims_(topology_, self, options.lanes, store.lineage, store.clock, members_, data_),
+      purge_(topology_, self, store.lineage, store.clock, members_, data_, claims_),
       repairs_(topology_, self, options.anti_entropy, store, outbox_, members_, data_, purge_),
       own_state_(topology_, self, options.may_leave_dc,
                  [&data = data_](NodeIndex node) { return data.state_of(node); }),
@@ -39,10 +39,11 @@ Steward::Steward(const Topology& topology, NodeIndex self, uint32_t incarnation,
                }),
       logs_(logs),
       consensus_(topology_, self, options.claim.draw + (uint64_t{incarnation} << 32),
-                 options.consensus, members_, store, repairs_.anti_entropy, logs, outbox_),
+                 options.consensus, members_, store.entries, store.clock, repairs_.anti_entropy,
+                 logs, outbox_),
       exports_(logs, /*lane=*/0, outbox_),
       yielded_to_(options.lanes),
-      progress_(topology_, self, options.lanes, store),
+      progress_(topology_, self, options.lanes, store.epochs, store.clock, store.traits),
       changes_(topology_, self, {incarnation, options.claim.draw}, options.changes, members_,
                addresses_, progress_, outbox_) {
   if (topology_.is_gone(self)) admission_.place_taken(/*for_good=*/true);
@@ -66,11 +67,11 @@ void Steward::install(Now now, SharedDocument document) {
   pace_.follow();
   addresses_.follow();
   const bool gains = !without(topology_.node(self_).ranges, before->node(self_).ranges).empty();
-  if (gains) actor_lease_.begin_anew(store_.clock());
-  store_.follow(shared_topology_);
-  store_.adapt(gains);
+  if (gains) actor_lease_.begin_anew(store_.clock.clock());
+  store_.epochs.follow(shared_topology_);
+  store_.epochs.adapt(gains);
   const bool was_filled = data_.bootstrap.is_filled();
-  data_.follow(now, *before, store_.clock());
+  data_.follow(now, *before, store_.clock.clock());
   repairs_.follow(now, *before);
   primacy_.follow();
   handoff_.follow();
@@ -133,7 +134,7 @@ void Steward::handle_note(const Note& note) {
     if (mark->node == self_) {
       claims_.lane_reached(mark->lane, mark->watermark);
     } else {
-      data_.mark(*mark, store_.clock());
+      data_.mark(*mark, store_.clock.clock());
       if (mark->incarnation == members_.reports.of(mark->node).process.incarnation) {
         primacy_.applied(mark->node, mark->lane, mark->applied);
       }
@@ -144,7 +145,7 @@ void Steward::handle_note(const Note& note) {
     admission_.place_taken(superseded->for_good);
     make_view();
   } else if (const auto* yielded = std::get_if<LaneYielded>(&note)) {
-    primacy_.lane_yielded(yielded->lane, yielded->handover, store_.clock());
+    primacy_.lane_yielded(yielded->lane, yielded->handover, store_.clock.clock());
     yielded_to_[yielded->lane] = yielded->resignation;
   } else if (const auto* drained = std::get_if<LaneDrained>(&note)) {
     const bool had_drained = progress_.report().is_drained;
@@ -171,7 +172,7 @@ void Steward::peer_seen(const PeerSeen& seen) {
   // A node that starts meets hundreds of sparse peers at once. The next round has a view for all.
   const bool can_wait = pace_.is_sparse(seen.node) && (process == known || known.incarnation == 0);
   if (!can_wait) {
-    data_.count_awaited(store_.clock());
+    data_.count_awaited(store_.clock.clock());
     // Lowers what is published if the peer was given up: it may have writes that this node lacks.
     publish();
   }
@@ -186,7 +187,7 @@ void Steward::peer_seen(const PeerSeen& seen) {
     return;
   }
   members_.reports.replace_process(seen.node, process);
-  data_.peer_seen(seen, store_.clock());
+  data_.peer_seen(seen, store_.clock.clock());
   actor_lease_.peer_restarted();
   repairs_.allow_pulls_from(seen.node);
   repairs_.anti_entropy.peer_seen(seen.node, seen.incarnation);
@@ -255,7 +256,7 @@ void Steward::note_presence(Now now, NodeIndex node) {
   const bool was_given_up = members_.absence.is_given_up(node);
   members_.absence.heard(now, node);
   if (!was_given_up) return;
-  data_.count_awaited(store_.clock());
+  data_.count_awaited(store_.clock.clock());
   publish();
 }
 
@@ -276,10 +277,10 @@ Handled Steward::take_heartbeat_answer(Now now, NodeIndex from, const PeerMessag
   members_.reports.heard(from, head.stamp, head.complete, answer.known.stamp);
   primacy_.heard(from, head, answer.primary);
   // A clock that is too far ahead is not followed; the detector measures by how much.
-  (void)store_.observe(head.stamp);
+  (void)store_.clock.observe(head.stamp);
   members_.reports.heard(from, answer.standing);
   if (!is_of_known_epoch(from, answer.standing)) return Handled::kDone;
-  if (!data_.heard(now, from, answer, store_.clock())) return Handled::kDone;
+  if (!data_.heard(now, from, answer, store_.clock.clock())) return Handled::kDone;
   repairs_.allow_pulls_from(from);
   data_.rate_donor(from);
   repairs_.note_supply(from);
@@ -300,9 +301,9 @@ Handled Steward::answer_heartbeat(Now now, NodeIndex from, const PeerMessage& me
   }
   if (heartbeat.primary.is_urgent) primacy_.hurry(Primacy::Hurry::kForPeer);
   if (is_of_known_epoch(from, heartbeat.standing))
-    data_.called(now, from, heartbeat, store_.clock());
+    data_.called(now, from, heartbeat, store_.clock.clock());
   Heartbeat& head = heartbeat.head;
-  (void)store_.observe(head.stamp);
+  (void)store_.clock.observe(head.stamp);
   head.unix_ms = now.unix_ms;
   write_heartbeat(MessageKind::kHeartbeatAnswer, message.id, from, head, out);
   addresses_.tell(from, /*is_brief=*/pace_.is_sparse(from), out);
@@ -327,7 +328,7 @@ void Steward::write_heartbeat(MessageKind kind, uint64_t id, NodeIndex to, const
       .pace = pace};
   own.primary.is_urgent = is_urgent;
   if (levels_ != nullptr) own.levels = {levels_->read.change(), levels_->write.change()};
-  own.head.stamp = store_.clock();
+  own.head.stamp = store_.clock.clock();
   own.head.state = static_cast<uint8_t>(own_state());
   own.head.complete = clocks_.is_far_ahead() ? 0 : completeness.complete();
   own.head.sound = completeness.sound();
@@ -393,24 +394,24 @@ void Steward::look_at_all(Now now) {
   primacy_.set_time(now);
   handoff_.set_time(now);
   // Watermarks advance with time even when nothing is written.
-  (void)store_.observe(first_stamp_of(now.unix_ms));
+  (void)store_.clock.observe(first_stamp_of(now.unix_ms));
   look_at_clocks(now);
-  members_.look_at_absent(now, store_.is_crowded());
+  members_.look_at_absent(now, store_.traits.is_crowded());
   if (!members_.absence.missing().nodes.empty()) data_.gaps.misses_node();
-  data_.count_awaited(store_.clock());
+  data_.count_awaited(store_.clock.clock());
   look_at_admission(now);
   look_at_peers(now);
   for (const NodeIndex node : topology_.node(self_).sharers) {
     consensus_.note_trust(now, node, data_.completeness.trusts(node));
   }
-  if (logs_.take_unlogged()) data_.completeness.note_unlogged(store_.clock());
+  if (logs_.take_unlogged()) data_.completeness.note_unlogged(store_.clock.clock());
   if (purge_if_stale(now)) {
     data_.bootstrap.handle_timeout(now);
     repairs_.allow_pulls();
   }
   if (data_.bootstrap.is_filled()) repairs_.anti_entropy.take_hints(false);
   publish();
-  data_.frontier.handle_timeout(now, store_.clock(), claims_.published(),
+  data_.frontier.handle_timeout(now, store_.clock.clock(), claims_.published(),
                                 members_.absence.awaits_majority());
   data_.completeness.set_horizon(data_.frontier.horizon(), data_.frontier.known_by_all());
   renew_actor_lease();
@@ -440,7 +441,7 @@ void Steward::advance_fill(Now now) {
 }
 
 void Steward::look_at_clocks(Now now) {
-  clocks_.look(now, own_state(), store_.clock());
+  clocks_.look(now, own_state(), store_.clock.clock());
   if (!clocks_.is_fenced()) return;
   // Otherwise no node would drop a tombstone until the others had reached this node's time.
   if (const std::optional<Stamp> clock = clocks_.latest_peer_clock(now)) {
@@ -477,12 +478,12 @@ bool Steward::purge_if_stale(Now now) {
 }
 
 void Steward::renew_actor_lease() {
-  const Stamp clock = store_.clock();
+  const Stamp clock = store_.clock.clock();
   const Stamp born = data_.completeness.born();
   const auto [earliest, latest] = data_.frontier.watermark_range(clock);
   const Stamp until =
       actor_lease_.look({clock, earliest, latest, data_.frontier.known_by_all(), born});
-  if (until != 0) store_.lease_actor(born, until);
+  if (until != 0) store_.lineage.lease_actor(born, until);
 }
 
 void Steward::wish(NodeState state) {
@@ -511,7 +512,7 @@ void Steward::publish() {
 
 void Steward::make_view(bool wants_marks) {
   Completeness& completeness = data_.completeness;
-  if (data_.bootstrap.is_filled()) completeness.serves(store_.clock());
+  if (data_.bootstrap.is_filled()) completeness.serves(store_.clock.clock());
   if (view_ != nullptr && view_->epoch == shared_topology_)
     members_.reports.note_survivals(*view_, members_.absence);
   claims_.keep_horizon();

@@ -81,10 +81,10 @@ class Steward {
   static constexpr int64_t kOutvotedUs = Admission::kOutvotedUs;
 
   Steward(const Topology& topology, NodeIndex self, uint32_t incarnation,
-          const StewardOptions& options, Store& store, SharedLogs& logs);
+          const StewardOptions& options, Store store, SharedLogs& logs);
 
-  // The node starts with data from disk, for which Store::keep_known() and keep_lineage() were last
-  // given these. Called before anything else, and not at all if there is no data.
+  // The node starts with data from disk, for which LineageStore::keep_known() and keep_lineage()
+  // were last given these. Called before anything else, and not at all if there is no data.
   void begin(Stamp known, Stamp horizon, const Lineage& lineage = {});
   // The node is durable, and has these records of its logs. Before any event.
   void use_disk(RecordDisk& disk, const Records& records) { consensus_.use_disk(disk, records); }
@@ -217,7 +217,7 @@ class Steward {
   const std::function<std::vector<RingSetting>()> settings_;
   const std::function<SharedTopology(SharedDocument)> make_topology_;
   const NodeIndex self_;
-  Store& store_;
+  const Store store_;
   SharedLevels* const levels_;
   Outbox outbox_;
   Membership members_;

@@ -8,10 +8,13 @@
 
 namespace dyno {
 
-OwnProgress::OwnProgress(const Topology& topology, NodeIndex self, uint16_t lanes, Store& store)
+OwnProgress::OwnProgress(const Topology& topology, NodeIndex self, uint16_t lanes,
+                         EpochStore& store, StoreClock& clock, StoreTraits& traits)
     : topology_(topology),
       self_(self),
       store_(store),
+      clock_(clock),
+      traits_(traits),
       lanes_(lanes, topology.epoch()),
       has_foreign_(topology.epoch() != 0),
       report_{.epoch = topology.epoch()} {}
@@ -33,7 +36,7 @@ void OwnProgress::lane_drained(uint16_t lane, uint32_t epoch) {
 void OwnProgress::look_at_drain() {
   if (drained_ != 0 || !is_kept_ || !has_looked_) return;
   if (std::ranges::min(lanes_) != topology_.epoch()) return;
-  drained_ = store_.clock();
+  drained_ = clock_.clock();
   report_.is_drained = true;
   report_.barrier = std::max(report_.barrier, drained_);
 }
@@ -41,7 +44,7 @@ void OwnProgress::look_at_drain() {
 void OwnProgress::look(const Facts& facts) {
   // The clock of the previous process may have been ahead.
   if (!std::exchange(has_looked_, true)) {
-    report_.barrier = HybridClock::furthest_ahead(store_.clock());
+    report_.barrier = HybridClock::furthest_ahead(clock_.clock());
   }
   if (!is_kept_) is_kept_ = store_.keep_document(topology_.document());
   look_at_drain();
@@ -59,10 +62,10 @@ void OwnProgress::look(const Facts& facts) {
   const bool has_stamps = store_.stamp_all();
   const bool is_ready = !has_foreign_ && has_stamps && facts.has_data;
   // What is published beyond this stamp is on the disk together with that work.
-  if (is_ready && !report_.is_ready) report_.barrier = std::max(report_.barrier, store_.clock());
+  if (is_ready && !report_.is_ready) report_.barrier = std::max(report_.barrier, clock_.clock());
   report_.is_ready = is_ready;
   report_.published = facts.published;
-  report_.is_crowded = is_involved && store_.is_crowded();
+  report_.is_crowded = is_involved && traits_.is_crowded();
   report_.copied = facts.copied;
 }
 

@@ -11,14 +11,17 @@
 #include <vector>
 
 #include "protocol/change_messages.h"
-#include "ring/core/store.h"
+#include "ring/core/epoch_store.h"
+#include "ring/core/store_clock.h"
+#include "ring/core/store_traits.h"
 #include "ring/core/topology.h"
 
 namespace dyno {
 
 class OwnProgress {
  public:
-  OwnProgress(const Topology& topology, NodeIndex self, uint16_t lanes, Store& store);
+  OwnProgress(const Topology& topology, NodeIndex self, uint16_t lanes, EpochStore& store,
+              StoreClock& clock, StoreTraits& traits);
 
   // Another epoch is installed; stores its document. Called before anybody learns of that.
   void follow(const Topology& before);
@@ -41,7 +44,9 @@ class OwnProgress {
 
   const Topology& topology_;
   const NodeIndex self_;
-  Store& store_;
+  EpochStore& store_;
+  StoreClock& clock_;
+  StoreTraits& traits_;
   std::vector<uint32_t> lanes_;  // The epoch that each has drained for.
   bool is_kept_ = true;
   bool has_foreign_;

@@ -29,13 +29,18 @@ void renew(SharedTenures* tenures, std::vector<SharedTenure> all) {
 }  // namespace
 
 Consensus::Consensus(const Topology& topology, NodeIndex self, uint64_t draw,
-                     const ConsensusOptions& options, const Membership& members, Store& store,
-                     AntiEntropy& repair, SharedLogs& shared, Outbox& outbox)
+                     const ConsensusOptions& options, const Membership& members, EntryStore& store,
+                     StoreClock& clock, AntiEntropy& repair, SharedLogs& shared, Outbox& outbox)
     : topology_(topology),
       options_(options),
       membership_(members),
       links_{topology, self, outbox, std::vector<LogPeer>(topology.nodes().size())},
-      context_{.links = links_, .store = store, .repair = repair, .shared = shared, .draw = draw},
+      context_{.links = links_,
+               .store = store,
+               .clock = clock,
+               .repair = repair,
+               .shared = shared,
+               .draw = draw},
       groups_(std::make_shared<const Groups>(topology)),
       serving_(std::make_shared<const Tenures>()),
       ending_(serving_) {}

@@ -40,8 +40,8 @@ class Consensus {
   };
 
   Consensus(const Topology& topology, NodeIndex self, uint64_t draw,
-            const ConsensusOptions& options, const Membership& members, Store& store,
-            AntiEntropy& repair, SharedLogs& shared, Outbox& outbox);
+            const ConsensusOptions& options, const Membership& members, EntryStore& store,
+            StoreClock& clock, AntiEntropy& repair, SharedLogs& shared, Outbox& outbox);
 
   // The node is durable, and has these records. Before anything else.
   void use_disk(RecordDisk& disk, const Records& records);

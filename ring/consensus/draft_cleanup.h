@@ -18,7 +18,7 @@ namespace dyno {
 
 class DraftCleanup {
  public:
-  DraftCleanup(GroupId group, Drafts& drafts, Store& store, KeyCatchUp& catch_up,
+  DraftCleanup(GroupId group, Drafts& drafts, EntryStore& store, KeyCatchUp& catch_up,
                LogApplier& applier)
       : group_(group), drafts_(drafts), store_(store), catch_up_(catch_up), applier_(applier) {}
 
@@ -39,7 +39,7 @@ class DraftCleanup {
 
   const GroupId group_;
   Drafts& drafts_;
-  Store& store_;
+  EntryStore& store_;
   KeyCatchUp& catch_up_;
   LogApplier& applier_;
   const Tenure* tenure_ = nullptr;

@@ -80,7 +80,7 @@ void GroupMember::restore_tenures() {
     if (tenures_.empty() || tenures_.back()->term() != entry.term) {
       tenures_.push_back(Tenure::begin(group_, entry.term, index, context_.shared));
     }
-    Store& store = context_.store;
+    EntryStore& store = context_.store;
     tenures_.back()->restore(index, store.has_flush(entry.frames) ? std::vector<Token>()
                                                                   : store.tokens_in(entry.frames));
   }
@@ -99,7 +99,7 @@ void GroupMember::note_busy(Now now, NodeIndex node) {
 
 void GroupMember::handle_append(Now now, LinkId link, NodeIndex from, const Append& message) {
   // Its writes would take every clock along. The others elect another leader.
-  if (!context_.store.observe(first_stamp_of(message.unix_ms))) return;
+  if (!context_.clock.observe(first_stamp_of(message.unix_ms))) return;
   election_.observe(now, message.term);
   take_part(now);
   if (message.term < election_.term()) {
@@ -209,7 +209,7 @@ void GroupMember::take_part(Now now) {
   ++elections_;
   // It commits the entries of earlier terms. Its stamp keeps the watermarks of this node back from
   // those that lack them.
-  write_empty({.stamp = context_.store.clock() + 1});
+  write_empty({.stamp = context_.clock.clock() + 1});
 }
 
 void GroupMember::end_tenure() {
@@ -346,7 +346,7 @@ void GroupMember::lead(Now now, const Facts& facts) {
     tenure_->extend_lease(lease_us);
   }
   tenure_->set_uncommitted_bytes(log_.bytes_between(commit_, log_.last()));
-  const int64_t clock_ms = std::max(now.unix_ms, stamp_ms(context_.store.clock()));
+  const int64_t clock_ms = std::max(now.unix_ms, stamp_ms(context_.clock.clock()));
   followers_->send({now.mono_us, clock_ms}, commit_, settled_, applier_.seal(),
                    catch_up_.has_lost() && term_with_keys_ != tenure_->term());
   hand_over(now, facts);

@@ -31,13 +31,16 @@
 #include "ring/consensus/owed_writes.h"
 #include "ring/consensus/shared_logs.h"
 #include "ring/consensus/transaction_resolver.h"
+#include "ring/core/entry_store.h"
+#include "ring/core/store_clock.h"
 
 namespace dyno {
 
 // What all members of a node use.
 struct MemberContext {
   const LogLinks& links;
-  Store& store;
+  EntryStore& store;
+  StoreClock& clock;
   AntiEntropy& repair;
   SharedLogs& shared;
   RecordDisk* disk = nullptr;

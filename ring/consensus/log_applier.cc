@@ -30,7 +30,7 @@ bool LogApplier::merge(Now now, const LogEntry& entry, size_t* bytes_left) {
       return false;
     }
     const std::string_view frames = std::string_view(entry.frames).substr(merged_bytes_);
-    const Store::Committed done = store_.apply_committed(frames, entry.stamp, *bytes_left);
+    const EntryStore::Committed done = store_.apply_committed(frames, entry.stamp, *bytes_left);
     merged_bytes_ += done.taken;
     *bytes_left -= std::min(*bytes_left, done.taken);
     if (!done.unmerged.empty()) {

@@ -13,14 +13,14 @@
 #include "ring/consensus/catch_up.h"
 #include "ring/consensus/entry_log.h"
 #include "ring/consensus/outcomes.h"
+#include "ring/core/entry_store.h"
 #include "ring/core/machine.h"
-#include "ring/core/store.h"
 
 namespace dyno {
 
 class LogApplier {
  public:
-  LogApplier(const EntryLog& log, Store& store, KeyCatchUp& catch_up)
+  LogApplier(const EntryLog& log, EntryStore& store, KeyCatchUp& catch_up)
       : log_(log), store_(store), catch_up_(catch_up) {}
 
   [[nodiscard]] uint64_t applied() const { return applied_; }
@@ -60,7 +60,7 @@ class LogApplier {
   [[nodiscard]] bool merge(Now now, const LogEntry& entry, size_t* bytes_left);
 
   const EntryLog& log_;
-  Store& store_;
+  EntryStore& store_;
   KeyCatchUp& catch_up_;
   uint64_t applied_ = 0;
   size_t merged_bytes_ = 0;  // Of the next entry.

@@ -19,7 +19,7 @@ constexpr uint64_t kPinnedBytesMax = uint64_t{8} << 20;
 
 TransactionResolver::TransactionResolver(SharedTenure tenure, const EntryLog& log,
                                          const OpenTransactions& open, SharedLogs& logs,
-                                         Store& store)
+                                         EntryStore& store)
     : tenure_(std::move(tenure)),
       log_(log),
       open_(open),

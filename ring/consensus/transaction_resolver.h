@@ -40,7 +40,7 @@ class TransactionResolver {
 
   // REQUIRES: `open` has read the tenure's first entry.
   TransactionResolver(SharedTenure tenure, const EntryLog& log, const OpenTransactions& open,
-                      SharedLogs& logs, Store& store);
+                      SharedLogs& logs, EntryStore& store);
   ~TransactionResolver();
   TransactionResolver(const TransactionResolver&) = delete;
   TransactionResolver& operator=(const TransactionResolver&) = delete;

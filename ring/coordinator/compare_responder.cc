@@ -14,9 +14,9 @@ constexpr size_t kStatesBytesMax = kBodyBytesMax / 4 * 3;
 
 // The versions of the keys of a question, and the states of those that differ.
 struct Differences {
-  [[nodiscard]] Store::Exported gather(Store& store, const std::vector<RequestKey>& keys,
-                                       const Compare& compare, const Had& had);
-  void postpone(Store& store, const RequestKey& key, size_t index, bool tombstones);
+  [[nodiscard]] KeyStore::Exported gather(KeyStore& store, const std::vector<RequestKey>& keys,
+                                          const Compare& compare, const Had& had);
+  void postpone(KeyStore& store, const RequestKey& key, size_t index, bool tombstones);
 
   Stamp complete = 0;    // The asker has all flushes up to here.
   Received received;     // Unknown, if it passes over a node whose writes may be here.
@@ -29,8 +29,8 @@ struct Differences {
 };
 
 // Exports nothing while a value is missing, since that would be repeated with every try.
-Store::Exported Differences::gather(Store& store, const std::vector<RequestKey>& keys,
-                                    const Compare& compare, const Had& had) {
+KeyStore::Exported Differences::gather(KeyStore& store, const std::vector<RequestKey>& keys,
+                                       const Compare& compare, const Had& had) {
   answer.keys.reserve(keys.size());
   reached.places.reserve(keys.size());
   store.expect_keys(keys);
@@ -46,19 +46,19 @@ Store::Exported Differences::gather(Store& store, const std::vector<RequestKey>&
     answer.keys.push_back({version.low, version.high, {}});
     reached.places.push_back(place);
   }
-  if (lacks_values) return Store::Exported::kNotYet;
+  if (lacks_values) return KeyStore::Exported::kNotYet;
   states.reserve(differing.size());
   size_t bytes = 0;
   for (const size_t i : differing) {
     std::string& state = states.emplace_back();
     HistoryPlace& place = reached.places[i];
-    Store::Exported exported = store.export_rest(keys[i], received.since, &place, &state);
+    KeyStore::Exported exported = store.export_rest(keys[i], received.since, &place, &state);
     // The place that its version has shown is of no use, and the asker cannot wait for another.
     if (place.is_postponed() && had.places[i] == HistoryPlace{}) {
       place = {};
       exported = store.export_rest(keys[i], received.since, &place, &state);
     }
-    if (exported != Store::Exported::kDone) return exported;
+    if (exported != KeyStore::Exported::kDone) return exported;
     if (place.is_postponed()) {
       postpone(store, keys[i], i, compare.tombstones);
       continue;
@@ -68,14 +68,14 @@ Store::Exported Differences::gather(Store& store, const std::vector<RequestKey>&
       flushed.stamps[i] = stamp;
     }
     bytes += state.size();
-    if (bytes > kStatesBytesMax) return Store::Exported::kTooLarge;
+    if (bytes > kStatesBytesMax) return KeyStore::Exported::kTooLarge;
     answer.keys[i].state = state;
   }
-  return Store::Exported::kDone;
+  return KeyStore::Exported::kDone;
 }
 
 // Tells the asker how to find out that it has reached the postponed place all the same.
-void Differences::postpone(Store& store, const RequestKey& key, size_t index, bool tombstones) {
+void Differences::postpone(KeyStore& store, const RequestKey& key, size_t index, bool tombstones) {
   // Whoever has had the version claims the place, and another thread may have written in between.
   const Version version = store.version(key, tombstones);
   answer.keys[index] = {version.low, version.high, {}};
@@ -120,12 +120,12 @@ Handled CompareResponder::handle_compare(LinkId link, NodeIndex from, uint64_t i
     for (const KeyVersion& asked : compare.keys) keys.push_back(replicas_.key_of(asked.name));
     const auto is_lost = [this](const RequestKey& key) { return lacks(key); };
     // Looks twice, since another thread may lose a key or get one back meanwhile.
-    const Store::Exported exported = std::ranges::any_of(keys, is_lost)
-                                         ? Store::Exported::kUnreadable
-                                         : found.gather(store_, keys, compare, had);
+    const KeyStore::Exported exported = std::ranges::any_of(keys, is_lost)
+                                            ? KeyStore::Exported::kUnreadable
+                                            : found.gather(store_, keys, compare, had);
     const bool may_wait = found.differing.size() == 1 || waited_us < kValuesUs;
-    if (exported == Store::Exported::kNotYet && may_wait) return Handled::kNotYet;
-    if (exported != Store::Exported::kDone || std::ranges::any_of(keys, is_lost)) {
+    if (exported == KeyStore::Exported::kNotYet && may_wait) return Handled::kNotYet;
+    if (exported != KeyStore::Exported::kDone || std::ranges::any_of(keys, is_lost)) {
       // The asker counts an answer without keys as a failure. Repair brings them, in parts.
       ++counts_.declined;
       found = {};

@@ -11,8 +11,8 @@
 #include "ring/coordinator/options.h"
 #include "ring/coordinator/replica_selector.h"
 #include "ring/core/held_message.h"
+#include "ring/core/key_store.h"
 #include "ring/core/outbox.h"
-#include "ring/core/store.h"
 
 namespace dyno {
 
@@ -22,7 +22,7 @@ class CompareResponder {
   // and the link is held up meanwhile.
   static constexpr int64_t kValuesUs = 2000 * kMicrosPerMs;
 
-  CompareResponder(const ReplicaSelector& replicas, Store& store, HeldExports& exports,
+  CompareResponder(const ReplicaSelector& replicas, KeyStore& store, HeldExports& exports,
                    CoordinatorCounts& counts)
       : replicas_(replicas), store_(store), exports_(exports), counts_(counts) {}
 
@@ -42,7 +42,7 @@ class CompareResponder {
   [[nodiscard]] bool covers_all_here(const Received& received) const;
 
   const ReplicaSelector& replicas_;
-  Store& store_;
+  KeyStore& store_;
   HeldExports& exports_;
   CoordinatorCounts& counts_;
 };

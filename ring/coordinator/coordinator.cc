@@ -30,8 +30,8 @@ bool may_flush(const Tenures& tenures, Now now) {
 }  // namespace
 
 Coordinator::Coordinator(const Topology& topology, NodeIndex self, uint16_t lane,
-                         const CoordinatorOptions& options, Store& store, SharedLogs& logs,
-                         Streams& streams, LogDisk* log, Outbox& outbox)
+                         const CoordinatorOptions& options, KeyStore& store, StoreClock& clock,
+                         SharedLogs& logs, Streams& streams, LogDisk* log, Outbox& outbox)
     : logs_(logs),
       streams_(streams),
       outbox_(outbox),
@@ -40,14 +40,14 @@ Coordinator::Coordinator(const Topology& topology, NodeIndex self, uint16_t lane
       replies_(operations_, log, outbox),
       forwarder_(replicas_, outbox, counts_),
       tickets_(lane, replicas_),
-      primaries_(lane, replicas_, operations_, store, options.locks, outbox),
+      primaries_(lane, replicas_, operations_, clock, options.locks, outbox),
       moving_locks_(replicas_, options.locks),
-      drain_(lane, replicas_, operations_, moving_locks_, store, outbox),
+      drain_(lane, replicas_, operations_, moving_locks_, clock, outbox),
       throttle_(options.writes, replicas_, operations_, counts_),
       acks_(replicas_, operations_, streams, outbox),
       exports_(logs, lane, outbox),
       responder_(replicas_, store, exports_, counts_),
-      fetcher_(replicas_, operations_, replies_, store, outbox, counts_),
+      fetcher_(replicas_, operations_, replies_, store, clock, outbox, counts_),
       watch_(logs, lane) {}
 
 // --- The way of a request -----------------------------------------------------------------------

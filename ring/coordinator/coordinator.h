@@ -71,8 +71,8 @@ class Coordinator {
   };
 
   Coordinator(const Topology& topology, NodeIndex self, uint16_t lane,
-              const CoordinatorOptions& options, Store& store, SharedLogs& logs, Streams& streams,
-              LogDisk* log, Outbox& outbox);
+              const CoordinatorOptions& options, KeyStore& store, StoreClock& clock,
+              SharedLogs& logs, Streams& streams, LogDisk* log, Outbox& outbox);
   // The parts refer to each other.
   Coordinator(const Coordinator&) = delete;
   Coordinator& operator=(const Coordinator&) = delete;

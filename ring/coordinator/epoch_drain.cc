@@ -12,7 +12,7 @@ bool EpochDrain::has_moved(const Operation& op) const {
 
 std::vector<uint64_t> EpochDrain::begin() {
   is_draining_ = true;
-  since_ = store_.clock();
+  since_ = clock_.clock();
   awaited_.clear();
   std::vector<uint64_t> moved;
   for (const uint64_t id : operations_.ids()) {
@@ -36,7 +36,7 @@ void EpochDrain::tell_steward() {
     return op == nullptr || !op->epoch || op->epoch == replicas_.topology().epoch() || is_in_log ||
            (op->is_blocked && !has_moved(*op));
   });
-  if (!awaited_.empty() || store_.runs_command_from(since_) || locks_.are_held()) return;
+  if (!awaited_.empty() || clock_.runs_command_from(since_) || locks_.are_held()) return;
   is_draining_ = false;
   outbox_.notes.emplace_back(LaneDrained{lane_, replicas_.topology().epoch()});
 }

@@ -15,19 +15,19 @@
 #include "ring/coordinator/operation_table.h"
 #include "ring/coordinator/replica_selector.h"
 #include "ring/core/outbox.h"
-#include "ring/core/store.h"
+#include "ring/core/store_clock.h"
 
 namespace dyno {
 
 class EpochDrain {
  public:
   EpochDrain(uint16_t lane, const ReplicaSelector& replicas, OperationTable& operations,
-             MovingLocks& locks, Store& store, Outbox& outbox)
+             MovingLocks& locks, StoreClock& clock, Outbox& outbox)
       : lane_(lane),
         replicas_(replicas),
         operations_(operations),
         locks_(locks),
-        store_(store),
+        clock_(clock),
         outbox_(outbox) {}
 
   // The lane has installed an epoch. Returns the requests that run here on keys that have moved
@@ -44,7 +44,7 @@ class EpochDrain {
   const ReplicaSelector& replicas_;
   OperationTable& operations_;
   MovingLocks& locks_;
-  Store& store_;
+  StoreClock& clock_;
   Outbox& outbox_;
   bool is_draining_ = false;
   std::vector<uint64_t> awaited_;

@@ -67,7 +67,7 @@ void KeyComparer::ask(const Operation& op) {
     const bool has_older = op.pull.catches_up && store_.may_await(op.request.keys.front());
     Received received{true, has_older ? replicas_.view().received : 0,
                       replicas_.view().passed_over};
-    if (has_older && is_planted(PlantedFault::kClaimsAllWrites)) received.since = store_.clock();
+    if (has_older && is_planted(PlantedFault::kClaimsAllWrites)) received.since = clock_.clock();
     append_extension(kReceivedTag, received, &extensions);
   }
   body.extensions = extensions;
@@ -84,7 +84,7 @@ bool KeyComparer::do_streams_keep_up(int64_t lag_us) const {
     const View::NodeView& seen = replicas_.view().nodes[node];
     return !seen.is_awaited || (replicas_.link(node).is_up && seen.state != NodeState::kDown);
   };
-  return stamp_ms(store_.clock()) - stamp_ms(replicas_.view().received) < lag_us / kMicrosPerMs &&
+  return stamp_ms(clock_.clock()) - stamp_ms(replicas_.view().received) < lag_us / kMicrosPerMs &&
          std::ranges::all_of(replicas_.own().sharers, is_there);
 }
 
@@ -178,14 +178,16 @@ Handled KeyComparer::merge(Now now, Operation& op, const CompareAnswer& answer) 
     }
     const bool tells = !frames.empty() || place.is_somewhere();
     if (!tells || is_planted(PlantedFault::kStaleCompare)) continue;
-    const Store::Applied applied = store_.apply_rest(key, from, place, op.compare.losses, frames);
-    const Store::Refusal refusal = applied.refusal;
-    if (refusal == Store::Refusal::kNotYet) {
+    const MergeStore::Applied applied =
+        store_.apply_rest(key, from, place, op.compare.losses, frames);
+    const MergeStore::Refusal refusal = applied.refusal;
+    if (refusal == MergeStore::Refusal::kNotYet) {
       const size_t end = std::min(indexes.size(), i + kStatesAskedAhead);
-      for (size_t next = i + 1; next < end; ++next) store_.ask_ahead(answer.keys[next].state);
+      for (size_t next = i + 1; next < end; ++next)
+        store_.ask_ahead_for_rest(answer.keys[next].state);
       return Handled::kNotYet;
     }
-    if (refusal != Store::Refusal::kNone) return Handled::kBroken;
+    if (refusal != MergeStore::Refusal::kNone) return Handled::kBroken;
     // Only the first merge tells of a loss, which may be that of another answer, or of a stream.
     const bool may_lack_base = place.is_somewhere() && !frames.empty() &&
                                !op.compare.has_asked_all && op.compare.losses != store_.losses() &&

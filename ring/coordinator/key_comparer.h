@@ -12,8 +12,9 @@
 #include "ring/coordinator/operation_table.h"
 #include "ring/coordinator/replica_selector.h"
 #include "ring/core/held_message.h"
+#include "ring/core/key_store.h"
 #include "ring/core/outbox.h"
-#include "ring/core/store.h"
+#include "ring/core/store_clock.h"
 
 namespace dyno {
 
@@ -23,11 +24,12 @@ class KeyComparer {
   // same version for a moment, it can tell what changes from then on.
   static constexpr int64_t kAgainUs = 20 * kMicrosPerMs;
 
-  KeyComparer(const ReplicaSelector& replicas, OperationTable& operations, Store& store,
-              Outbox& outbox, CoordinatorCounts& counts)
+  KeyComparer(const ReplicaSelector& replicas, OperationTable& operations, KeyStore& store,
+              StoreClock& clock, Outbox& outbox, CoordinatorCounts& counts)
       : replicas_(replicas),
         operations_(operations),
         store_(store),
+        clock_(clock),
         outbox_(outbox),
         counts_(counts) {}
 
@@ -52,7 +54,8 @@ class KeyComparer {
 
   const ReplicaSelector& replicas_;
   OperationTable& operations_;
-  Store& store_;
+  KeyStore& store_;
+  StoreClock& clock_;
   Outbox& outbox_;
   CoordinatorCounts& counts_;
 };

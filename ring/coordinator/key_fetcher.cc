@@ -30,11 +30,11 @@ bool is_trusted(const View::NodeView& node) {
 }  // namespace
 
 KeyFetcher::KeyFetcher(const ReplicaSelector& replicas, OperationTable& operations,
-                       ReplySender& replies, Store& store, Outbox& outbox,
+                       ReplySender& replies, KeyStore& store, StoreClock& clock, Outbox& outbox,
                        CoordinatorCounts& counts)
     : replicas_(replicas),
       operations_(operations),
-      comparer_(replicas, operations, store, outbox, counts),
+      comparer_(replicas, operations, store, clock, outbox, counts),
       replies_(replies),
       store_(store),
       outbox_(outbox),

@@ -32,7 +32,7 @@ class KeyFetcher {
   };
 
   KeyFetcher(const ReplicaSelector& replicas, OperationTable& operations, ReplySender& replies,
-             Store& store, Outbox& outbox, CoordinatorCounts& counts);
+             KeyStore& store, StoreClock& clock, Outbox& outbox, CoordinatorCounts& counts);
 
   // Begins the pulls of a read's keys from the leaders of all other data centers, and returns how
   // many they are. 0: some data center has none.
@@ -76,7 +76,7 @@ class KeyFetcher {
   OperationTable& operations_;
   KeyComparer comparer_;
   ReplySender& replies_;
-  Store& store_;
+  KeyStore& store_;
   Outbox& outbox_;
   CoordinatorCounts& counts_;
   // The pulls of catch_up() that run, or rest: by node, database and key name.

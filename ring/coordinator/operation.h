@@ -22,11 +22,11 @@
 #include "protocol/peer_message.h"
 #include "ring/consensus/receipt.h"
 #include "ring/core/frame.h"
+#include "ring/core/key_store.h"
 #include "ring/core/log_disk.h"
 #include "ring/core/machine.h"
 #include "ring/core/outbox.h"
 #include "ring/core/request.h"
-#include "ring/core/store.h"
 
 namespace dyno {
 
@@ -89,7 +89,7 @@ struct CompareState {
   std::vector<size_t> later;
   std::vector<Postponed> postponed;  // The first such answer for each key.
   int64_t again_us = kNever;         // When to ask for those in `later`.
-  uint32_t losses = 0;               // Store::losses() when it asked.
+  uint32_t losses = 0;               // KeyStore::losses() when it asked.
   bool is_postponed = false;         // An answer was.
   bool needs_all = false;            // Whole states, since the value here is no base for changes.
   bool has_asked_all = false;        // For those: earlier answers no longer count.

@@ -93,7 +93,7 @@ std::vector<uint64_t> PrimaryRouter::follow_view() {
   resignation_ = view.resignations;
   is_yielding_ = true;
   last_holder_.reset();
-  yielding_since_ = store_.clock();
+  yielding_since_ = clock_.clock();
   std::vector<uint64_t> displaced;
   for (const uint64_t id : operations_.ids()) {
     if (is_displaced(*operations_.find(id))) displaced.push_back(id);
@@ -108,7 +108,7 @@ void PrimaryRouter::tell_steward() {
     const Operation* op = operations_.find(id);
     return op == nullptr || op->phase() != Operation::Phase::kRunning;
   });
-  if (!running_.empty() || store_.runs_command_from(yielding_since_)) return;
+  if (!running_.empty() || clock_.runs_command_from(yielding_since_)) return;
   if (locks_ != nullptr && !is_planted(PlantedFault::kYieldsLocks)) {
     if (!last_holder_) last_holder_ = locks_->last_holder();
     if (locks_->has_holder_up_to(*last_holder_)) return;

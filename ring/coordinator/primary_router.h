@@ -16,7 +16,7 @@
 #include "ring/coordinator/operation_table.h"
 #include "ring/coordinator/replica_selector.h"
 #include "ring/core/outbox.h"
-#include "ring/core/store.h"
+#include "ring/core/store_clock.h"
 
 namespace dyno {
 
@@ -25,11 +25,11 @@ class PrimaryRouter {
   static constexpr int64_t kParkedUs = 10 * kMicrosPerMs;
 
   PrimaryRouter(uint16_t lane, const ReplicaSelector& replicas, OperationTable& operations,
-                Store& store, const LockTable* locks, Outbox& outbox)
+                StoreClock& clock, const LockTable* locks, Outbox& outbox)
       : lane_(lane),
         replicas_(replicas),
         operations_(operations),
-        store_(store),
+        clock_(clock),
         locks_(locks),
         outbox_(outbox) {}
 
@@ -56,7 +56,7 @@ class PrimaryRouter {
   const uint16_t lane_;
   const ReplicaSelector& replicas_;
   OperationTable& operations_;
-  Store& store_;
+  StoreClock& clock_;
   const LockTable* const locks_;
   Outbox& outbox_;
   uint64_t handover_ = 0;  // Both as in View.

@@ -17,8 +17,14 @@ constexpr int64_t kRefusedAgainUs = 2000 * kMicrosPerMs;
 }  // namespace
 
 AntiEntropy::AntiEntropy(const Topology& topology, NodeIndex self,
-                         const AntiEntropyOptions& options, Store& store, Outbox& outbox)
-    : topology_(topology), self_(self), options_(options), store_(store), outbox_(outbox) {
+                         const AntiEntropyOptions& options, SlotStore& store, MergeStore& merges,
+                         Outbox& outbox)
+    : topology_(topology),
+      self_(self),
+      options_(options),
+      store_(store),
+      merges_(merges),
+      outbox_(outbox) {
   add_peers();
 }
 
@@ -159,11 +165,11 @@ void AntiEntropy::start(Now now, NodeIndex node, Peer& peer) {
       peer.busy_until_us = now.mono_us + kBusyUs;
     }
   }
-  const PullRound::Context context{topology_, self_,    options_, store_,
+  const PullRound::Context context{topology_, self_,    options_, store_, merges_,
                                    outbox_,   next_id_, damage_,  counts_};
-  peer.pull.emplace(Running{
-      PullRound(context, node, peer.budget, std::exchange(peer.wanted, {}), busy),
-      watermark_, peer.last_ticket, peer.supply});
+  peer.pull.emplace(
+      Running{PullRound(context, node, peer.budget, std::exchange(peer.wanted, {}), busy),
+              watermark_, peer.last_ticket, peer.supply});
   drive(now, node, [now](PullRound& round) { round.handle_timeout(now); });
 }
 

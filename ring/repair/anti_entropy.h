@@ -2,9 +2,9 @@
 //
 // Brings this node's data in line with the other replicas by pulling what it lacks. The steward's.
 //
-// This class decides when to pull, and from whom: one pull per peer at a time (pull_round.h), within
-// that peer's budget (pull_budget.h). State is sent only on request (pull_responder.h). What a pull
-// that fails had to cover remains demanded.
+// This class decides when to pull, and from whom: one pull per peer at a time (pull_round.h),
+// within that peer's budget (pull_budget.h). State is sent only on request (pull_responder.h). What
+// a pull that fails had to cover remains demanded.
 //
 // Background pulls are gentle and visit one peer after the other. The slots that they find busy
 // (slot_comparer.h) are left to the streams for kBusyUs, or until any link is lost, and not at all
@@ -30,10 +30,11 @@
 #include "protocol/peer_message.h"
 #include "ring/core/held_message.h"
 #include "ring/core/machine.h"
+#include "ring/core/merge_store.h"
 #include "ring/core/note.h"
 #include "ring/core/outbox.h"
 #include "ring/core/slot_set.h"
-#include "ring/core/store.h"
+#include "ring/core/slot_store.h"
 #include "ring/core/topology.h"
 #include "ring/core/view.h"
 #include "ring/repair/anti_entropy_options.h"
@@ -60,7 +61,7 @@ class AntiEntropy {
   };
 
   AntiEntropy(const Topology& topology, NodeIndex self, const AntiEntropyOptions& options,
-              Store& store, Outbox& outbox);
+              SlotStore& store, MergeStore& merges, Outbox& outbox);
   AntiEntropy(const AntiEntropy&) = delete;
   AntiEntropy& operator=(const AntiEntropy&) = delete;
 
@@ -189,7 +190,8 @@ class AntiEntropy {
   const Topology& topology_;
   const NodeIndex self_;
   AntiEntropyOptions options_;
-  Store& store_;
+  SlotStore& store_;
+  MergeStore& merges_;
   Outbox& outbox_;
   std::map<NodeIndex, Peer> peers_;  // Those that share keys.
   Stamp watermark_ = 0;

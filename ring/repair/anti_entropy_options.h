@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// What the parts of anti-entropy (anti_entropy.h) have in common: settings, counters, and the limits
-// on which the node that pulls and the one that answers agree.
+// What the parts of anti-entropy (anti_entropy.h) have in common: settings, counters, and the
+// limits on which the node that pulls and the one that answers agree.
 #pragma once
 
 #include <cstddef>

@@ -8,11 +8,13 @@
 
 namespace dyno {
 
-DataClaims::DataClaims(const Topology& topology, NodeIndex self, uint16_t lanes, Store& store,
-                       const Membership& members, DataStatus& data)
+DataClaims::DataClaims(const Topology& topology, NodeIndex self, uint16_t lanes,
+                       LineageStore& store, StoreClock& clock, const Membership& members,
+                       DataStatus& data)
     : topology_(topology),
       self_(self),
       store_(store),
+      clock_(clock),
       members_(members),
       data_(data),
       watermarks_(lanes) {}
@@ -48,7 +50,7 @@ void DataClaims::publish(Stamp limit) {
   // Neither the peers nor the disk may take a node for complete that is about to drop its data.
   if (!data_.bootstrap.is_filled() || completeness.stale_until() != 0) return;
   if (completeness.has_holes()) close_holes();
-  if (completeness.complete() != 0) data_.gaps.filled(store_.clock());
+  if (completeness.complete() != 0) data_.gaps.filled(clock_.clock());
   for (const NodeIndex node : members_.absence.missing().nodes) {
     if (members_.absence.may_go_on_apart(node)) data_.gaps.parted(node, parted_at(node));
   }

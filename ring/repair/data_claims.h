@@ -9,7 +9,8 @@
 
 #include "engine/replica/delta/stamp.h"
 #include "protocol/peer_message.h"
-#include "ring/core/store.h"
+#include "ring/core/lineage_store.h"
+#include "ring/core/store_clock.h"
 #include "ring/core/topology.h"
 #include "ring/membership/membership.h"
 #include "ring/repair/data_status.h"
@@ -18,8 +19,8 @@ namespace dyno {
 
 class DataClaims {
  public:
-  DataClaims(const Topology& topology, NodeIndex self, uint16_t lanes, Store& store,
-             const Membership& members, DataStatus& data);
+  DataClaims(const Topology& topology, NodeIndex self, uint16_t lanes, LineageStore& store,
+             StoreClock& clock, const Membership& members, DataStatus& data);
 
   // Takes over what an earlier process has stored with the data. REQUIRES: nothing is claimed yet.
   void begin(Stamp known, Stamp horizon, const Lineage& lineage);
@@ -48,7 +49,8 @@ class DataClaims {
 
   const Topology& topology_;
   const NodeIndex self_;
-  Store& store_;
+  LineageStore& store_;
+  StoreClock& clock_;
   const Membership& members_;
   DataStatus& data_;
   std::vector<Stamp> watermarks_;  // By lane.
@@ -56,7 +58,7 @@ class DataClaims {
   Stamp received_ = 0;
   Stamp known_near_ = 0;
   std::vector<NodeIndex> passed_over_;
-  Stamp stored_known_ = 0;   // The most that Store::keep_known() was told, by any process.
+  Stamp stored_known_ = 0;   // The most that LineageStore::keep_known() was told, by any process.
   Stamp dropped_known_ = 0;  // Lineage::dropped.
   bool was_stale_ = false;   // Lineage::was_stale.
 };

@@ -12,7 +12,7 @@
 
 #include "protocol/peer_message.h"
 #include "ring/core/machine.h"
-#include "ring/core/store.h"
+#include "ring/core/slot_store.h"
 #include "ring/repair/pull_questions.h"
 #include "ring/repair/pull_throttle.h"
 #include "ring/repair/slot_chunks.h"
@@ -27,7 +27,7 @@ struct WantedKeys {
 
 class KeyLister {
  public:
-  explicit KeyLister(Store& store) : store_(store) {}
+  explicit KeyLister(SlotStore& store) : store_(store) {}
 
   void add(const SlotChunk& chunk);
   // False: nothing was asked, since the store cannot compare the lists yet. REQUIRES: !empty().
@@ -54,7 +54,7 @@ class KeyLister {
 
   [[nodiscard]] Page pop();
 
-  Store& store_;
+  SlotStore& store_;
   std::deque<Page> pages_;  // The next one of each slot.
 };
 

@@ -40,7 +40,7 @@ struct PullTerms {
   Difference accepted;
 };
 
-void append_damage(Store& store, SlotIndex slot, bool has_omitted, std::string* extensions) {
+void append_damage(SlotStore& store, SlotIndex slot, bool has_omitted, std::string* extensions) {
   Damaged damaged{has_omitted || store.is_damaged(slot), has_omitted};
   if (damaged.is_damaged) append_extension(kDamagedTag, damaged, extensions);
 }

@@ -12,7 +12,7 @@
 
 #include "protocol/peer_message.h"
 #include "ring/core/machine.h"
-#include "ring/core/store.h"
+#include "ring/core/slot_store.h"
 #include "ring/repair/anti_entropy_options.h"
 
 namespace dyno {
@@ -20,7 +20,7 @@ namespace dyno {
 class PullResponder {
  public:
   // `next_id` numbers the states that are sent in pieces.
-  PullResponder(const AntiEntropyOptions& options, Store& store, uint64_t& next_id)
+  PullResponder(const AntiEntropyOptions& options, SlotStore& store, uint64_t& next_id)
       : options_(options), store_(store), next_id_(next_id) {}
 
   [[nodiscard]] static bool may_be_asked(const Ranges& ranges);
@@ -56,7 +56,7 @@ class PullResponder {
   };
 
   const AntiEntropyOptions& options_;
-  Store& store_;
+  SlotStore& store_;
   uint64_t& next_id_;
   std::map<NodeIndex, Kept> kept_;
   std::map<NodeIndex, uint64_t> answers_;

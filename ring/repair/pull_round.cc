@@ -17,8 +17,8 @@ void PullDemand::add_earlier(const PullDemand& earlier) {
   fetched.merge(earlier.fetched);
 }
 
-PullRound::PullRound(const Context& context, NodeIndex peer, PullBudget& budget,
-                     PullDemand demand, std::span<const SlotIndex> busy)
+PullRound::PullRound(const Context& context, NodeIndex peer, PullBudget& budget, PullDemand demand,
+                     std::span<const SlotIndex> busy)
     : demand_(std::move(demand)),
       is_background_(demand_.empty()),
       budget_(budget),
@@ -26,9 +26,9 @@ PullRound::PullRound(const Context& context, NodeIndex peer, PullBudget& budget,
       counts_(context.counts),
       questions_(peer, context.options.age.answer_max_us, context.next_id, context.outbox),
       throttle_(budget),
-      comparer_(context.store, is_background_, busy, context.counts),
-      lister_(context.store),
-      puller_(context.store, context.counts) {
+      comparer_(context.slots, is_background_, busy, context.counts),
+      lister_(context.slots),
+      puller_(context.merges, context.counts) {
   SlotSet slots = demand_.slots;
   for (const auto& [lane, dirty] : demand_.dirty) slots.merge(dirty.slots);
   const SlotSet* compared = is_background_ || demand_.all ? nullptr : &slots;

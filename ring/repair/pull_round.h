@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// One pull from one peer, from its first question to its last answer. Comparing finds the slots that
-// differ (slot_comparer.h), listing their keys (key_lister.h), and those are pulled and merged
+// One pull from one peer, from its first question to its last answer. Comparing finds the slots
+// that differ (slot_comparer.h), listing their keys (key_lister.h), and those are pulled and merged
 // (state_puller.h). The latest stage that has work goes first, so a pull that starts over soon
 // passes what was pulled before. An answer that is broken or late fails the pull.
 #pragma once
@@ -16,10 +16,11 @@
 #include "protocol/peer_message.h"
 #include "ring/core/held_message.h"
 #include "ring/core/machine.h"
+#include "ring/core/merge_store.h"
 #include "ring/core/note.h"
 #include "ring/core/outbox.h"
 #include "ring/core/slot_set.h"
-#include "ring/core/store.h"
+#include "ring/core/slot_store.h"
 #include "ring/core/topology.h"
 #include "ring/repair/anti_entropy_options.h"
 #include "ring/repair/key_lister.h"
@@ -61,7 +62,8 @@ class PullRound {
     const Topology& topology;
     NodeIndex self;
     const AntiEntropyOptions& options;
-    Store& store;
+    SlotStore& slots;
+    MergeStore& merges;
     Outbox& outbox;
     uint64_t& next_id;
     PeerDamage& damage;
@@ -69,8 +71,8 @@ class PullRound {
   };
 
   // `busy`: see SlotComparer. The first handle_timeout() asks the first question.
-  PullRound(const Context& context, NodeIndex peer, PullBudget& budget,
-            PullDemand demand, std::span<const SlotIndex> busy);
+  PullRound(const Context& context, NodeIndex peer, PullBudget& budget, PullDemand demand,
+            std::span<const SlotIndex> busy);
 
   // These ignore all but the answer to the oldest question. REQUIRES: the state is kRunning.
   void handle_ranges(Now now, uint64_t id, const DigestsAnswer& answer);

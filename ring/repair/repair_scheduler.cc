@@ -9,16 +9,17 @@
 namespace dyno {
 
 RepairScheduler::RepairScheduler(const Topology& topology, NodeIndex self,
-                                 const AntiEntropyOptions& options, Store& store, Outbox& outbox,
+                                 const AntiEntropyOptions& options, Store store, Outbox& outbox,
                                  const Membership& members, DataStatus& data,
                                  const StaleDataPurge& purge)
-    : anti_entropy(topology, self, options, store, outbox),
-      restoration(topology, self, store, anti_entropy,
+    : anti_entropy(topology, self, options, store.slots, store.merges, outbox),
+      restoration(topology, self, store.losses, store.clock, anti_entropy,
                   [this](NodeIndex node) { return as_restorer(node); }),
       fill(topology, self, members, anti_entropy),
       topology_(topology),
       self_(self),
-      store_(store),
+      clock_(store.clock),
+      traits_(store.traits),
       members_(members),
       data_(data),
       purge_(purge) {}
@@ -47,7 +48,8 @@ void RepairScheduler::discard_pulled() {
 // has some keys without their removal, and would bring them back.
 bool RepairScheduler::may_pull_from(NodeIndex node) const {
   const Bootstrap& bootstrap = data_.bootstrap;
-  if (data_.state_of(node) == NodeState::kLoading && bootstrap.is_filled() && store_.is_crowded()) {
+  if (data_.state_of(node) == NodeState::kLoading && bootstrap.is_filled() &&
+      traits_.is_crowded()) {
     return false;
   }
   return !purge_.is_active() && bootstrap.may_pull() && !bootstrap.defers(node) &&
@@ -60,7 +62,7 @@ bool RepairScheduler::may_pull_from(NodeIndex node) const {
 bool RepairScheduler::may_lack_removals(NodeIndex node) const {
   constexpr int64_t kBehindMs = 5000;  // Half of what tombstones last: Replica::early_horizon().
   const int64_t complete_ms = stamp_ms(members_.reports.of(node).complete);
-  return complete_ms + kBehindMs < stamp_ms(data_.completeness.complete()) && store_.is_crowded();
+  return complete_ms + kBehindMs < stamp_ms(data_.completeness.complete()) && traits_.is_crowded();
 }
 
 void RepairScheduler::allow_pulls() {
@@ -86,14 +88,14 @@ bool RepairScheduler::is_lagging() const {
     // A watermark of 0 is that of a stream which has only just begun.
     const Stamp watermark = data_.frontier.watermark_of(node);
     return View::may_write(data_.state_of(node)) && !members_.detector.cannot_reach(node) &&
-           watermark != 0 && stamp_ms(watermark) + kLagMs < stamp_ms(store_.clock());
+           watermark != 0 && stamp_ms(watermark) + kLagMs < stamp_ms(clock_.clock());
   });
 }
 
 // A peer that is complete up to just now gets the writes of every node that shares its keys.
 void RepairScheduler::look_at_cut_streams() {
   constexpr int64_t kRecentMs = 5000;
-  const int64_t recent_ms = stamp_ms(store_.clock()) - kRecentMs;
+  const int64_t recent_ms = stamp_ms(clock_.clock()) - kRecentMs;
   const auto is_recent = [recent_ms](Stamp stamp) { return stamp_ms(stamp) > recent_ms; };
   const std::vector<NodeIndex>& sharers = topology_.node(self_).sharers;
   for (NodeIndex silent : sharers) {
@@ -127,10 +129,10 @@ void RepairScheduler::demand_pulls(Now now) {
   count_pulled();
   restoration.advance(now);
   fill.look();
-  anti_entropy.set_watermark(data_.frontier.watermark(store_.clock()));
+  anti_entropy.set_watermark(data_.frontier.watermark(clock_.clock()));
   // A pull that is under way suffices.
   for (NodeIndex node : data_.bootstrap.wanted()) anti_entropy.demand_since(node, 0);
-  std::map<NodeIndex, Stamp> wanted = data_.frontier.wanted(store_.clock());
+  std::map<NodeIndex, Stamp> wanted = data_.frontier.wanted(clock_.clock());
   for (NodeIndex node : data_.frontier.unpulled()) {
     // While it fills its memory, most slots would differ.
     if (data_.state_of(node) > NodeState::kLoading) wanted.try_emplace(node, 0);

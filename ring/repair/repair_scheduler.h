@@ -22,7 +22,7 @@ namespace dyno {
 class RepairScheduler {
  public:
   RepairScheduler(const Topology& topology, NodeIndex self, const AntiEntropyOptions& options,
-                  Store& store, Outbox& outbox, const Membership& members, DataStatus& data,
+                  Store store, Outbox& outbox, const Membership& members, DataStatus& data,
                   const StaleDataPurge& purge);
 
   // Another epoch is installed, and `data` has followed it.
@@ -62,7 +62,8 @@ class RepairScheduler {
 
   const Topology& topology_;
   const NodeIndex self_;
-  Store& store_;
+  StoreClock& clock_;
+  const StoreTraits& traits_;
   const Membership& members_;
   DataStatus& data_;
   const StaleDataPurge& purge_;

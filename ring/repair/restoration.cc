@@ -9,11 +9,12 @@
 
 namespace dyno {
 
-Restoration::Restoration(const Topology& topology, NodeIndex self, Store& store,
-                         AntiEntropy& anti_entropy, PeerOf peer_of)
+Restoration::Restoration(const Topology& topology, NodeIndex self, LossStore& store,
+                         StoreClock& clock, AntiEntropy& anti_entropy, PeerOf peer_of)
     : topology_(topology),
       self_(self),
       store_(store),
+      clock_(clock),
       anti_entropy_(anti_entropy),
       peer_of_(std::move(peer_of)) {}
 
@@ -32,7 +33,7 @@ void Restoration::advance(Now now) {
   anti_entropy_.damage().is_fetching_doubted = doubted_.has_value();
   if (SlotSet& undone = anti_entropy_.damage().undone; !undone.empty()) {
     if (undone_) undone.merge(undone_->slots);
-    undone_ = make_fetch(std::exchange(undone, {}), store_.clock());
+    undone_ = make_fetch(std::exchange(undone, {}), clock_.clock());
   }
   if (undone_ && pursue(now, *undone_)) undone_.reset();
 }
@@ -83,7 +84,7 @@ void Restoration::replace_unreadable(Now now) {
 }
 
 void Restoration::begin_losses(Now now) {
-  const Store::Lost lost = store_.lost();
+  const LossStore::Lost lost = store_.lost();
   if (std::exchange(last_lost_, lost.last) == lost.last && now.mono_us < rests_until_us_) return;
   lost_ = make_fetch(lost.slots, is_planted(PlantedFault::kRestoresAtOnce) ? 0 : lost.latest);
   if (!lost_) return;

@@ -25,9 +25,10 @@
 #include <optional>
 
 #include "engine/replica/delta/stamp.h"
+#include "ring/core/loss_store.h"
 #include "ring/core/machine.h"
 #include "ring/core/slot_set.h"
-#include "ring/core/store.h"
+#include "ring/core/store_clock.h"
 #include "ring/core/topology.h"
 #include "ring/core/view.h"
 #include "ring/repair/anti_entropy.h"
@@ -49,8 +50,8 @@ class Restoration {
   };
   using PeerOf = std::function<Peer(NodeIndex)>;
 
-  Restoration(const Topology& topology, NodeIndex self, Store& store, AntiEntropy& anti_entropy,
-              PeerOf peer_of);
+  Restoration(const Topology& topology, NodeIndex self, LossStore& store, StoreClock& clock,
+              AntiEntropy& anti_entropy, PeerOf peer_of);
 
   // Another epoch is installed: the fetches begin again.
   void follow();
@@ -82,7 +83,8 @@ class Restoration {
 
   const Topology& topology_;
   const NodeIndex self_;
-  Store& store_;
+  LossStore& store_;
+  StoreClock& clock_;
   AntiEntropy& anti_entropy_;
   const PeerOf peer_of_;
   std::optional<Fetch> unreadable_;

@@ -14,7 +14,7 @@ uint64_t slots_in(const std::vector<TokenRange>& ranges) {
   return slots;
 }
 
-SlotDigest range_digest(Store& store, TokenRange range, bool live_only) {
+SlotDigest range_digest(SlotStore& store, TokenRange range, bool live_only) {
   SlotDigest sum;
   for (uint32_t slot = slot_of(range.first); slot <= slot_of(range.last); ++slot) {
     SlotDigest digest = store.digest(static_cast<SlotIndex>(slot), range, live_only);

@@ -8,7 +8,7 @@
 #include <vector>
 
 #include "ring/core/slot_set.h"
-#include "ring/core/store.h"
+#include "ring/core/slot_store.h"
 #include "ring/core/topology.h"
 
 namespace dyno {
@@ -22,7 +22,7 @@ struct SlotChunk {
 // How many slots overlap the ranges.
 [[nodiscard]] uint64_t slots_in(const std::vector<TokenRange>& ranges);
 // The sum over the slots that overlap the range.
-[[nodiscard]] SlotDigest range_digest(Store& store, TokenRange range, bool live_only);
+[[nodiscard]] SlotDigest range_digest(SlotStore& store, TokenRange range, bool live_only);
 // In the order of tokens. Only with these slots, unless `slots` is null.
 [[nodiscard]] std::deque<SlotChunk> shared_chunks(const Topology& topology, NodeIndex self,
                                                   NodeIndex peer, const SlotSet* slots);

@@ -9,7 +9,7 @@
 
 namespace dyno {
 
-SlotComparer::SlotComparer(Store& store, bool is_background, std::span<const SlotIndex> busy,
+SlotComparer::SlotComparer(SlotStore& store, bool is_background, std::span<const SlotIndex> busy,
                            AntiEntropyCounts& counts)
     : store_(store), is_background_(is_background), counts_(counts) {
   DYNO_CHECK(is_background || busy.empty());
@@ -18,8 +18,7 @@ SlotComparer::SlotComparer(Store& store, bool is_background, std::span<const Slo
 
 void SlotComparer::add(SlotChunk chunk) {
   DYNO_CHECK(!chunk.slots.empty() && chunk.slots.size() <= PullLimits::kChunkSlots);
-  const bool may_sum =
-      chunk.slots.size() > 1 && chunk.slots.size() == slots_in({chunk.range});
+  const bool may_sum = chunk.slots.size() > 1 && chunk.slots.size() == slots_in({chunk.range});
   (may_sum ? ranges_ : chunks_).push_back(std::move(chunk));
 }
 

@@ -7,7 +7,8 @@
 // only if it differs at each of several looks within a second, since writes on their way make most
 // slots differ for a moment. A key that is written often may differ at all of these, and may be
 // large. So a slot that keeps changing gets many more looks, for kHotUs: one at which nothing is on
-// its way is enough. If it still differs, and was pulled before, it is busy, and left to the streams.
+// its way is enough. If it still differs, and was pulled before, it is busy, and left to the
+// streams.
 #pragma once
 
 #include <cstddef>
@@ -20,7 +21,7 @@
 
 #include "protocol/peer_message.h"
 #include "ring/core/machine.h"
-#include "ring/core/store.h"
+#include "ring/core/slot_store.h"
 #include "ring/repair/anti_entropy_options.h"
 #include "ring/repair/pull_questions.h"
 #include "ring/repair/slot_chunks.h"
@@ -39,7 +40,7 @@ class SlotComparer {
   static constexpr int64_t kNextHotLookUs = 20 * kMicrosPerMs;
 
   // `busy`: the slots that differed in the last background pull.
-  SlotComparer(Store& store, bool is_background, std::span<const SlotIndex> busy,
+  SlotComparer(SlotStore& store, bool is_background, std::span<const SlotIndex> busy,
                AntiEntropyCounts& counts);
 
   void add(SlotChunk chunk);
@@ -71,7 +72,7 @@ class SlotComparer {
   // Whether the slot is among these, and its data here has another version by now.
   [[nodiscard]] bool has_changed(const Versions& versions, SlotIndex slot) const;
 
-  Store& store_;
+  SlotStore& store_;
   // Tombstones are not compared then, since nodes drop them at different times.
   const bool is_background_;
   AntiEntropyCounts& counts_;

@@ -9,11 +9,13 @@
 
 namespace dyno {
 
-StaleDataPurge::StaleDataPurge(const Topology& topology, NodeIndex self, Store& store,
-                               const Membership& members, DataStatus& data, DataClaims& claims)
+StaleDataPurge::StaleDataPurge(const Topology& topology, NodeIndex self, LineageStore& store,
+                               StoreClock& clock, const Membership& members, DataStatus& data,
+                               DataClaims& claims)
     : topology_(topology),
       self_(self),
       store_(store),
+      clock_(clock),
       members_(members),
       data_(data),
       claims_(claims) {}
@@ -79,7 +81,7 @@ void StaleDataPurge::lower_horizon() {
 }
 
 void StaleDataPurge::finish(Now now) {
-  data_.completeness.begin_again(store_.clock(), !spared_.empty());
+  data_.completeness.begin_again(clock_.clock(), !spared_.empty());
   data_.completeness.dropped(until_);
   data_.frontier.dropped();
   data_.gaps.begin_anew();

@@ -13,9 +13,10 @@
 #include <cstdint>
 
 #include "engine/replica/delta/stamp.h"
+#include "ring/core/lineage_store.h"
 #include "ring/core/machine.h"
 #include "ring/core/slot_set.h"
-#include "ring/core/store.h"
+#include "ring/core/store_clock.h"
 #include "ring/core/topology.h"
 #include "ring/membership/membership.h"
 #include "ring/repair/data_claims.h"
@@ -25,8 +26,8 @@ namespace dyno {
 
 class StaleDataPurge {
  public:
-  StaleDataPurge(const Topology& topology, NodeIndex self, Store& store, const Membership& members,
-                 DataStatus& data, DataClaims& claims);
+  StaleDataPurge(const Topology& topology, NodeIndex self, LineageStore& store, StoreClock& clock,
+                 const Membership& members, DataStatus& data, DataClaims& claims);
 
   // Called with each heartbeat: begins a purge if the node is stale.
   void look(Now now);
@@ -54,7 +55,8 @@ class StaleDataPurge {
 
   const Topology& topology_;
   const NodeIndex self_;
-  Store& store_;
+  LineageStore& store_;
+  StoreClock& clock_;
   const Membership& members_;
   DataStatus& data_;
   DataClaims& claims_;

@@ -36,7 +36,8 @@ class StatePieces {
  private:
   // Adds a piece if it is the next one of that state, or the first of another.
   [[nodiscard]] bool take_piece(const StatePiece& next, std::string_view piece);
-  // What a difference may give: a peer must have sent a good part of what it has this node allocate.
+  // What a difference may give: a peer must have sent a good part of what it has this node
+  // allocate.
   [[nodiscard]] size_t changed_bytes_max() const;
 
   StatePiece last_;

@@ -59,14 +59,14 @@ StatePuller::Merged StatePuller::merge(Now now, const PullAnswer& answer,
     }
     states = pieces.has_all() ? pieces.bytes() : "";
   }
-  const Store::Applied applied = store_.apply_state(states.substr(merged_bytes_));
-  const bool is_refused =
-      applied.refusal == Store::Refusal::kBroken || applied.refusal == Store::Refusal::kTooEarly;
+  const MergeStore::Applied applied = store_.apply_state(states.substr(merged_bytes_));
+  const bool is_refused = applied.refusal == MergeStore::Refusal::kBroken ||
+                          applied.refusal == MergeStore::Refusal::kTooEarly;
   if (is_refused || applied.passed_over) {
     lacks_states_ = true;
     ++counts_.refused_answers;
   }
-  if (applied.refusal == Store::Refusal::kNotYet) {
+  if (applied.refusal == MergeStore::Refusal::kNotYet) {
     merged_bytes_ += applied.taken;
     return Merged::kNotYet;
   }

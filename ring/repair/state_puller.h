@@ -13,7 +13,7 @@
 
 #include "protocol/peer_message.h"
 #include "ring/core/machine.h"
-#include "ring/core/store.h"
+#include "ring/core/merge_store.h"
 #include "ring/repair/anti_entropy_options.h"
 #include "ring/repair/key_lister.h"
 #include "ring/repair/pull_questions.h"
@@ -32,7 +32,7 @@ class StatePuller {
   };
   enum class Brought : uint8_t { kStates, kPiece, kLastPiece };
 
-  StatePuller(Store& store, AntiEntropyCounts& counts) : store_(store), counts_(counts) {}
+  StatePuller(MergeStore& store, AntiEntropyCounts& counts) : store_(store), counts_(counts) {}
 
   void add(WantedKeys keys);
   // REQUIRES: !empty().
@@ -60,7 +60,7 @@ class StatePuller {
 
   static void ask_for(Now now, Slot& slot, Room room, PullQuestions& questions);
 
-  Store& store_;
+  MergeStore& store_;
   AntiEntropyCounts& counts_;
   std::deque<Slot> slots_;
   size_t merged_bytes_ = 0;  // Of the next answer's states.

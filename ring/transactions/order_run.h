@@ -15,8 +15,8 @@
 #include <vector>
 
 #include "ring/consensus/shared_logs.h"
+#include "ring/core/entry_store.h"
 #include "ring/core/outbox.h"
-#include "ring/core/store.h"
 #include "ring/transactions/lock_table.h"
 
 namespace dyno {
@@ -27,7 +27,7 @@ class OrderRun {
   struct Place {
     LockTable& table;
     SharedLogs& logs;
-    Store& store;
+    EntryStore& store;
     NodeIndex self = kNoNode;
     uint32_t epoch = 0;
     int64_t now_us = 0;

@@ -216,7 +216,7 @@ class Client : public LoopMember, public Session {
   bool detached = false;
   std::vector<std::function<void(Client&)>> deferred;  // To be run when the client is back.
   std::vector<std::string_view> held_args;             // Arguments of the long command.
-  Stamp watermark_hold = 0;                            // See RingStore::hold_watermark().
+  Stamp watermark_hold = 0;                            // See LaneClock::hold_watermark().
   std::vector<ClientWriter> writers;  // Since WAIT last found all writes in all racks.
   bool has_unlogged_writes = false;   // Since then, at a level without a leader.
   bool wait_tells_loss = false;       // Writes may be lost with one: the next WAIT answers 0,

@@ -195,7 +195,7 @@ bool NetworkThread::take_over(uint64_t taken_turn) {
     return true;
   }
   runner_.leave_behind(*client);
-  if (lane_) client->watermark_hold = lane_->store().hold_watermark();
+  if (lane_) client->watermark_hold = lane_->clock().hold_watermark();
   return true;
 }
 
@@ -204,7 +204,7 @@ void NetworkThread::hand_back(RequestRunner::LongCommand command) {
     Client& client = *clients_.all().at(command.client);
     if (lane_) {
       lane_->publish(std::move(written));
-      lane_->store().release_watermark(client.watermark_hold);
+      lane_->clock().release_watermark(client.watermark_hold);
     }
     runner_.take_back(client, command);
   });

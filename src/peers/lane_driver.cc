@@ -51,15 +51,15 @@ LaneDriver::LaneDriver(RingNode& node, LaneHost& thread, EventLoop& loop, uint16
       loop_(loop),
       number_(number),
       store_(node.replica(), *node.topology(), node.self(), unix_time_ms),
-      collector_(node.replica(), store_, number, node.identity().lanes),
+      collector_(node.replica(), store_.traits, number, node.identity().lanes),
       hint_file_(node.context().config.storage.path.get(), node.context().log,
                  [&loop] { loop.post([] {}); }),
       log_(node.context().config.storage.mode.load() == StorageMode::kDurable
                ? std::make_unique<LaneLog>(node.context().disks, thread)
                : nullptr),
       lane_(std::make_unique<Lane>(*node.topology(), node.identity(), number,
-                                   node.lane_options(hint_file_, log_.get()), store_, node.logs(),
-                                   steward)),
+                                   node.lane_options(hint_file_, log_.get()), store_.parts(),
+                                   node.logs(), steward)),
       runs_({node.context(), node, node.replica(), node.logs(), node.locks(), node.held_watches(),
              node.own_keys(), [&node] { return node.has_versions(); }},
             thread, loop, *lane_, store_, log_.get(), [this](LinkId id) { return unsent_on(id); }),
@@ -171,19 +171,19 @@ void LaneDriver::take_own(PeerLink& link) {
 
 void LaneDriver::take_accepted(PeerLink& link) {
   if (link.late) return;
-  store_.begin_turn(kMergeUs);
+  store_.merges.begin_turn(kMergeUs);
   auto take = [&] {
     link.in.consume(lane_->accepted(ring_now(), link.id, link.in.view()));
     return !lane_->is_held_accepted(link.id);
   };
-  if (!take() && !store_.is_out_of_time() && !store_.awaits_slot()) {
+  if (!take() && !store_.merges.is_out_of_time() && !store_.taken.is_waiting()) {
     thread_.await_disk();
     (void)take();
   }
-  if (store_.awaits_slot())
+  if (store_.taken.is_waiting())
     slot_retry_us_ = std::min(slot_retry_us_, monotonic_us() + kSlotRetryUs);
   link.hold(lane_->is_held_accepted(link.id));
-  if (!store_.is_out_of_time()) return;
+  if (!store_.merges.is_out_of_time()) return;
   link.late = true;
   loop_.post([this, id = link.id] {
     auto found = accepted_.find(id);
@@ -476,14 +476,14 @@ void LaneDriver::renew_figures() {
   figures.refused_frames = lane_->refused_frames();
   figures.own_refused_frames = lane_->own_refused_frames();
   figures.closed_links = lane_->closed_links() + closed_greetings_;
-  figures.long_commands = store_.hold_count();
+  figures.long_commands = store_.clock.hold_count();
   figures.blocked_runs = runs_.blocked();
   figures.parked_runs = runs_.parked();
   figures.held_messages = lane_->held_messages();
   figures.forwards = lane_->forwards();
   figures.held_bytes = lane_->held_bytes();
   figures.peers.resize(lane_->topology().nodes().size());
-  const Stamp watermark = store_.watermark();
+  const Stamp watermark = store_.clock.watermark();
   for (auto& [node, sender] : lane_->streams().all()) {
     figures.peers[node] = {sender.last() - sender.acked(),
                            sender.log_bytes(),

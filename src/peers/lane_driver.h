@@ -121,7 +121,7 @@ class LaneDriver {
   void disk_moved();
 
   [[nodiscard]] Lane& lane() { return *lane_; }
-  [[nodiscard]] RingStore& store() { return store_; }
+  [[nodiscard]] LaneClock& clock() { return store_.clock; }
   [[nodiscard]] BusySignal& busy_signal() { return busy_signal_; }
   [[nodiscard]] RemoteRuns& runs() { return runs_; }
 

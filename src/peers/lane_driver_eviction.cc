@@ -36,7 +36,7 @@ bool needs_reads(const RingContext& context) {
 // which keys its clients use. That is not enough for a replica with less memory, or more keys.
 void LaneDriver::evict_for_peers() {
   constexpr int64_t kToleratedShare = 10;
-  if (const Stamp oldest = store_.take_oldest_write(); oldest != UINT64_MAX) {
+  if (const Stamp oldest = store_.merges.take_oldest_write(); oldest != UINT64_MAX) {
     const int64_t lag_ms = unix_time_ms() - stamp_ms(oldest);
     if (lag_ms > Backlog::kLateMs) {
       node_.backlog().note_late_write(monotonic_us(), lag_ms, node_.may_write());

@@ -190,8 +190,8 @@ RingNode::RingNode(RingContext context, RingMembership membership, int lanes)
   steward.settings = [this] { return membership_.settings; };
   const int64_t window_s = context_.config.ring.hint_window_s.load();
   if (window_s != 0) steward.absence.window_us = window_s * 1000 * kMicrosPerMs;
-  steward_ =
-      std::make_unique<Steward>(topology, self(), identity_.incarnation, steward, *store_, logs_);
+  steward_ = std::make_unique<Steward>(topology, self(), identity_.incarnation, steward,
+                                       store_->parts(), logs_);
   for (NodeIndex node = 0; node < membership_.addresses.size(); ++node) {
     if (node != self()) steward_->suggest(node, membership_.addresses[node]);
   }

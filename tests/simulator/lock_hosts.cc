@@ -146,7 +146,7 @@ void LockHosts::run(NodeIndex node, uint16_t lane, Outbox::Run wanted,
   const Now now = world_.now_of(node);
   const OrderRun::Place place{own.table,
                               *process.logs,
-                              *process.stores[lane + 1],
+                              process.stores[lane + 1]->parts().entries,
                               node,
                               process.lanes[lane]->topology().epoch(),
                               now.mono_us};

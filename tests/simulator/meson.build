@@ -30,6 +30,7 @@ simulator_sources = files(
   'routed_node.cc',
   'scenes.cc',
   'serializability.cc',
+  'told_store.cc',
   'transfers.cc',
   'waits.cc',
   'workload.cc',

@@ -13,63 +13,6 @@
 namespace dyno::simulator {
 namespace {
 
-// The production store, which also tells a listener what the ring asks of it.
-class ToldStore final : public RingStore {
- public:
-  ToldStore(Replica& replica, const Topology& topology, NodeIndex self, WallClock unix_ms,
-            NodeEngine::Listener listener, const SlotSet& used)
-      : RingStore(replica, topology, self, std::move(unix_ms)),
-        listener_(std::move(listener)),
-        used_(used) {}
-
-  Applied apply(std::string_view frames, RackNumber writer) override {
-    if (listener_.has_no_time && listener_.has_no_time()) return {.refusal = Refusal::kNoTime};
-    if (listener_.refuses && listener_.refuses(frames)) return {.refusal = Refusal::kBroken};
-    if (listener_.applied) listener_.applied(frames, false);
-    Applied applied = RingStore::apply(frames, writer);
-    DYNO_CHECK(applied.refusal != Refusal::kBroken || listener_.is_lied_to);
-    return applied;
-  }
-  Applied apply_state(std::string_view frames) override {
-    if (listener_.applied) listener_.applied(frames, true);
-    return RingStore::apply_state(frames);
-  }
-
-  SlotDigest digest(SlotIndex slot, TokenRange range, bool live_only) override {
-    return used_.contains(slot) ? RingStore::digest(slot, range, live_only) : SlotDigest{};
-  }
-
-  [[nodiscard]] bool is_crowded() const override { return listener_.is_crowded; }
-
-  size_t tombstone_keys(SlotIndex slot) override {
-    return used_.contains(slot) ? RingStore::tombstone_keys(slot) : 0;
-  }
-
-  // Limits parts to a few bytes, so that even the simulator's small keys come in several.
-  size_t export_hashes(SlotIndex slot, TokenRange range, std::span<const uint64_t> hashes,
-                       size_t /*bytes_max*/, std::string* part, std::string* frames) override {
-    constexpr size_t kBytesMax = 300;
-    return RingStore::export_hashes(slot, range, hashes, kBytesMax, part, frames);
-  }
-
-  bool drop_until(Stamp limit, const SlotSet& spared) override {
-    if (!RingStore::drop_until(limit, spared)) return false;
-    listener_.dropped(limit, !spared.empty());
-    return true;
-  }
-
-  Committed apply_committed(std::string_view frames, Stamp stamp, size_t bytes_max) override {
-    if (listener_.has_no_time && listener_.has_no_time()) return {.has_to_wait = true};
-    listener_.committed(frames);
-    if (listener_.applied) listener_.applied(frames, false);
-    return RingStore::apply_committed(frames, stamp, bytes_max);
-  }
-
- private:
-  NodeEngine::Listener listener_;
-  const SlotSet& used_;
-};
-
 // More actors than one process ever becomes (Replica::become_new_actor()).
 constexpr uint32_t kActors = 1000;
 
@@ -117,7 +60,7 @@ void NodeEngine::use(Disk& disk) {
   node_.replica.set_log(&disk);
 }
 
-std::unique_ptr<Store> NodeEngine::make_store(Listener listener) {
+std::unique_ptr<ToldStore> NodeEngine::make_store(StoreListener listener) {
   return std::make_unique<ToldStore>(
       node_.replica, topology_, self_, [this] { return node_.client.now_ms; }, std::move(listener),
       used_);
@@ -200,13 +143,13 @@ std::string NodeEngine::state_of(const std::string& key) {
   // The checks can read what the node cannot.
   const bool is_rotten = cold_ && cold_->cure(key);
   if (cold_) cold_->warm(key);
-  DYNO_CHECK(store_.export_key(key_of(key), &state));
+  DYNO_CHECK(store_.keys.export_key(key_of(key), &state));
   if (is_rotten && cold_->chill(key)) cold_->rot(key);
   return state;
 }
 
 Version NodeEngine::version_of(const std::string& key, int db) {
-  return store_.version(key_of(key, db), false);
+  return store_.keys.version(key_of(key, db), false);
 }
 
 }  // namespace dyno::simulator

@@ -22,6 +22,7 @@
 #include "src/peers/store/ring_store.h"
 #include "tests/simulator/disk.h"
 #include "tests/simulator/ledger.h"
+#include "tests/simulator/told_store.h"
 #include "tests/support/cold_values.h"
 #include "tests/support/replica_node.h"
 
@@ -33,17 +34,6 @@ class NodeEngine final : private FrameSink {
  public:
   // The hash seed of EngineClient's keyspaces.
   static constexpr uint64_t kHashSeed = 1;
-  // Hears what the ring does to the data.
-  struct Listener {
-    std::function<void(std::string_view frames)> committed;  // They are merged from a log.
-    std::function<void(std::string_view frames, bool is_state)> applied;  // May be empty.
-    std::function<void(Stamp limit, bool spares)> dropped;
-    // Asked about each write; may be empty.
-    std::function<bool(std::string_view frame)> refuses;
-    std::function<bool()> has_no_time;
-    bool is_crowded = false;
-    bool is_lied_to = false;
-  };
 
   // `used`, which must outlive this, has the slots of all keys that commands have named. Digests of
   // other slots are not computed, since that would take most of the time.
@@ -57,7 +47,7 @@ class NodeEngine final : private FrameSink {
 
   void set_time(int64_t unix_ms) { node_.client.now_ms = unix_ms; }
   // To be called for each lane and for the steward, as in a real process.
-  [[nodiscard]] std::unique_ptr<Store> make_store(Listener listener);
+  [[nodiscard]] std::unique_ptr<ToldStore> make_store(StoreListener listener);
 
   // Runs encoded requests and returns the reply to the last one, or nothing when none ran because
   // values are on disk. They run in the tenures of the receipt, if it has some.
@@ -81,7 +71,7 @@ class NodeEngine final : private FrameSink {
   void spill() { cold_ = std::make_unique<ColdValues>(node_.client, &node_.replica); }
   // Null before spill().
   [[nodiscard]] ColdValues* cold() { return cold_.get(); }
-  [[nodiscard]] bool is_lost(const std::string& key) { return store_.is_lost(key); }
+  [[nodiscard]] bool is_lost(const std::string& key) { return store_.keys.is_lost(key); }
   // The frames written since the last call, joined as in a real process, with those in logs.
   [[nodiscard]] std::vector<Frame> take_written();
   // Removes expired keys.

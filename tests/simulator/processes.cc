@@ -64,7 +64,7 @@ void World::make_engine(NodeIndex node) {
     if (conditions_.has_pages) process.engine->cold()->pack_less();
     cool(node);
   }
-  NodeEngine::Listener listener{.is_crowded = conditions_.is_crowded, .is_lied_to = has_lies};
+  StoreListener listener{.is_crowded = conditions_.is_crowded, .is_lied_to = has_lies};
   listener.committed = [this](std::string_view frames) { note_committed(frames); };
   listener.dropped = [this, node](Stamp limit, bool spares) {
     spares ? probe<"old data dropped, but for the best copies">() : probe<"old data dropped">();
@@ -136,7 +136,7 @@ void World::make_machines(NodeIndex node) {
   const Topology& topology = *process.topology;
   process.logs = std::make_unique<SharedLogs>(steward.lanes, conditions_.has_disks);
   process.steward = std::make_unique<Steward>(topology, node, process.incarnation, steward,
-                                              *process.stores.front(), *process.logs);
+                                              process.stores.front()->parts(), *process.logs);
   if (conditions_.has_disks) {
     process.disk.serve_logs(process.logs.get(),
                             conditions_.awaits_syncs ? "" : "of " + std::to_string(process.life));
@@ -180,8 +180,8 @@ void World::make_machines(NodeIndex node) {
   for (int lane = 0; lane < conditions_.lanes; ++lane) {
     process.lanes.push_back(
         std::make_unique<Lane>(topology, identity, static_cast<uint16_t>(lane), options,
-                               *process.stores[static_cast<size_t>(lane) + 1], *process.logs,
-                               lane == 0 ? process.steward.get() : nullptr));
+                               process.stores[static_cast<size_t>(lane) + 1]->parts(),
+                               *process.logs, lane == 0 ? process.steward.get() : nullptr));
   }
   if (routed_) routed_->at(node).open_gates();
   process.links.assign(static_cast<size_t>(conditions_.lanes), {});

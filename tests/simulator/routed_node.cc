@@ -284,7 +284,7 @@ void RoutedNode::run(uint16_t lane, Outbox::Run wanted, std::optional<OrderRun> 
   World::Process& process = world_.processes_[node_];
   const Now now = world_.now_of(node_);
   const uint32_t epoch = process.lanes[lane]->topology().epoch();
-  const OrderRun::Place place{table(), *process.logs, *process.stores[lane + 1],
+  const OrderRun::Place place{table(), *process.logs, process.stores[lane + 1]->parts().entries,
                               node_,   epoch,         now.mono_us};
   const bool is_late = now.mono_us > wanted.begins_by_us;
   std::vector<Token> tokens;

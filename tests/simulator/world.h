@@ -148,7 +148,7 @@ class World {
     Disk copy;      // An older copy of the disk.
     ModelHintDisk hints;
     std::unique_ptr<NodeEngine> engine;
-    std::vector<std::unique_ptr<Store>> stores;  // The steward's, then those of the lanes.
+    std::vector<std::unique_ptr<ToldStore>> stores;  // The steward's, then those of the lanes.
     std::unique_ptr<SharedLogs> logs;
     std::unique_ptr<Steward> steward;
     std::vector<std::unique_ptr<Lane>> lanes;

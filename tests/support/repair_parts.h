@@ -53,8 +53,8 @@ struct RepairParts : PlayedPeers {
   RecordingStore store;
   Outbox outbox;
   DataStatus data{topology, 0, {}, 0, members};
-  DataClaims claims{topology, 0, 2, store, members, data};
-  StaleDataPurge purge{topology, 0, store, members, data, claims};
+  DataClaims claims{topology, 0, 2, store, store, members, data};
+  StaleDataPurge purge{topology, 0, store, store, members, data, claims};
   RepairScheduler repairs{topology, 0, {}, store, outbox, members, data, purge};
 };
 

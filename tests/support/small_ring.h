@@ -23,7 +23,15 @@
 namespace dyno {
 
 // A store of registers, in which the later stamp wins.
-class RegisterStore : public Store {
+class RegisterStore : public StoreClock,
+                      public MergeStore,
+                      public EntryStore,
+                      public KeyStore,
+                      public SlotStore,
+                      public LossStore,
+                      public LineageStore,
+                      public EpochStore,
+                      public StoreTraits {
  public:
   struct Register {
     Stamp stamp = 0;
@@ -31,6 +39,8 @@ class RegisterStore : public Store {
   };
 
   explicit RegisterStore(uint8_t rack) : rack_(rack) {}
+
+  operator Store() { return {*this, *this, *this, *this, *this, *this, *this, *this, *this}; }
 
   static std::string frame_of(const std::string& key, const Register& reg) {
     return key + "=" + reg.value + "@" + std::to_string(reg.stamp) + ";";
@@ -132,15 +142,13 @@ class RegisterStore : public Store {
     const Register& own = registers[key.name];
     return {own.value.empty() && !tombstones ? 0 : own.stamp, 0};
   }
-  bool export_key(const RequestKey& key, std::string* frames) override {
-    if (away.contains(key.name)) return false;
-    *frames += frame_of(key.name, registers[key.name]);
-    return true;
-  }
-  Exported export_rest(const RequestKey& key, Stamp since, HistoryPlace* place,
+  Exported export_rest(const RequestKey& key, Stamp, HistoryPlace* place,
                        std::string* frames) override {
-    return huge.contains(key.name) ? Exported::kTooLarge
-                                   : Store::export_rest(key, since, place, frames);
+    if (huge.contains(key.name)) return Exported::kTooLarge;
+    *place = {};
+    if (away.contains(key.name)) return Exported::kNotYet;
+    *frames += frame_of(key.name, registers[key.name]);
+    return Exported::kDone;
   }
   Applied apply_rest(const RequestKey& key, NodeIndex, HistoryPlace, uint32_t,
                      std::string_view frames) override {

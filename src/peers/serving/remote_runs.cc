@@ -270,7 +270,7 @@ void RemoteRuns::try_current(bool is_late) {
   Attempt attempt;
   attempt.is_late = is_late;
   Progress& made = attempt.progress;
-  made.before = store_.clock();
+  made.before = store_.clock.clock();
   auto facts = decode_session_facts(job.run.context);
   session.queues_for_ring = false;
   session.owns_locks = job.order.has_value();
@@ -397,7 +397,7 @@ bool RemoteRuns::conclude(Job& job, Attempt attempt, std::unique_ptr<Client>& se
 void RemoteRuns::take_over() {
   spent_us_ += monotonic_us() - began_us_;
   ++away_count_;
-  current_->away = {std::move(session_), store_.hold_watermark(), nullptr};
+  current_->away = {std::move(session_), store_.clock.hold_watermark(), nullptr};
   note_needs(*current_);
   park(std::move(current_));
 }
@@ -417,7 +417,7 @@ void RemoteRuns::take_back(Job& job, Attempt attempt) {
   }
   if (away.served) served(run, away.served);
   limit_watermark();
-  store_.release_watermark(away.watermark_hold);
+  store_.clock.release_watermark(away.watermark_hold);
   retry_soon();
 }
 
@@ -427,7 +427,7 @@ void RemoteRuns::limit_watermark() {
     const Stamp before = job->progress.before;
     if (before != 0 && (least == 0 || before < least)) least = before;
   }
-  store_.limit_watermark(least);
+  store_.clock.limit_watermark(least);
 }
 
 void RemoteRuns::prepare(Client& session, const SessionFacts& facts, const Outbox::Run& run) {
@@ -564,8 +564,8 @@ bool RemoteRuns::is_unchanged(const WatchedVersion& watched) {
   if (node_.held_watches.holds(watched.db, watched.key, watched.version, elections)) return true;
   if (!node_.has_versions()) return false;
   const RequestKey key{watched.db, watched.key, node_.context.keyspace.hash(watched.key).token};
-  return store_.version(key, false).low == watched.version.low &&
-         store_.latest(key) <= watched.version.high;
+  return store_.keys.version(key, false).low == watched.version.low &&
+         store_.keys.latest(key) <= watched.version.high;
 }
 
 }  // namespace dyno

@@ -92,11 +92,11 @@ bool RemoteRuns::has_lapsed(const Job& job, int64_t began_ms) {
   if (participant == nullptr) return false;
   const int64_t earliest_ms =
       exchange_expiry(node_.context.executor, *participant, job.run, began_ms);
-  return earliest_ms <= std::max(unix_time_ms(), stamp_ms(store_.clock()));
+  return earliest_ms <= std::max(unix_time_ms(), stamp_ms(store_.clock.clock()));
 }
 
 OrderRun::Place RemoteRuns::order_place() {
-  return {node_.locks.table(),      node_.logs,        store_, node_.ring.self(),
+  return {node_.locks.table(),      node_.logs,        store_.entries, node_.ring.self(),
           lane_.topology().epoch(), ring_now().mono_us};
 }
 

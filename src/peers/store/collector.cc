@@ -23,7 +23,7 @@ void Collector::look(Stamp horizon, int64_t unix_ms) {
   go_on_with_unfinished(horizon, unix_ms);
   if (next_ == lane_) {
     // Without a new horizon there is nothing to forget, unless there are too many tombstones.
-    collects_ = horizon != horizon_ || store_.is_crowded();
+    collects_ = horizon != horizon_ || traits_.is_crowded();
     if (!collects_ && replica_.history_count() == 0) return;
     horizon_ = horizon;
   }

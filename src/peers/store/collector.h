@@ -15,7 +15,7 @@
 
 #include "engine/replica/replica.h"
 #include "ring/core/slot_set.h"
-#include "src/peers/store/ring_store.h"
+#include "ring/core/store_traits.h"
 
 namespace dyno {
 
@@ -23,8 +23,8 @@ class Collector {
  public:
   static constexpr uint32_t kLooksPerPass = 64;
 
-  Collector(Replica& replica, RingStore& store, uint32_t lane, uint32_t lanes)
-      : replica_(replica), store_(store), lane_(lane), lanes_(lanes), next_(lane) {}
+  Collector(Replica& replica, const StoreTraits& traits, uint32_t lane, uint32_t lanes)
+      : replica_(replica), traits_(traits), lane_(lane), lanes_(lanes), next_(lane) {}
 
   // Ten times a second.
   void look(Stamp horizon, int64_t unix_ms);
@@ -36,7 +36,7 @@ class Collector {
   void go_on_with_unfinished(Stamp horizon, int64_t unix_ms);
 
   Replica& replica_;
-  RingStore& store_;
+  const StoreTraits& traits_;
   const uint32_t lane_;
   const uint32_t lanes_;
   uint32_t next_;          // The slot at which the pass continues.

@@ -16,7 +16,7 @@ namespace dyno {
 
 StewardStore::StewardStore(const RingContext& context, const RingMembership& membership,
                            Replica& replica, Origin& origin)
-    : RingStore(replica, membership.topology, membership.self, unix_time_ms),
+    : data_(replica, membership.topology, membership.self, unix_time_ms),
       context_(context),
       path_(membership.record_path),
       record_{membership.self, membership.topology.document(), membership.settings,
@@ -33,14 +33,26 @@ StewardStore::StewardStore(const RingContext& context, const RingMembership& mem
   }
 }
 
+Store StewardStore::parts() {
+  return {.clock = data_.clock,
+          .merges = data_.merges,
+          .entries = data_.entries,
+          .keys = data_.keys,
+          .slots = data_.slots,
+          .losses = data_.losses,
+          .lineage = *this,
+          .epochs = *this,
+          .traits = data_.traits};
+}
+
 void StewardStore::follow(const SharedTopology& topology) {
-  RingStore::follow(topology);
+  data_.epochs.follow(topology);
   has_replicas_ = !topology->is_single_replica();
   is_involved_ = topology->node(record_.self).is_involved;
 }
 
 void StewardStore::adapt(bool gains) {
-  RingStore::adapt(gains);
+  data_.epochs.adapt(gains);
   if (has_replicas_) adoption_.begin();
 }
 
@@ -64,16 +76,16 @@ bool StewardStore::keep_document(const RingDocument& document) {
 
 // Each phase of a change waits until the disks know of all earlier writes.
 Stamp StewardStore::keep_known(Stamp known, Stamp horizon) {
-  const Stamp kept = RingStore::keep_known(known, horizon);
+  const Stamp kept = data_.lineage.keep_known(known, horizon);
   Storage* storage = context_.disks.storage();
   if (is_involved_ && kept < known && storage != nullptr) storage->log().hurry_known();
   return kept;
 }
 
 bool StewardStore::drop_foreign() {
-  const uint32_t before = losses();
-  const bool is_done = RingStore::drop_foreign();
-  has_erased_ |= losses() != before;
+  const uint32_t before = data_.keys.losses();
+  const bool is_done = data_.epochs.drop_foreign();
+  has_erased_ |= data_.keys.losses() != before;
   Storage* storage = context_.disks.storage();
   if (is_done && std::exchange(has_erased_, false) && storage != nullptr) {
     storage->compact_when_written();

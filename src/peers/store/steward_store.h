@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The store of the steward: a RingStore that also does what concerns the process as a whole.
+// The store of the steward: a RingStore whose epochs and lineage also concern the process as a
+// whole.
 #pragma once
 
 #include <string>
@@ -16,19 +17,27 @@
 
 namespace dyno {
 
-class StewardStore final : public RingStore {
+class StewardStore final : public EpochStore, public LineageStore {
  public:
   // Gives the executor its recorder, unless the writes of this node go nowhere.
   StewardStore(const RingContext& context, const RingMembership& membership, Replica& replica,
                Origin& origin);
 
+  [[nodiscard]] Store parts();
+
   void follow(const SharedTopology& topology) override;
   void adapt(bool gains) override;
   [[nodiscard]] bool keep_document(const RingDocument& document) override;
-  Stamp keep_known(Stamp known, Stamp horizon) override;
   [[nodiscard]] bool drop_foreign() override;
   [[nodiscard]] bool stamp_all() override { return adoption_.advance(); }
   [[nodiscard]] MemoryUse memory_use() const override;
+
+  Stamp keep_known(Stamp known, Stamp horizon) override;
+  void keep_lineage(const Lineage& lineage) override { data_.lineage.keep_lineage(lineage); }
+  void lease_actor(Stamp born, Stamp until) override { data_.lineage.lease_actor(born, until); }
+  bool drop_until(Stamp limit, const SlotSet& spared) override {
+    return data_.lineage.drop_until(limit, spared);
+  }
 
   // Stores where the nodes that are up are reached, if that is news.
   void keep_addresses(const View& view);
@@ -39,6 +48,7 @@ class StewardStore final : public RingStore {
   [[nodiscard]] bool note(const std::string& failure);
   [[nodiscard]] bool write_record() { return note(write_member_record(path_, record_)); }
 
+  RingStore data_;
   const RingContext& context_;
   const std::string path_;
   MemberRecord record_;

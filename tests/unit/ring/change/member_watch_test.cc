@@ -17,7 +17,7 @@ TEST_CASE("no document is proposed that a voter cannot read") {
   Membership members(topology, 0, {1, 0}, {});
   AddressGossip addresses(topology, 0, {1, 0}, {});
   RegisterStore store(1);
-  const OwnProgress own(topology, 0, 1, store);
+  const OwnProgress own(topology, 0, 1, store, store, store);
   const MemberWatch watch(topology, 0, members, addresses, own);
   members.detector.link_up({}, 1);
   Heartbeat answer = members.detector.heartbeat({}, 1);

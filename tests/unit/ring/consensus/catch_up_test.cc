@@ -66,7 +66,7 @@ struct Keys : LogParts {
 
   RegisterStore store{1};
   Outbox repairs;
-  AntiEntropy repair{topology, 0, {}, store, repairs};
+  AntiEntropy repair{topology, 0, {}, store, store, repairs};
   KeyCatchUp catch_up{group, links, repair, 100};
   KeyCatchUp::Facts facts{.may_pull = true};
   LogApplier applier{log, store, catch_up};

@@ -63,10 +63,10 @@ struct Restarted : LogParts {
   }
 
   RegisterStore store{1};
-  AntiEntropy repair{topology, 0, {}, store, outbox};
+  AntiEntropy repair{topology, 0, {}, store, store, outbox};
   SharedLogs shared{1, /*is_durable=*/false};
   ModelRecordDisk disk;
-  const MemberContext context{links, store, repair, shared, &disk, 100, 1 << 20};
+  const MemberContext context{links, store, store, repair, shared, &disk, 100, 1 << 20};
   std::unique_ptr<GroupMember> member;
   std::vector<SharedEntry> committed;
 };

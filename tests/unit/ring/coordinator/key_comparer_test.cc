@@ -20,7 +20,7 @@ struct Pulling : CoordinatorParts {
     question = take_one(outbox.to_nodes[1], MessageKind::kCompare);
   }
 
-  KeyComparer comparer{replicas, operations, store, outbox, counts};
+  KeyComparer comparer{replicas, operations, store, store, outbox, counts};
   Operation& op = add("a?");
   Message question;
   const CompareAnswer newer{{{500, 0, "a=new@500;"}}};

@@ -24,7 +24,7 @@ struct Puller : CoordinatorParts {
   }
   bool lacks() { return fetcher.lacks_any(1, std::vector<std::string_view>{"a"}); }
 
-  KeyFetcher fetcher{replicas, operations, replies, store, outbox, counts};
+  KeyFetcher fetcher{replicas, operations, replies, store, store, outbox, counts};
   const CompareAnswer state{{{500, 0, "a=new@500;"}}};
   const Hold hold{{{0, "a"}}};
 };

@@ -63,7 +63,7 @@ struct Example {
   BusyStore store{1};
   Outbox outbox;
   AntiEntropyOptions options;
-  AntiEntropy machine{topology, self, options, store, outbox};
+  AntiEntropy machine{topology, self, options, store, store, outbox};
 };
 
 // Plays the peer, whose data is in `peer`, far away: what is asked at once is answered at once.
@@ -136,7 +136,7 @@ TEST_CASE("After a pull from a damaged peer, a node claims nothing until it has 
   FarExample example;
   example.peer.registers["key"] = {256, "value"};
   Restoration::Peer peer{.is_needed = true};
-  Restoration restoration(example.topology, 0, example.store, example.machine,
+  Restoration restoration(example.topology, 0, example.store, example.store, example.machine,
                           [&](NodeIndex) { return peer; });
   const auto pass = [&] {
     for (int i = 0; i < 200 && (i == 0 || !restoration.is_quiet()); ++i) {

@@ -20,8 +20,9 @@ struct Example : PullParts {
   explicit Example(SlotSet PullDemand::*demanded = &PullDemand::slots) {
     PullDemand demand;
     (demand.*demanded).insert(kSlot);
-    round.emplace(PullRound::Context{topology, 0, options, store, outbox, next_id, damage, counts},
-                  1, budget, demand, std::span<const SlotIndex>());
+    round.emplace(
+        PullRound::Context{topology, 0, options, store, store, outbox, next_id, damage, counts}, 1,
+        budget, demand, std::span<const SlotIndex>());
     round->handle_timeout(now);
   }
   uint64_t question(MessageKind kind) {

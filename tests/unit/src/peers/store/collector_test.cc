@@ -8,6 +8,7 @@
 #include <string>
 #include <vector>
 
+#include "src/peers/store/ring_store.h"
 #include "tests/support/replica_node.h"
 
 namespace dyno::collector_test {
@@ -23,7 +24,7 @@ struct Collecting {
   Topology topology = one_node();
   ReplicaNode node{1};
   RingStore store{node.replica, topology, 0, [this] { return node.client.now_ms; }};
-  Collector collector{node.replica, store, 0, 1};
+  Collector collector{node.replica, store.traits, 0, 1};
 
   // A counter goes in two steps, each of which needs a later horizon.
   void collect() {

@@ -48,7 +48,7 @@ struct Fixture {
 struct Lister {
   bool next(Fixture& f) {
     std::vector<KeyDigest> keys;
-    const uint64_t first = f.store.list(f.slot, kAllTokens, page, &keys);
+    const uint64_t first = f.store.slots.list(f.slot, kAllTokens, page, &keys);
     REQUIRE((first == 0 || first > page.first_hash));
     CHECK(keys.size() <= kStepMax);
     empty_pages += keys.empty() ? 1 : 0;
@@ -125,7 +125,8 @@ TEST_CASE("a long slot is listed after empty pages, also to a peer that begins l
   CHECK(early.hashes.size() == kKeys);
   std::string frames;
   const std::vector<uint64_t> asked(early.hashes.begin(), early.hashes.end());
-  REQUIRE(f.store.export_hashes(f.slot, kAllTokens, asked, SIZE_MAX, nullptr, &frames) == kKeys);
+  REQUIRE(f.store.slots.export_hashes(f.slot, kAllTokens, asked, SIZE_MAX, nullptr, &frames) ==
+          kKeys);
 
   while (late.next(f)) continue;
   CHECK(late.empty_pages >= 2 * kKeys / kStepMax);
@@ -133,7 +134,7 @@ TEST_CASE("a long slot is listed after empty pages, also to a peer that begins l
   CHECK(early.repeats + late.repeats == 0);
 
   size_t steps = 1;
-  while (!f.store.prepare_list(f.slot, steps == 1)) ++steps;
+  while (!f.store.slots.prepare_list(f.slot, steps == 1)) ++steps;
   CHECK(steps >= 2 * kKeys / kStepMax);
 }
 
@@ -144,7 +145,7 @@ TEST_CASE("a long slot is dropped in bounded steps, and keeps what is later") {
   f.write(kKeys - 50, kKeys + 50);
   for (bool is_done = false; !is_done;) {
     const size_t before = f.records();
-    is_done = f.store.drop_until(limit, {});
+    is_done = f.store.lineage.drop_until(limit, {});
     CHECK(before - f.records() <= kStepMax);
   }
   CHECK(f.records() == 100);

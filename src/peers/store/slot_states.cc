@@ -1,15 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
-//
-// The part of RingStore that anti-entropy uses: digests of slots, their keys in pages, and states.
-//
-// A slot may have millions of keys, all with one hash tag, and a key millions of tombstones. An
-// answer that takes seconds would stop the node, and be discarded as late. So what has too much to
-// visit is said to differ, and is then listed or pulled in parts.
-//
-// Keys are listed and pulled by a hash that clients can make collide (slot_digest.h). All keys with
-// one hash count as one.
-#include <xxhash.h>
+#include "src/peers/store/slot_states.h"
 
+#include <xxhash.h>
 #include <algorithm>
 #include <array>
 #include <mutex>
@@ -17,13 +9,13 @@
 #include "engine/base/prefetch.h"
 #include "engine/keyspace/cold_keys.h"
 #include "engine/replica/key_state.h"
-#include "engine/replica/log_rewrites.h"
 #include "engine/replica/missing_values.h"
-#include "src/peers/store/ring_store.h"
 
 namespace dyno {
 namespace {
 
+// When a value is on disk, how many of the following keys have theirs read ahead.
+constexpr size_t kKeysAskedAhead = 64;
 constexpr uint32_t kPageKeys = 4096;
 // While the index of a slot is being built, each page is empty, and the next begins one hash later.
 // So no link waits, and no answer is late. The first page with keys makes up for these hashes.
@@ -57,12 +49,6 @@ Version facts_version(Replica& replica, int db, std::string_view name, int64_t u
     }
   }
   return sum;
-}
-
-SlotSet set_of(const std::vector<SlotIndex>& slots) {
-  SlotSet set;
-  for (const SlotIndex slot : slots) set.insert(slot);
-  return set;
 }
 
 // Finds the keys of a slot that have a listed hash, and a token in the range. The slot is locked.
@@ -127,13 +113,13 @@ class ListedKeyFinder {
 }  // namespace
 
 // Equal to no other, here or on another node.
-Version RingStore::unique_version() {
-  const std::array<int64_t, 3> parts = {self_, unix_ms_(), ++unique_versions_};
+Version SlotStates::unique_version() {
+  const std::array<int64_t, 3> parts = {context_.self(), context_.unix_ms(), ++unique_versions_};
   const XXH128_hash_t hash = XXH3_128bits(parts.data(), sizeof parts);
   return {hash.low64, hash.high64};
 }
 
-Version RingStore::dead_version(SlotIndex slot, int db, std::string_view name) {
+Version SlotStates::dead_version(SlotIndex slot, int db, std::string_view name) {
   // A key that awaits collection may have been overwritten as a whole since.
   const uint64_t word = replica_.word_of(slot, db, name);
   if (!ReplicaSlot::awaits_collection(word)) return {};
@@ -147,10 +133,10 @@ Version RingStore::dead_version(SlotIndex slot, int db, std::string_view name) {
   // The facts of a string include its value, which may be on disk.
   const Keyspace& keyspace = replica_.keyspace();
   if (keyspace.is_cold(keyspace.hash(name), db, name)) return unique_version();
-  return facts_version(replica_, db, name, unix_ms_());
+  return facts_version(replica_, db, name, context_.unix_ms());
 }
 
-Version RingStore::listed_version(SlotIndex slot, std::span<const NamedKey> keys) {
+Version SlotStates::listed_version(SlotIndex slot, std::span<const NamedKey> keys) {
   Version version;
   for (const NamedKey& key : keys) {
     version += version_of(key_version(replica_, key.db, key.name));
@@ -159,7 +145,7 @@ Version RingStore::listed_version(SlotIndex slot, std::span<const NamedKey> keys
   return version;
 }
 
-std::vector<KeyDigest> RingStore::flushes_of(TokenRange range) const {
+std::vector<KeyDigest> SlotStates::flushes_of(TokenRange range) const {
   std::vector<KeyDigest> flushes;
   for (const int group : kFlushGroups) {
     const std::vector<int> flushed = replica_.flushes().flushed_in(group, range);
@@ -175,16 +161,16 @@ std::vector<KeyDigest> RingStore::flushes_of(TokenRange range) const {
   return flushes;
 }
 
-size_t RingStore::tombstone_keys(SlotIndex slot) {
-  if (is_taken(slot)) return 0;
+size_t SlotStates::tombstone_keys(SlotIndex slot) {
+  if (taken_.is_taken(slot)) return 0;
   std::lock_guard lock(replica_.keyspace().slot(slot).lock);
   return replica_.slot(slot).awaiting.size();
 }
 
-SlotDigest RingStore::digest(SlotIndex slot, TokenRange range, bool live_only) {
-  if (!indexes_.empty()) indexes_.drop_unused(unix_ms_());
+SlotDigest SlotStates::digest(SlotIndex slot, TokenRange range, bool live_only) {
+  if (!indexes_.empty()) indexes_.drop_unused(context_.unix_ms());
   // It is compared again later, like any slot that differs because it is being written.
-  if (is_taken(slot)) return {.live = unique_version()};
+  if (taken_.is_taken(slot)) return {.live = unique_version()};
   const std::lock_guard lock(replica_.keyspace().slot(slot).lock);
   const ReplicaSlot& state = replica_.slot(slot);
   const bool is_whole = range.covers(tokens_of(slot));
@@ -218,10 +204,10 @@ SlotDigest RingStore::digest(SlotIndex slot, TokenRange range, bool live_only) {
   return sum;
 }
 
-uint64_t RingStore::list(SlotIndex slot, TokenRange range, ListPage page,
-                         std::vector<KeyDigest>* keys) {
+uint64_t SlotStates::list(SlotIndex slot, TokenRange range, ListPage page,
+                          std::vector<KeyDigest>* keys) {
   const std::lock_guard lock(replica_.keyspace().slot(slot).lock);
-  const int64_t now_ms = unix_ms_();
+  const int64_t now_ms = context_.unix_ms();
   if (page.first_hash == 0) indexes_.renew(slot, now_ms);
   const bool takes_pages = page.keys_max != ListPage().keys_max;
   if (page.first_hash < kEmptyPagesMax) {
@@ -247,19 +233,19 @@ uint64_t RingStore::list(SlotIndex slot, TokenRange range, ListPage page,
   return next;
 }
 
-bool RingStore::prepare_list(SlotIndex slot, bool begins) {
+bool SlotStates::prepare_list(SlotIndex slot, bool begins) {
   const std::lock_guard lock(replica_.keyspace().slot(slot).lock);
-  if (begins) indexes_.renew(slot, unix_ms_());
-  return indexes_.prepare(slot, unix_ms_());
+  if (begins) indexes_.renew(slot, context_.unix_ms());
+  return indexes_.prepare(slot, context_.unix_ms());
 }
 
-void RingStore::list_same(SlotIndex slot, TokenRange range, bool is_first_page,
-                          std::span<const ListedKey> others, std::vector<KeyDigest>* keys) {
+void SlotStates::list_same(SlotIndex slot, TokenRange range, bool is_first_page,
+                           std::span<const ListedKey> others, std::vector<KeyDigest>* keys) {
   const std::lock_guard lock(replica_.keyspace().slot(slot).lock);
-  if (is_first_page && !SlotWalk::is_long(replica_, slot)) indexes_.renew(slot, unix_ms_());
+  if (is_first_page && !SlotWalk::is_long(replica_, slot)) indexes_.renew(slot, context_.unix_ms());
   *keys = flushes_of(range);
   if (others.empty() || replica_.slot(slot).keys().size() == 0) return;
-  ListedKeyFinder finder(replica_, slot, indexes_.of(slot, unix_ms_()), range);
+  ListedKeyFinder finder(replica_, slot, indexes_.of(slot, context_.unix_ms()), range);
   ColdKeys* cold = replica_.keyspace().cold_keys();
   const auto is_wanted = [&](const NamedKey& key) {
     return cold != nullptr &&
@@ -273,11 +259,11 @@ void RingStore::list_same(SlotIndex slot, TokenRange range, bool is_first_page,
   }
 }
 
-void RingStore::ask_ahead_for_export(SlotIndex slot, TokenRange range,
-                                     std::span<const uint64_t> hashes) {
-  if (!replica_.keyspace().has_chilled() || is_taken(slot)) return;
+void SlotStates::ask_ahead_for_export(SlotIndex slot, TokenRange range,
+                                      std::span<const uint64_t> hashes) {
+  if (!replica_.keyspace().has_chilled() || taken_.is_taken(slot)) return;
   const std::lock_guard lock(replica_.keyspace().slot(slot).lock);
-  ListedKeyFinder finder(replica_, slot, indexes_.of(slot, unix_ms_()), range);
+  ListedKeyFinder finder(replica_, slot, indexes_.of(slot, context_.unix_ms()), range);
   for (const uint64_t hash : hashes) {
     for (const NamedKey& key : finder.find(hash)) {
       ask_for_part(replica_, key.db, key.name, {});
@@ -285,10 +271,10 @@ void RingStore::ask_ahead_for_export(SlotIndex slot, TokenRange range,
   }
 }
 
-size_t RingStore::export_hashes(SlotIndex slot, TokenRange range, std::span<const uint64_t> hashes,
-                                size_t bytes_max, std::string* part, std::string* frames) {
+size_t SlotStates::export_hashes(SlotIndex slot, TokenRange range, std::span<const uint64_t> hashes,
+                                 size_t bytes_max, std::string* part, std::string* frames) {
   std::lock_guard lock(replica_.keyspace().slot(slot).lock);
-  const int64_t unix_ms = unix_ms_();
+  const int64_t unix_ms = context_.unix_ms();
   ListedKeyFinder finder(replica_, slot, indexes_.of(slot, unix_ms), range);
   finder.expect(hashes.size());
   std::array<uint64_t, kFlushGroups.size()> flushes{};
@@ -303,20 +289,24 @@ size_t RingStore::export_hashes(SlotIndex slot, TokenRange range, std::span<cons
     // Asks for all that are lacking.
     return std::ranges::count_if(keys, lacks) == 0 ? Presence::kThere : Presence::kComing;
   };
+  ColdKeys* cold = replica_.keyspace().cold_keys();
+  const auto is_lost = [&](const NamedKey& key) {
+    return cold != nullptr && !cold->lost().empty() && cold->lost().contains(slot, key.name);
+  };
   FrameWriter frame;
   size_t answered = 0;
   for (uint64_t hash : hashes) {
     if (answered > 0 && frames->size() >= bytes_max) break;
     std::vector<NamedKey>& keys = finder.find(hash);
     // A fragment would make a peer that cannot read its own copy drop that.
-    std::erase_if(keys, [this](const NamedKey& key) { return is_lost(key.name); });
+    std::erase_if(keys, is_lost);
     const Presence presence = ask_for(keys, part == nullptr ? std::string_view() : *part);
     if (presence == Presence::kUnreadable) {
       ++omissions_;
       keys.clear();
     } else if (presence == Presence::kComing) {
       for (uint64_t next :
-           hashes.subspan(answered + 1, std::min(hashes.size() - answered - 1, kAskedAhead))) {
+           hashes.subspan(answered + 1, std::min(hashes.size() - answered - 1, kKeysAskedAhead))) {
         ask_for(finder.find(next), {});
       }
       break;
@@ -335,7 +325,7 @@ size_t RingStore::export_hashes(SlotIndex slot, TokenRange range, std::span<cons
     } else {
       if (part != nullptr) part->clear();
       for (const NamedKey& key : keys) {
-        dyno::export_key(replica_, key.db, key.name, unix_ms, &frame);
+        export_key(replica_, key.db, key.name, unix_ms, &frame);
       }
     }
     if (!frame.empty()) frames->append(frame.finish());
@@ -346,50 +336,10 @@ size_t RingStore::export_hashes(SlotIndex slot, TokenRange range, std::span<cons
   return answered;
 }
 
-bool RingStore::is_damaged(SlotIndex slot) {
+bool SlotStates::is_damaged(SlotIndex slot) {
   ColdKeys* cold = replica_.keyspace().cold_keys();
   // In the order in which another thread moves a key from one to the other.
   return cold != nullptr && (cold->unreadable().has_broken(slot) || cold->lost().has_any(slot));
-}
-
-SlotSet RingStore::begin_replacing() {
-  ColdKeys* cold = replica_.keyspace().cold_keys();
-  return cold == nullptr ? SlotSet() : set_of(cold->unreadable().begin_replacing());
-}
-
-void RingStore::end_replacing() {
-  replica_.keyspace().cold_keys()->unreadable().end_replacing();
-}
-
-Store::Lost RingStore::lost() {
-  ColdKeys* cold = replica_.keyspace().cold_keys();
-  if (cold == nullptr) return {};
-  const LostKeys::Summary summary = cold->lost().summary();
-  return {summary.last, summary.latest, set_of(summary.slots)};
-}
-
-bool RingStore::is_any_lost(std::span<const std::string_view> names) {
-  ColdKeys* cold = replica_.keyspace().cold_keys();
-  if (cold == nullptr || cold->lost().empty()) return false;
-  return std::ranges::any_of(names, [&](std::string_view name) {
-    return cold->lost().contains(replica_.keyspace().hash(name).slot(), name);
-  });
-}
-
-bool RingStore::end_losses(SlotIndex slot, uint64_t number, bool are_whole, size_t* keys_left) {
-  Keyspace& keyspace = replica_.keyspace();
-  LostKeys& lost = keyspace.cold_keys()->lost();
-  for (const LostKeys::Name& each : lost.names_until(slot, number, *keys_left)) {
-    if (is_taken(slot) || (replica_.log() != nullptr && !replica_.log()->has_room())) return false;
-    --*keys_left;
-    const auto& [_, name, db] = each;
-    const std::lock_guard lock(keyspace.slot(slot).lock);
-    // What was pulled has only been added to the damaged record, which would be read again.
-    if (lost.remove(each, number) && are_whole && is_quick_to_log(keyspace, db, name)) {
-      replica_.log_anew(slot, db, name, unix_ms_());
-    }
-  }
-  return *keys_left != 0;
 }
 
 }  // namespace dyno

@@ -1,0 +1,31 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The part of the store (store.h) that records how complete the data is, and drops what is stale
+// (ring/repair/completeness.h).
+#pragma once
+
+#include "engine/replica/delta/stamp.h"
+#include "protocol/link_messages.h"
+#include "ring/core/slot_set.h"
+
+namespace dyno {
+
+class LineageStore {
+ public:
+  virtual ~LineageStore() = default;
+
+  // Saves with the data that this node knows every write up to `known`, and that tombstones
+  // up to `horizon`, which is not larger, may be dropped. Returns up to which stamp the node would
+  // know every write after a restart; `known`, if no data outlives the process.
+  virtual Stamp keep_known(Stamp known, Stamp /*horizon*/) { return known; }
+  // Saves that, too. A restart that finds what keep_known() is told next also finds this, and
+  // one that misses what drop_until() drops next finds `dropped`.
+  virtual void keep_lineage(const Lineage& /*lineage*/) {}
+  // Increments up to `until` may count as those of the rack's actor for data of this birth.
+  virtual void lease_actor(Stamp /*born*/, Stamp /*until*/) {}
+  // Drops everything up to `limit`, including tombstones, and nothing later or in the slots
+  // `spared`. Called repeatedly until it returns true: everything is dropped.
+  virtual bool drop_until(Stamp limit, const SlotSet& spared) = 0;
+};
+
+}  // namespace dyno

@@ -1,0 +1,48 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Merges the entries of the groups' logs into the replica, and undoes those that were not
+// committed.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <string_view>
+#include <vector>
+
+#include "ring/core/entry_store.h"
+#include "src/peers/store/data_lineage.h"
+#include "src/peers/store/foreign_keys.h"
+#include "src/peers/store/frame_merger.h"
+#include "src/peers/store/store_context.h"
+#include "src/peers/store/taken_slots.h"
+
+namespace dyno {
+
+class EntryMerger : public EntryStore {
+ public:
+  EntryMerger(const StoreContext& context, TakenSlots& taken, FrameMerger& merger,
+              const DataLineage& lineage)
+      : replica_(context.replica()),
+        context_(context),
+        taken_(taken),
+        merger_(merger),
+        lineage_(lineage) {}
+
+  [[nodiscard]] Committed apply_committed(std::string_view frames, Stamp stamp,
+                                          size_t bytes_max) override;
+  [[nodiscard]] std::vector<Frame> split(std::string_view frames, Stamp stamp) override;
+  [[nodiscard]] bool undo(std::string_view frames, bool keeps_actor) override;
+  void limit_expiry(int64_t unix_ms) override { replica_.keyspace().limit_expiry(unix_ms); }
+
+ private:
+  [[nodiscard]] bool undo_flushes(std::string_view frames);
+
+  Replica& replica_;
+  const StoreContext& context_;
+  TakenSlots& taken_;
+  FrameMerger& merger_;
+  const DataLineage& lineage_;
+  std::map<Token, ForeignKeys> flushed_;  // Flushes that are being undone, by their first token.
+};
+
+}  // namespace dyno
