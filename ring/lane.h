@@ -57,7 +57,7 @@
 #include "ring/core/store.h"
 #include "ring/core/topology.h"
 #include "ring/core/view.h"
-#include "ring/on_demand_links.h"
+#include "ring/links/on_demand_links.h"
 #include "ring/replication/gateways.h"
 #include "ring/replication/stream_receiver.h"
 #include "ring/replication/streams.h"

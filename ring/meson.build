@@ -7,13 +7,13 @@ subdir('consensus')
 subdir('change')
 subdir('transactions')
 subdir('coordinator')
+subdir('links')
 ring_sources += files(
   'lane.cc',
   'lane_accepted.cc',
   'lane_epochs.cc',
   'lane_greeting.cc',
   'lane_on_demand.cc',
-  'on_demand_links.cc',
   'steward.cc',
 )
 dyno_ring = static_library(

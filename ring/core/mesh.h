@@ -3,7 +3,7 @@
 // Which peers a node keeps all its links to. In a small ring, all. In a large one, its sharers.
 // To the other, *sparse* peers it keeps only the link of lane 0,
 // with few heartbeats (ring/membership/heartbeat_pace.h), and the other lanes dial on demand
-// (ring/on_demand_links.h). Each node decides this for its own links, so two need not agree.
+// (ring/links/on_demand_links.h). Each node decides this for its own links, so two need not agree.
 #pragma once
 
 #include <algorithm>

@@ -53,7 +53,7 @@ ORDER = """
     engine/types/zset/commands engine/types/hash/commands engine/commands engine/types/*
     engine/search engine/maintenance
     ring/core ring/replication ring/membership ring/repair ring/consensus ring/change
-    ring/transactions ring/coordinator ring
+    ring/transactions ring/coordinator ring/links ring
     src/os src/config src/stats src/clients src/acl src/storage/writing src/storage
     src/peers/host src/peers/store src/peers/links src/peers/members src/peers/serving
     src/peers/news src/peers

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "ring/on_demand_links.h"
+#include "ring/links/on_demand_links.h"
 
 #include <algorithm>
 #include <utility>

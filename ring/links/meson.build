@@ -1,0 +1,3 @@
+ring_sources += files(
+  'on_demand_links.cc',
+)
