@@ -10,10 +10,6 @@ subdir('coordinator')
 subdir('links')
 ring_sources += files(
   'lane.cc',
-  'lane_accepted.cc',
-  'lane_epochs.cc',
-  'lane_greeting.cc',
-  'lane_on_demand.cc',
   'steward.cc',
 )
 dyno_ring = static_library(

@@ -125,7 +125,7 @@ class Steward {
   [[nodiscard]] static bool is_answer(MessageKind kind);
   [[nodiscard]] Handled handle_answer(Now now, NodeIndex from, const PeerMessage& message);
   [[nodiscard]] static bool is_question(MessageKind kind);
-  size_t ask_ahead(const Pull& pull) { return repairs_.anti_entropy.responder().ask_ahead(pull); }
+  [[nodiscard]] PullResponder& pull_responder() { return repairs_.anti_entropy.responder(); }
   [[nodiscard]] Handled handle_question(Now now, LinkId link, NodeIndex from,
                                         const PeerMessage& message);
 

@@ -4,7 +4,7 @@
 //
 // A node's place in the ring is its data center, rack and tokens. Its address is only where the
 // process that has the place at present listens; the next process may listen elsewhere. So a lane
-// dials addresses in turn until the right node answers (Lane::check_hello): a wrong address costs
+// dials addresses in turn until the right node answers (Handshake::check): a wrong address costs
 // time, and nothing else. It dials
 //
 //   the address where this node last reached the process;
