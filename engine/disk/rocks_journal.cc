@@ -72,6 +72,10 @@ class SettledFilterFactory final : public rocksdb::CompactionFilterFactory {
   const std::shared_ptr<const std::atomic<uint64_t>> first_kept_;
 };
 
+size_t size_of_bytes(const Change& change) {
+  return change.bytes.size();
+}
+
 rocksdb::Status add_change(const Change& change, rocksdb::SstFileWriter* file) {
   if (change.bytes.empty()) return change.replaces ? file->Delete(change.key) : rocksdb::Status();
   return change.replaces ? file->Put(change.key, change.bytes)
@@ -421,7 +425,9 @@ rocksdb::Status Journal::fill_file(const Settling& settling, rocksdb::SstFileWri
   std::string room;
   auto add = [&](std::span<const Change> of_key) {
     const std::optional<Change> change = fold_.join(of_key, &room);
-    if (change) *largest_bytes = std::max(*largest_bytes, change->bytes.size());
+    // Not collections: their compaction takes seconds, for which the next fold here would wait.
+    const size_t size = std::ranges::max(of_key, {}, size_of_bytes).bytes.size();
+    if (!settling.later.empty()) *largest_bytes = std::max(*largest_bytes, size);
     status = change ? add_change(*change, file) : not_folded();
     return status.ok();
   };
