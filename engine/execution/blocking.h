@@ -37,8 +37,8 @@ struct BlockRequest {
 };
 void block(Context& context, const BlockRequest& request);
 
-// Whether all elements of the key are owed to clients that have waited for longer than this one, and
-// are on their way to take them. A blocking pop then treats the key as empty.
+// Whether all elements of the key are owed to clients that have waited for longer than this one,
+// and are on their way to take them. A blocking pop then treats the key as empty.
 [[nodiscard]] bool is_owed(const Key& key);
 
 // A longer timeout could overflow a deadline of 64 bits in milliseconds.

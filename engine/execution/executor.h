@@ -161,9 +161,9 @@ class Executor {
   // has_deferred_waiters(), serve_deferred_waiters() catches up. REQUIRES: no slot is locked.
   [[nodiscard]] bool has_deferred_waiters() const;
   void serve_deferred_waiters(int64_t now_ms);
-  // For a command that walks over the slots, and has locked this one: whether a transaction that may
-  // yet be undone has keys there. If so, and the command `waits`, it must end without a reply, and
-  // runs again later.
+  // For a command that walks over the slots, and has locked this one: whether a transaction that
+  // may yet be undone has keys there. If so, and the command `waits`, it must end without a reply,
+  // and runs again later.
   [[nodiscard]] bool is_undecided(Context& context, SlotIndex index, bool waits) const;
   // The command has locked all slots, and changes any.
   void note_write_of_all() const;

@@ -38,8 +38,8 @@ class Permissions;
 // of all slots, for the atomics, and for the reply, which belongs to the thread that has claimed
 // the waiter.
 struct Waiter {
-  // kAway: it has its reply, but its client is about to pop or to wait again. It keeps that client's
-  // place in the queues, where no pop behind it is served meanwhile.
+  // kAway: it has its reply, but its client is about to pop or to wait again. It keeps that
+  // client's place in the queues, where no pop behind it is served meanwhile.
   enum State : int { kWaiting, kClaimed, kServed, kAway };
 
   // Arguments of the blocked command, copied.

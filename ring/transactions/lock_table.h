@@ -50,8 +50,8 @@ class LockTable final : public DraftLocks {
   };
 
   // `changed` is called when the epoch has grown, and `written` with the slots of exclusive locks
-  // that are about to end, or with none for the whole node. Any thread calls them, and they must not
-  // use the table.
+  // that are about to end, or with none for the whole node. Any thread calls them, and they must
+  // not use the table.
   using Written = std::function<void(std::span<const SlotIndex>)>;
   explicit LockTable(std::function<void()> changed = {}, Written written = {})
       : changed_(std::move(changed)), written_(std::move(written)) {}

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The reads of a pipeline that run before its earlier requests are answered. One of those could see a
-// transaction that such a read has missed. So a read stays *speculative* until its reply is handed
-// over, and all are *stale*, and are read again, if an earlier request may have seen a write of
-// several keys that came after one of them (src/routing/stale_reads.h). Network thread only.
+// The reads of a pipeline that run before its earlier requests are answered. One of those could see
+// a transaction that such a read has missed. So a read stays *speculative* until its reply is
+// handed over, and all are *stale*, and are read again, if an earlier request may have seen a write
+// of several keys that came after one of them (src/routing/stale_reads.h). Network thread only.
 #pragma once
 
 #include <algorithm>
@@ -63,8 +63,8 @@ class SpeculativeReads {
     return true;
   }
 
-  // The request at this position, of that group, may have seen a write from as late as `written_us`.
-  // True if that makes the reads stale.
+  // The request at this position, of that group, may have seen a write from as late as
+  // `written_us`. True if that makes the reads stale.
   [[nodiscard]] bool note_seen(uint64_t position, uint64_t group, int64_t written_us) {
     for (const Read& read : reads_) {
       if (are_stale_ || read.taken_us > written_us) break;

@@ -9,8 +9,8 @@
 // nothing that another node has sent, since that pop would be in no log, but ends its slice
 // (Waiter::takes_only_local).
 //
-// A leader keeps its place in the queues from one slice to the next (WaitPlace), and from telling it
-// of an element to its pop. Latecomers get only the elements that are left over.
+// A leader keeps its place in the queues from one slice to the next (WaitPlace), and from telling
+// it of an element to its pop. Latecomers get only the elements that are left over.
 //
 // A command whose keys have several owners tries each source in turn without waiting. In between it
 // waits with RING AWAIT, which takes nothing: at their leaders, or else at a replica of all

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Reads the stale reads of pipelines again (src/clients/speculative_reads.h), once their clients' other
-// requests are answered. They go as transactions, one after another, so that each shows a later moment
-// than all requests before it. Network thread only.
+// Reads the stale reads of pipelines again (src/clients/speculative_reads.h), once their clients'
+// other requests are answered. They go as transactions, one after another, so that each shows a
+// later moment than all requests before it. Network thread only.
 #pragma once
 
 #include "engine/execution/command.h"

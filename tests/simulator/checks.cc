@@ -22,8 +22,9 @@ namespace dyno::simulator {
 
 bool World::is_alive(const WrittenFrame& frame) const {
   const Process& origin = processes_[frame.origin];
-  // Its node may have handed the key over, to nodes that have all lost it. Or it has dropped the key
-  // to undo a write, on the word of a successor that had lost its data since, as had all others.
+  // Its node may have handed the key over, to nodes that have all lost it. Or it has dropped the
+  // key to undo a write, on the word of a successor that had lost its data since, as had all
+  // others.
   const int64_t began_us = ledger_.ops.at(frame.op).began_us;
   const bool is_void =
       began_us <= void_before_us_ && (has_operators() || began_us <= origin.has_undone_alone_us);

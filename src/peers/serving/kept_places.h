@@ -23,7 +23,8 @@ class KeptPlaces {
   void keep(int64_t until_ms, uint64_t id, std::shared_ptr<Waiter> waiter);
   // For Session::former_waiter; null if there is none.
   [[nodiscard]] std::shared_ptr<Waiter> find(uint64_t id) const;
-  // A request of that command has ended. If it has taken an element or `leaves`, those behind it go on.
+  // A request of that command has ended. If it has taken an element or `leaves`, those behind it go
+  // on.
   void note_visit(uint64_t id, bool leaves);
   void give_up_old(int64_t now_ms);
 

@@ -12,9 +12,9 @@
 
 namespace dyno {
 
-// Notes when the keys of a step that began at `began_ms` will expire, and the fields that it has used.
-// Returns the soonest of the times that earlier steps have noted for these keys, or INT64_MAX.
-// REQUIRES: no slot is locked.
+// Notes when the keys of a step that began at `began_ms` will expire, and the fields that it has
+// used. Returns the soonest of the times that earlier steps have noted for these keys, or
+// INT64_MAX. REQUIRES: no slot is locked.
 [[nodiscard]] int64_t exchange_expiry(Executor& executor, Participant& participant,
                                       const Outbox::Run& step, int64_t began_ms);
 
