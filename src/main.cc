@@ -33,8 +33,8 @@
 #include "src/os/daemon.h"
 #include "src/os/systemd.h"
 #include "src/restore_program.h"
+#include "src/server.h"
 #include "src/server/ring_start.h"
-#include "src/server/server.h"
 #include "src/stats/log.h"
 
 namespace {

@@ -7,6 +7,8 @@ dyno_server_sources = files(
   'import_program.cc',
   'main.cc',
   'restore_program.cc',
+  'server.cc',
+  'server_ring.cc',
 )
 subdir('os')
 subdir('config')

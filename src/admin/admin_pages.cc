@@ -11,7 +11,7 @@
 #include "src/admin/metrics.h"
 #include "src/commands/info.h"
 #include "src/peers/ring_node.h"
-#include "src/server/server.h"
+#include "src/server.h"
 
 namespace dyno {
 namespace {

@@ -14,7 +14,7 @@
 
 #include "src/admin/http_server.h"
 #include "src/admin/ring_monitor.h"
-#include "src/server/server.h"
+#include "src/server.h"
 
 namespace dyno {
 

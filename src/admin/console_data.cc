@@ -13,7 +13,7 @@
 #include "src/admin/outages.h"
 #include "src/config/setup_review.h"
 #include "src/peers/ring_node.h"
-#include "src/server/server.h"
+#include "src/server.h"
 
 namespace dyno {
 namespace {

@@ -10,7 +10,7 @@
 #include "protocol/peer_message.h"
 #include "protocol/words.h"
 #include "src/admin/history.h"
-#include "src/server/server.h"
+#include "src/server.h"
 
 namespace dyno {
 namespace {

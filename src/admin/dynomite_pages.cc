@@ -14,7 +14,7 @@
 #include "src/config/dynomite_tokens.h"
 #include "src/config/listen_address.h"
 #include "src/peers/ring_node.h"
-#include "src/server/server.h"
+#include "src/server.h"
 
 namespace dyno {
 namespace {

@@ -11,7 +11,7 @@
 #include "protocol/words.h"
 #include "src/admin/metric_family.h"
 #include "src/commands/info.h"
-#include "src/server/server.h"
+#include "src/server.h"
 
 namespace dyno {
 namespace {

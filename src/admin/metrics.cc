@@ -13,7 +13,7 @@
 #include "src/admin/info_metrics.h"
 #include "src/admin/metric_family.h"
 #include "src/peers/ring_node.h"
-#include "src/server/server.h"
+#include "src/server.h"
 
 namespace dyno {
 namespace {

@@ -16,7 +16,7 @@
 #include "src/config/setup_review.h"
 #include "src/os/control_group.h"
 #include "src/peers/ring_node.h"
-#include "src/server/server.h"
+#include "src/server.h"
 #include "src/stats/crossing_counts.h"
 
 namespace dyno {

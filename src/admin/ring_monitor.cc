@@ -12,7 +12,7 @@
 #include "src/os/named_thread.h"
 #include "src/peers/ring_node.h"
 #include "src/search/index_keeper.h"
-#include "src/server/server.h"
+#include "src/server.h"
 
 namespace dyno {
 namespace {

@@ -7,7 +7,7 @@
 #include "protocol/words.h"
 #include "src/acl/secrets.h"
 #include "src/config/text_file.h"
-#include "src/server/server.h"
+#include "src/server.h"
 
 namespace dyno {
 namespace {

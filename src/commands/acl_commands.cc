@@ -12,7 +12,7 @@
 #include "src/acl/command_categories.h"
 #include "src/acl/secrets.h"
 #include "src/commands/all_commands.h"
-#include "src/server/server.h"
+#include "src/server.h"
 
 namespace dyno {
 namespace {

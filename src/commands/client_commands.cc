@@ -12,7 +12,7 @@
 #include "src/commands/all_commands.h"
 #include "src/commands/sentinel_guard.h"
 #include "src/peers/ring_node.h"
-#include "src/server/server.h"
+#include "src/server.h"
 
 namespace dyno {
 namespace {

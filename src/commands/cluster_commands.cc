@@ -11,7 +11,7 @@
 #include "src/commands/own_host.h"
 #include "src/peers/members/cluster_map.h"
 #include "src/peers/ring_node.h"
-#include "src/server/server.h"
+#include "src/server.h"
 
 namespace dyno {
 namespace {

@@ -14,7 +14,7 @@
 #include "src/commands/command_docs.h"
 #include "src/commands/command_tips.h"
 #include "src/commands/modules.h"
-#include "src/server/server.h"
+#include "src/server.h"
 
 namespace dyno {
 namespace {

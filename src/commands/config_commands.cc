@@ -8,7 +8,7 @@
 #include "engine/base/stats.h"
 #include "src/acl/user_files.h"
 #include "src/commands/all_commands.h"
-#include "src/server/server.h"
+#include "src/server.h"
 #include "src/stats/log.h"
 
 namespace dyno {

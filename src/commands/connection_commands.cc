@@ -10,7 +10,7 @@
 #include "src/commands/all_commands.h"
 #include "src/commands/modules.h"
 #include "src/peers/ring_node.h"
-#include "src/server/server.h"
+#include "src/server.h"
 #include "src/stats/audit_log.h"
 
 namespace dyno {

@@ -10,7 +10,7 @@
 #include "protocol/words.h"
 #include "src/commands/all_commands.h"
 #include "src/commands/config_commands.h"
-#include "src/server/server.h"
+#include "src/server.h"
 
 namespace dyno {
 namespace {

@@ -35,7 +35,7 @@
 #include "src/os/process_memory.h"
 #include "src/os/systemd.h"
 #include "src/peers/ring_node.h"
-#include "src/server/server.h"
+#include "src/server.h"
 #include "src/stats/slow_log.h"
 #include "src/storage/storage.h"
 

@@ -7,7 +7,7 @@
 #include "engine/execution/subcommands.h"
 #include "protocol/number.h"
 #include "src/commands/all_commands.h"
-#include "src/server/server.h"
+#include "src/server.h"
 #include "src/stats/latency_events.h"
 #include "src/stats/slow_log.h"
 

@@ -33,7 +33,7 @@
 #include "src/network/loop_drivers.h"
 #include "src/peers/ring_node.h"
 #include "src/peers/serving/request_text.h"
-#include "src/server/server.h"
+#include "src/server.h"
 
 namespace dyno {
 namespace {

@@ -15,7 +15,7 @@
 #include "src/clients/sentinel_port.h"
 #include "src/commands/all_commands.h"
 #include "src/peers/ring_node.h"
-#include "src/server/server.h"
+#include "src/server.h"
 
 namespace dyno {
 namespace {

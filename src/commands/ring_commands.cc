@@ -17,8 +17,8 @@
 #include "src/commands/later_reply.h"
 #include "src/config/listen_address.h"
 #include "src/peers/ring_node.h"
+#include "src/server.h"
 #include "src/server/founder_recall.h"
-#include "src/server/server.h"
 #include "src/stats/audit_log.h"
 #include "src/storage/storage.h"
 

@@ -13,7 +13,7 @@
 #include "src/search/index_access.h"
 #include "src/search/index_keeper.h"
 #include "src/search/ring_parts.h"
-#include "src/server/server.h"
+#include "src/server.h"
 
 namespace dyno::search {
 namespace {

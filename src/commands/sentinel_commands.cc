@@ -11,7 +11,7 @@
 #include "src/commands/all_commands.h"
 #include "src/commands/info_section.h"
 #include "src/commands/own_host.h"
-#include "src/server/server.h"
+#include "src/server.h"
 
 namespace dyno {
 namespace sentinel_answers {

@@ -6,7 +6,7 @@
 
 #include <mutex>
 
-#include "src/server/server.h"
+#include "src/server.h"
 
 namespace dyno {
 

@@ -14,7 +14,7 @@
 #include "src/commands/later_reply.h"
 #include "src/commands/modules.h"
 #include "src/os/process_memory.h"
-#include "src/server/server.h"
+#include "src/server.h"
 #include "src/storage/storage.h"
 #include "src/transfer/transfers.h"
 

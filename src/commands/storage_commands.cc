@@ -13,7 +13,7 @@
 #include "src/commands/info_section.h"
 #include "src/commands/later_reply.h"
 #include "src/peers/ring_node.h"
-#include "src/server/server.h"
+#include "src/server.h"
 #include "src/storage/storage.h"
 #include "src/transfer/transfers.h"
 

@@ -7,7 +7,7 @@
 #include "src/clients/tracking.h"
 #include "src/commands/all_commands.h"
 #include "src/peers/ring_node.h"
-#include "src/server/server.h"
+#include "src/server.h"
 
 namespace dyno {
 namespace {

@@ -15,7 +15,7 @@
 #include "src/commands/later_reply.h"
 #include "src/commands/sentinel_guard.h"
 #include "src/peers/ring_node.h"
-#include "src/server/server.h"
+#include "src/server.h"
 #include "src/transfer/transfers.h"
 
 namespace dyno {

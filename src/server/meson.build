@@ -10,8 +10,6 @@ dyno_server_sources += files(
   'ring_founding.cc',
   'ring_start.cc',
   'sentinel.cc',
-  'server.cc',
-  'server_ring.cc',
   'shared_state.cc',
   'user_file_edits.cc',
 )

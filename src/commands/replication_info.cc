@@ -7,7 +7,7 @@
 #include "engine/base/system_clock.h"
 #include "src/backup/replica_feeds.h"
 #include "src/commands/info_section.h"
-#include "src/server/server.h"
+#include "src/server.h"
 #include "src/transfer/transfers.h"
 
 namespace dyno {

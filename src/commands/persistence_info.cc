@@ -8,7 +8,7 @@
 #include "src/backup/backups.h"
 #include "src/commands/info_section.h"
 #include "src/peers/ring_node.h"
-#include "src/server/server.h"
+#include "src/server.h"
 #include "src/storage/scratch_values.h"
 #include "src/storage/spill.h"
 #include "src/storage/storage.h"

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "src/server/server.h"
+#include "src/server.h"
 
 #include <unistd.h>
 

@@ -12,8 +12,8 @@
 #include "src/config/peer_secrets.h"
 #include "src/network/network_thread.h"
 #include "src/peers/ring_node.h"
+#include "src/server.h"
 #include "src/server/founder_recall.h"
-#include "src/server/server.h"
 #include "src/server/shared_state.h"
 #include "src/transfer/transfers.h"
 
