@@ -21,7 +21,6 @@
 #include "engine/base/limits.h"
 #include "engine/memory/span.h"
 #include "protocol/check.h"
-#include "src/admin/admin_server.h"
 #include "src/admin/joining_ports.h"
 #include "src/commands/all_commands.h"
 #include "src/commands/command_page.h"
@@ -113,34 +112,6 @@ dyno::RingStart find_own_ring(dyno::Config& config, dyno::ConfigTable& table,
   return dyno::find_ring(config, table, limits, [&] { return ports.open(config); });
 }
 
-// The admin port, and what an init script waits for.
-class Companions final : public dyno::ServerCompanion {
- public:
-  Companions(dyno::Server& server, dyno::Daemon& daemon)
-      : server_(server), admin_(server), daemon_(daemon) {}
-
-  // By now the node has its ports, so the file is not that of another process that serves them.
-  std::optional<std::string> open() override {
-    if (auto error = admin_.open()) return error;
-    const std::string path = server_.config().server.pidfile.get();
-    if (const auto error = path.empty() ? std::nullopt : daemon_.write_pid_file(path)) {
-      server_.log().write(dyno::LogLevel::kWarning, "server.pidfile cannot be written",
-                          {{"path", path}, {"error", *error}});
-    }
-    return std::nullopt;
-  }
-  void end_loading() override {
-    admin_.end_loading();
-    daemon_.announce_ready();
-  }
-  void close() override { admin_.close(); }
-
- private:
-  dyno::Server& server_;
-  dyno::AdminServer admin_;
-  dyno::Daemon& daemon_;
-};
-
 }  // namespace
 
 int main(int argc, char** argv) {
@@ -195,9 +166,8 @@ int main(int argc, char** argv) {
     log.flush(/*patience_ms=*/1000);
     return start.exit_code;
   }
-  dyno::Server server(config, table, limits, dyno::all_commands(), std::move(start.membership));
-  Companions companions(server, daemon);
-  const int exit_code = server.run(companions);
-  server.log().flush(/*patience_ms=*/1000);
+  dyno::Server server(config, table, limits, std::move(start.membership));
+  const int exit_code = server.run(daemon);
+  dyno::Log(config.log).flush(/*patience_ms=*/1000);
   return exit_code;
 }

@@ -11,11 +11,13 @@
 #include "engine/base/system_clock.h"
 #include "engine/script/script_run.h"
 #include "protocol/number.h"
-#include "src/acl/command_audit.h"
 #include "src/acl/secrets.h"
+#include "src/admin/admin_server.h"
 #include "src/backup/backups.h"
 #include "src/backup/replica_feeds.h"
+#include "src/commands/families.h"
 #include "src/network/loop_drivers.h"
+#include "src/os/daemon.h"
 #include "src/peers/ring_node.h"
 #include "src/search/index_keeper.h"
 #include "src/server/access_rules.h"
@@ -23,6 +25,7 @@
 #include "src/server/page_keeper.h"
 #include "src/server/resume_watch.h"
 #include "src/server/shared_state.h"
+#include "src/stats/audit_log.h"
 #include "src/storage/storage.h"
 #include "src/transfer/transfers.h"
 
@@ -69,8 +72,7 @@ std::optional<std::string> Server::judge_clock(bool makes_stamps) {
          std::to_string(now_ms / 1000);
 }
 
-Server::Server(Config& config, ConfigTable& config_table, Limits& limits, CommandTable commands,
-               RingMembership membership)
+Server::Server(Config& config, ConfigTable& config_table, Limits& limits, RingMembership membership)
     : config_(config),
       config_table_(config_table),
       limits_(limits),
@@ -81,7 +83,7 @@ Server::Server(Config& config, ConfigTable& config_table, Limits& limits, Comman
       started_ms_(unix_time_ms()),
       log_(config.log),
       certificates_(config),
-      commands_(std::move(commands)),
+      commands_(all_commands()),
       acl_(commands_, config),
       keyspace_(own_hash_rule(config, membership_.alone)),
       executor_(keyspace_, commands_, limits),
@@ -101,12 +103,13 @@ Server::Server(Config& config, ConfigTable& config_table, Limits& limits, Comman
               .evictor = evictor_,
               .memory = memory_,
               .refusals = refusals_,
-              .stopping = stopping_,
+              .stopping = shutdown_.stopping(),
               .make_room = [this] { return housekeeping_.make_room(); },
               .disk_moved = [this] { threads_.disk_moved(); },
               .fail = [this](std::string_view why) { fail(why); }}),
       index_keeper_(std::make_unique<IndexKeeper>(
           IndexKeeper::Parts{config, log_, executor_, disks_, ring_})),
+      host_(commands_, log_, reporter_, *index_keeper_),
       threads_({config, log_, executor_, acl_, clients_, client_log_, pause_, channels_,
                 reporter_.monitors(), reporter_.stats(), reporter_.slow_log(), tracking_,
                 housekeeping_, replica_mode_, fence_, index_keeper_.get()}),
@@ -115,7 +118,7 @@ Server::Server(Config& config, ConfigTable& config_table, Limits& limits, Comman
       systemd_([this](const std::string& why) {
         log_.write(LogLevel::kWarning, "cannot notify systemd: " + why);
       }) {
-  executor_.set_observer(this);
+  executor_.set_observer(&host_);
   executor_.set_clock(unix_time_ms);
   for (const std::string_view name : {"memory.maxmemory", "memory.maxmemory_policy"}) {
     config_table_.after_change(name, [this] { evictor_.note_unfinished(); });
@@ -133,9 +136,87 @@ Server::Server(Config& config, ConfigTable& config_table, Limits& limits, Comman
 
 // If run() has failed at the start, the disk's threads still run, and use the network threads.
 Server::~Server() {
+  admin_.reset();
   if (shared_ != nullptr) ring_->catalog()->stop();
   index_keeper_->stop();
   disks_.stop();
+}
+
+void Server::make_late_parts() {
+  transfers_ =
+      std::make_unique<Transfers>(TransferContext{config_, log_, executor_, threads_, clients_,
+                                                  pause_, replica_mode_, refusals_, ring_},
+                                  config_table_);
+  backups_ = std::make_unique<Backups>(
+      transfers_->context(), [this] { return lines_of_users(acl_); },
+      [this] { return transfers_->refusal_to_save(); });
+  followers_ = std::make_unique<ReplicaFeeds>(transfers_->context());
+  persistence_.emplace(
+      PersistenceInfo::Parts{disks_, *transfers_, *backups_, replica_mode_, ring_, started_ms_});
+  replication_.emplace(
+      ReplicationInfo::Parts{config_, *transfers_, *followers_, sentinel_, ring_, run_id_});
+  info_.emplace(Info::Parts{config_, config_table_, executor_, acl_, clients_, client_log_,
+                            channels_, tracking_, reporter_.stats(), housekeeping_.rates(), memory_,
+                            threads_, sentinel_, *persistence_, *replication_, ring_, run_id_,
+                            started_ms_});
+  bind_commands();
+  make_admin_ports();
+}
+
+void Server::bind_commands() {
+  FamilyBindings& families = host_.families();
+  families.bind(AclFamily{config_, acl_, clients_});
+  families.bind(ClientFamily{config_, acl_, clients_, pause_, reporter_.monitors()});
+  families.bind(ClusterFamily{config_, ring_, run_id_});
+  families.bind(ConfigFamily{config_, config_table_, log_, acl_, housekeeping_.rates(),
+                             reporter_.stats(), threads_, client_log_});
+  families.bind(ConnectionFamily{config_, log_, acl_, client_log_, channels_, reporter_.monitors(),
+                                 tracking_, sentinel_, ring_});
+  families.bind(DebugFamily{config_});
+  families.bind(InfoFamily{*info_});
+  families.bind(LatencyFamily{reporter_.latency_events(), reporter_.stats()});
+  families.bind(MemberFamily{ring_});
+  families.bind(MemoryFamily{memory_, threads_});
+  families.bind(MigrateFamily{ring_, shutdown_.stopping()});
+  families.bind(PubSubFamily{channels_, ring_});
+  families.bind(RingFamily{config_, config_table_, log_, disks_, ring_, started_ms_,
+                           std::bind_front(&Server::create_ring, this),
+                           std::bind_front(&Server::recall, this)});
+  families.bind(SearchFamily{*index_keeper_, ring_});
+  families.bind(SentinelFamily{config_, sentinel_});
+  families.bind(ServerFamily{log_, disks_, *transfers_, ring_, shutdown_, *replication_});
+  families.bind(SlowLogFamily{reporter_.slow_log(), reporter_.slow_runs()});
+  families.bind(StorageFamily{disks_, *transfers_, ring_, *persistence_});
+  families.bind(TrackingFamily{tracking_, ring_});
+  families.bind(TransferFamily{config_, config_table_, disks_, ring_, *transfers_, *backups_,
+                               *followers_, replica_mode_});
+}
+
+void Server::make_admin_ports() {
+  const MetricSources metrics{config_, executor_, reporter_.stats(), acl_, memory_, disks_,
+                              *info_,  ring_,     started_ms_};
+  const DynomiteSources dynomite{config_, executor_, reporter_.stats(), threads_, started_ms_};
+  const PageSources pages{config_, config_table_, *info_, ring_, metrics, dynomite};
+  const NodeSampler::Parts sampler{config_, executor_, reporter_.stats(), acl_,   memory_,
+                                   disks_,  threads_,  *backups_,         *info_, *persistence_,
+                                   ring_};
+  const Diagnoser::Parts diagnoser{config_table_,        executor_,
+                                   reporter_.slow_log(), reporter_.slow_runs(),
+                                   reporter_.hot_keys(), housekeeping_.rates()};
+  const RingMonitor::Parts monitor{config_, *index_keeper_, ring_, started_ms_, sampler, diagnoser};
+  admin_ =
+      std::make_unique<AdminServer>(AdminServer::Parts{config_, log_, acl_, ring_, pages, monitor});
+}
+
+// By now the node has its ports, so the file is not that of another process that serves them.
+std::optional<std::string> Server::open_admin_ports(Daemon& daemon) {
+  if (auto error = admin_->open()) return error;
+  const std::string path = config_.server.pidfile.get();
+  if (const auto error = path.empty() ? std::nullopt : daemon.write_pid_file(path)) {
+    log_.write(LogLevel::kWarning, "server.pidfile cannot be written",
+               {{"path", path}, {"error", *error}});
+  }
+  return std::nullopt;
 }
 
 // The configuration check has read these files before, but they may have changed since.
@@ -144,7 +225,7 @@ std::optional<std::string> Server::open_tls() {
   return listener_.listen_tls(config_.client.tls_listen.get());
 }
 
-int Server::run(ServerCompanion& companion) {
+int Server::run(Daemon& daemon) {
   if (auto error = acl_.start(config_table_)) {
     log_.write(LogLevel::kWarning, "cannot start: " + *error);
     return kExitBadConfig;
@@ -165,19 +246,12 @@ int Server::run(ServerCompanion& companion) {
   if (!error) error = AuditLog(log_).open();
   if (!error) error = join_ring();
   acl_.set_doubtful(ring_ != nullptr && ring_->catalog() != nullptr);
-  transfers_ =
-      std::make_unique<Transfers>(TransferContext{config_, log_, executor_, threads_, clients_,
-                                                  pause_, replica_mode_, refusals_, ring()},
-                                  config_table_);
-  backups_ = std::make_unique<Backups>(
-      transfers_->context(), [this] { return lines_of_users(acl_); },
-      [this] { return transfers_->refusal_to_save(); });
-  followers_ = std::make_unique<ReplicaFeeds>(transfers_->context());
+  make_late_parts();
   if (!error) error = transfers_->startup_load().prepare();
   transfers_->follower().remember();
   // Opening a large directory takes long, and meanwhile the process should be seen to live.
   const bool reads_first = ring_ != nullptr && config_.storage.mode == StorageMode::kDurable;
-  if (!error && reads_first) error = companion.open();
+  if (!error && reads_first) error = open_admin_ports(daemon);
   if (!error) error = open_disks();
   if (!error) error = index_keeper_->start();
   if (!error) error = open_catalog();
@@ -185,8 +259,8 @@ int Server::run(ServerCompanion& companion) {
   if (!error) error = listener_.listen(config_.client.listen.get());
   if (!error) error = open_tls();
   if (!error) error = listener_.listen_as_sentinel(config_.sentinel.listen.get());
-  if (!error && !reads_first) error = companion.open();
-  if (!error) return serve(companion);
+  if (!error && !reads_first) error = open_admin_ports(daemon);
+  if (!error) return serve(daemon);
   log_.write(LogLevel::kWarning, "cannot start: " + *error);
   return 1;
 }
@@ -221,7 +295,7 @@ bool Server::load_files() {
 }
 
 bool Server::save_at_end() {
-  if (skips_last_save_.exchange(false) || exit_code_.load() != 0) return true;
+  if (shutdown_.take_skip_save() || exit_code_.load() != 0) return true;
   if (disks_.storage() != nullptr && disks_.storage()->must_stay()) return false;
   if (!transfers_->saves_at_end()) return true;
   const auto outcome = std::make_shared<std::promise<std::string>>();
@@ -246,21 +320,21 @@ Server::Stay Server::stay_for_replicas() {
   std::string replica;
   const auto look = [&] { return hold.look(monotonic_us(), ring_->needs_of_replicas(&replica)); };
   Verdict verdict = look();
-  if (verdict == Verdict::kListen && !ends_now_.load()) {
+  if (verdict == Verdict::kListen && !shutdown_.is_urgent()) {
     (void)listener_.run([&] { return (verdict = look()) != Verdict::kListen; });
   }
   if (verdict != Verdict::kStay) return Stay::kOver;
-  if (ends_now_.load()) return Stay::kHurried;
+  if (shutdown_.is_urgent()) return Stay::kHurried;
   log_.write(LogLevel::kWarning,
              "staying, since a replica still copies data from this node; a second signal ends that",
              {{"node", replica},
               {"ring.shutdown_wait", std::to_string(config_.ring.shutdown_wait_s) + "s"}});
-  is_staying_.store(true);
+  shutdown_.begin_stay();
   const bool is_over = listener_.run([&] {
     verdict = look();
-    return !is_staying_.load() || (verdict != Verdict::kStay && verdict != Verdict::kListen);
+    return shutdown_.is_aborted() || (verdict != Verdict::kStay && verdict != Verdict::kListen);
   });
-  const bool is_aborted = !is_staying_.exchange(false);
+  const bool is_aborted = !shutdown_.end_stay();
   if (!is_over) return Stay::kHurried;
   log_.write(LogLevel::kNotice, is_aborted                      ? "the shutdown is aborted"
                                 : verdict == Verdict::kStalled  ? "the copy makes no progress"
@@ -284,6 +358,7 @@ std::optional<std::string> Server::open_catalog() {
   notifications_.share_through(make_event_relay(*ring_));
   shared_ = std::make_unique<SharedState>(SharedState::Parts{
       commands_, config_table_, acl_, clients_, log_, *keeper, ring_->self(), *index_keeper_});
+  host_.share_through(*shared_);
   auto error = keeper->start(*shared_, disks_.storage());
   // Otherwise clients are answered while the disk is read, though none can sign in yet.
   if (!keeper->is_restored()) early_clients_.emplace();
@@ -305,12 +380,7 @@ void Server::await_catalog() {
   early_clients_.reset();
 }
 
-void Server::shut_down(bool now) {
-  if (now) ends_now_.store(true);
-  listener_.stop();
-}
-
-int Server::serve(ServerCompanion& companion) {
+int Server::serve(Daemon& daemon) {
   keyspace_.sweep().set_aside([this](auto task) { sweeping_.post(std::move(task)); });
   LoopDrivers drivers(threads_.all(), threads_.placement());
   drivers.start();
@@ -323,7 +393,8 @@ int Server::serve(ServerCompanion& companion) {
       transfers_->start();
       backups_->start();
     }
-    companion.end_loading();
+    admin_->end_loading();
+    daemon.announce_ready();
     // Another thread may have found the damage meanwhile.
     if (exit_code_.load() == 0) {
       log_.write(LogLevel::kNotice, "ready to accept connections",
@@ -331,7 +402,7 @@ int Server::serve(ServerCompanion& companion) {
                   {"threads", std::to_string(threads_.all().size())},
                   {"version", DYNO_VERSION},
                   {"pid", std::to_string(::getpid())}});
-      systemd_.await([this] { return obstacle_of(ring()); });
+      systemd_.await([this] { return obstacle_of(ring_); });
     }
     Stay stay = Stay::kAborted;
     while (stay == Stay::kAborted) {
@@ -351,8 +422,8 @@ int Server::serve(ServerCompanion& companion) {
   if (ring_ != nullptr) ring_->stop();
   if (shared_ != nullptr) ring_->catalog()->stop();
   index_keeper_->stop();
-  companion.close();
-  stopping_.store(true);
+  admin_->close();
+  shutdown_.begin_stopping();
   ScriptRun::end_all();
   for (const auto& thread : threads_.all()) thread->stop();
   drivers.join();
@@ -367,7 +438,7 @@ int Server::serve(ServerCompanion& companion) {
 
 std::optional<std::string> Server::open_disks() {
   if (config_.storage.mode == StorageMode::kDurable) limits_.has_names_on_disk = 1;
-  if (auto error = disks_.open(ring(), started_ms_)) return error;
+  if (auto error = disks_.open(ring_, started_ms_)) return error;
   const std::filesystem::path folder = config_.storage.path.get();
   if (std::error_code stays;
       disks_.storage() != nullptr && remove(folder / Snapshots::kMark, stays)) {
@@ -383,37 +454,7 @@ std::optional<std::string> Server::open_disks() {
 void Server::fail(std::string_view why, int exit_code) {
   exit_code_.store(exit_code);
   log_.write(LogLevel::kWarning, "the node cannot go on", {{"reason", std::string(why)}});
-  shut_down(/*now=*/true);
-}
-
-void Server::on_command(Session& session, const CommandSpec&, Args args, bool in_script) {
-  reporter_.show(static_cast<Client&>(session), args, in_script);
-}
-
-void Server::on_done(const Session& session, const CommandSpec& spec, Args args, uint64_t cycles,
-                     bool failed) {
-  const auto& client = static_cast<const Client&>(session);
-  reporter_.note_done(client, spec, args, cycles, failed);
-  if (may_be_audited(spec)) [[unlikely]]
-    audit_command(log_, client, spec, args, failed);
-  if (!failed) index_keeper_->note_done(session, spec);
-  if (shared_ != nullptr && !failed && shared_->note_done(spec, args)) {
-    client.has_changed_catalog = true;
-  }
-}
-
-void Server::on_rejected(const CommandSpec& spec) {
-  reporter_.stats().rejected(spec);
-}
-
-std::optional<std::string> Server::set_config(std::span<const ConfigTable::Pair> pairs) {
-  return config_table_.set(pairs);
-}
-
-void Server::on_script_log(int level, std::string_view text) {
-  static constexpr LogLevel kLevels[] = {LogLevel::kDebug, LogLevel::kVerbose, LogLevel::kNotice,
-                                         LogLevel::kWarning};
-  log_.write(kLevels[level], "a script says", {{"text", std::string(text)}});
+  shutdown_.make(/*now=*/true);
 }
 
 }  // namespace dyno

@@ -3,8 +3,8 @@
 // The process: constructs the parts that all threads share, starts them, and stops them.
 //
 // There is one server per process. Its members are constructed in order and destroyed in reverse,
-// after all network threads have ended. Any thread may use everything here unless it says
-// otherwise. Only main(), the commands and the admin port see it; its parts get what they use.
+// after all network threads have ended. Only main() sees it: each part, family of commands and
+// page of the admin port is given what it uses.
 #pragma once
 
 #include <atomic>
@@ -27,6 +27,10 @@
 #include "src/clients/client_registry.h"
 #include "src/clients/resume_fence.h"
 #include "src/clients/tracking.h"
+#include "src/commands/command_host.h"
+#include "src/commands/info.h"
+#include "src/commands/persistence_info.h"
+#include "src/commands/replication_info.h"
 #include "src/config/certificates.h"
 #include "src/config/config.h"
 #include "src/config/ring_membership.h"
@@ -41,12 +45,15 @@
 #include "src/server/notifications.h"
 #include "src/server/ring_founding.h"
 #include "src/server/sentinel.h"
+#include "src/server/shutdown_request.h"
 #include "src/stats/log.h"
 #include "src/storage/disk_tier.h"
 
 namespace dyno {
 
+class AdminServer;
 class Backups;
+class Daemon;
 class FounderRecall;
 class IndexKeeper;
 class ReplicaFeeds;
@@ -55,84 +62,27 @@ class RingNode;
 class SharedState;
 class Transfers;
 
-// What runs beside the server and uses it, such as the admin port.
-class ServerCompanion {
+class Server {
  public:
-  // The error ends the start. Until end_loading(), the node may be reading its disk.
-  [[nodiscard]] virtual std::optional<std::string> open() = 0;
-  virtual void end_loading() = 0;
-  virtual void close() = 0;
-
- protected:
-  ~ServerCompanion() = default;
-};
-
-class Server final : public CommandObserver {
- public:
-  Server(Config& config, ConfigTable& config_table, Limits& limits, CommandTable commands,
-         RingMembership membership);
-  ~Server() override;
+  Server(Config& config, ConfigTable& config_table, Limits& limits, RingMembership membership);
+  ~Server();
 
   // Binds, starts the threads and serves until a signal or SHUTDOWN. Returns the exit code; an
   // error at start is logged.
-  [[nodiscard]] int run(ServerCompanion& companion);
-  // Makes run() return: when no replica needs this node any more, or else `now`.
-  void shut_down(bool now);
-  // The next shutdown does not write the RDB file.
-  void skip_last_save() { skips_last_save_.store(true); }
-  // Calls that off while the node stays for a replica. False if it does not.
-  [[nodiscard]] bool abort_shutdown() { return is_staying_.exchange(false); }
-  // Logs `why` and makes run() return `exit_code`.
-  void fail(std::string_view why, int exit_code = 1);
-  // Set when run() is about to return, so that threads that wait for others give up.
-  [[nodiscard]] const std::atomic<bool>& stopping() const { return stopping_; }
-
-  [[nodiscard]] Config& config() { return config_; }
-  [[nodiscard]] ConfigTable& config_table() { return config_table_; }
-  [[nodiscard]] Limits& limits() { return limits_; }
-  [[nodiscard]] const Log& log() const { return log_; }
-  [[nodiscard]] const CommandTable& commands() const { return commands_; }
-  [[nodiscard]] Acl& acl() { return acl_; }
-  [[nodiscard]] Keyspace& keyspace() { return keyspace_; }
-  [[nodiscard]] Executor& executor() { return executor_; }
-  [[nodiscard]] MemoryBudget& memory() { return memory_; }
-  [[nodiscard]] CommandReporter& reporter() { return reporter_; }
-  [[nodiscard]] ClientRegistry& clients() { return clients_; }
-  [[nodiscard]] ClientLog& client_log() { return client_log_; }
-  [[nodiscard]] ClientPause& pause() { return pause_; }
-  [[nodiscard]] Channels& channels() { return channels_; }
-  [[nodiscard]] Tracking& tracking() { return tracking_; }
-  [[nodiscard]] IndexKeeper& index_keeper() { return *index_keeper_; }
-  [[nodiscard]] Sentinel& sentinel() { return sentinel_; }
-  // ConfigTable::set(), unless the ring is not ready for a value.
-  [[nodiscard]] std::optional<std::string> set_config(std::span<const ConfigTable::Pair> pairs);
-  // Null on a node without a ring.
-  [[nodiscard]] RingNode* ring() { return ring_; }
-  // RING CREATE. The main thread calls `done` with the error, which is empty after a success.
-  void create_ring(FoundingOrder order, std::function<void(const std::string&)> done);
-  // RING RECALL: see founder_recall.h. Returns why the node goes on.
-  [[nodiscard]] std::string recall(std::string_view contact, std::string_view peer_address);
-  [[nodiscard]] const DiskTier& disks() const { return disks_; }
-  [[nodiscard]] Transfers& transfers() { return *transfers_; }
-  [[nodiscard]] Backups& backups() { return *backups_; }
-  [[nodiscard]] ReplicaFeeds& followers() { return *followers_; }
-  [[nodiscard]] const ReplicaMode& replica_mode() const { return replica_mode_; }
-  [[nodiscard]] NetworkThreads& threads() { return threads_; }
-  [[nodiscard]] RecentRates& rates() { return housekeeping_.rates(); }
-
-  [[nodiscard]] const std::string& run_id() const { return run_id_; }
-  [[nodiscard]] int64_t started_ms() const { return started_ms_; }
-  // The TCP port for clients; 0 if there is none.
-  [[nodiscard]] int port() const { return static_cast<int>(config_.client.port.load()); }
-
-  void on_command(Session& session, const CommandSpec& spec, Args args, bool in_script) override;
-  void on_done(const Session& session, const CommandSpec& spec, Args args, uint64_t cycles,
-               bool failed) override;
-  void on_rejected(const CommandSpec& spec) override;
-  void on_unknown() override { reporter_.stats().unknown(); }
-  void on_script_log(int level, std::string_view text) override;
+  [[nodiscard]] int run(Daemon& daemon);
 
  private:
+  // Those that need the ring, or to know that there is none.
+  void make_late_parts();
+  void bind_commands();
+  void make_admin_ports();
+  // Also writes the pid file.
+  [[nodiscard]] std::optional<std::string> open_admin_ports(Daemon& daemon);
+  // Any thread: logs `why` and makes run() return `exit_code`.
+  void fail(std::string_view why, int exit_code = 1);
+  // See RingFamily.
+  void create_ring(FoundingOrder order, std::function<void(const std::string&)> done);
+  [[nodiscard]] std::string recall(std::string_view contact, std::string_view peer_address);
   [[nodiscard]] static std::optional<std::string> judge_clock(bool makes_stamps);
   // Makes this process a node of the configured ring, if any.
   [[nodiscard]] std::optional<std::string> join_ring();
@@ -160,7 +110,7 @@ class Server final : public CommandObserver {
   void await_catalog();
   void accept_client(AcceptedSocket socket);
   // From the start of the threads to their end.
-  [[nodiscard]] int serve(ServerCompanion& companion);
+  [[nodiscard]] int serve(Daemon& daemon);
 
   Config& config_;
   ConfigTable& config_table_;
@@ -169,10 +119,7 @@ class Server final : public CommandObserver {
   OpenFiles open_files_;
   const std::string run_id_;
   const int64_t started_ms_;
-  std::atomic<bool> stopping_{false};
-  std::atomic<bool> ends_now_{false};
-  std::atomic<bool> is_staying_{false};
-  std::atomic<bool> skips_last_save_{false};
+  ShutdownRequest shutdown_{[this] { listener_.stop(); }};
   std::atomic<int> exit_code_{0};
   Log log_;
   Certificates certificates_;
@@ -199,6 +146,7 @@ class Server final : public CommandObserver {
   LatePointer<RingNode> ring_;
   DiskTier disks_;
   std::unique_ptr<IndexKeeper> index_keeper_;
+  CommandHost host_;
   NetworkThreads threads_;
   Listener listener_;
   Systemd systemd_;
@@ -206,18 +154,14 @@ class Server final : public CommandObserver {
   std::unique_ptr<Transfers> transfers_;
   std::unique_ptr<Backups> backups_;
   std::unique_ptr<ReplicaFeeds> followers_;
+  std::optional<PersistenceInfo> persistence_;
+  std::optional<ReplicationInfo> replication_;
+  std::optional<Info> info_;
+  std::unique_ptr<AdminServer> admin_;
   std::unique_ptr<ResumeWatch> resume_watch_;  // Null without a ring, as is the next.
   std::unique_ptr<FounderRecall> founder_recall_;
   // Set while clients have to wait. For the main thread.
   std::optional<std::vector<AcceptedSocket>> early_clients_;
 };
-
-// The connection that runs a command, and its server.
-[[nodiscard]] inline Client& client_of(Context& context) {
-  return static_cast<Client&>(context.session);
-}
-[[nodiscard]] inline Server& server_of(Context& context) {
-  return static_cast<Server&>(*context.executor.observer());
-}
 
 }  // namespace dyno

@@ -10,8 +10,8 @@
 #include "src/admin/dynomite_pages.h"
 #include "src/admin/metrics.h"
 #include "src/commands/info.h"
+#include "src/config/config.h"
 #include "src/peers/ring_node.h"
-#include "src/server.h"
 
 namespace dyno {
 namespace {
@@ -20,10 +20,10 @@ AdminPage json_page(const std::string& json) {
   return {.type = "application/json", .body = json + "\n"};
 }
 
-AdminPage info_page(Server& server) {
+AdminPage info_page(const PageSources& sources) {
   JsonWriter json(JsonWriter::Layout::kLines);
-  add_dynomite_info(server, json.open('{'));
-  for_each_info_field(server, [&](std::string_view name, std::string_view value) {
+  add_dynomite_info(sources.dynomite, json.open('{'));
+  sources.info.for_each_field([&](std::string_view name, std::string_view value) {
     // It may name a key, and this page is for anyone who reaches the port.
     if (name == "import_error" && !value.empty()) value = "see INFO replication, or the log";
     const std::optional<int64_t> number = parse_int64(value);
@@ -32,26 +32,24 @@ AdminPage info_page(Server& server) {
   return json_page(json.close('}').text());
 }
 
-AdminPage metrics_page(Server& server, const AdminRequest& request) {
+AdminPage metrics_page(const MetricSources& sources, const AdminRequest& request) {
   return {.type = "text/plain; version=0.0.4; charset=utf-8",
-          .body = request.is_loading ? loading_metrics_text(server) : metrics_text(server)};
+          .body = request.is_loading ? loading_metrics_text(sources) : metrics_text(sources)};
 }
 
-AdminPage ready_page(Server& server) {
-  RingNode* ring = server.ring();
+AdminPage ready_page(const RingNode* ring) {
   if (ring == nullptr) return {.body = "ready\n"};
   return {.status = ring->is_ready() ? 200 : 503, .body = ring->standing() + "\n"};
 }
 
-AdminPage levels_page(Server& server) {
-  const Config::Ring& ring = server.config().ring;
+AdminPage levels_page(const Config::Ring& ring) {
   return {.body = "Read Consistency: " + std::string(level_name(ring.levels.read.get())) +
                   "\r\nWrite Consistency: " + std::string(level_name(ring.levels.write.get())) +
                   "\r\n"};
 }
 
 // "<read|write>/<level>"
-AdminPage set_level(Server& server, std::string_view what) {
+AdminPage set_level(ConfigTable& table, std::string_view what) {
   size_t slash = what.find('/');
   std::string_view side = what.substr(0, slash);
   std::string_view level = slash == std::string_view::npos ? "" : what.substr(slash + 1);
@@ -64,7 +62,7 @@ AdminPage set_level(Server& server, std::string_view what) {
   }
   std::array<ConfigTable::Pair, 1> pairs = {
       ConfigTable::Pair{std::string(side) + "-consistency", std::string(level)}};
-  if (auto why = server.set_config(pairs)) return {.status = 400, .body = *why + "\n"};
+  if (auto why = table.set(pairs)) return {.status = 400, .body = *why + "\n"};
   return {.body = "OK\n"};
 }
 
@@ -121,14 +119,12 @@ constexpr StateName kStates[] = {{"standby", NodeState::kStandby},
                                  {"resuming", NodeState::kWritesOnly},
                                  {"normal", NodeState::kNormal}};
 
-AdminPage state_page(Server& server) {
-  RingNode* ring = server.ring();
+AdminPage state_page(const RingNode* ring) {
   NodeState state = ring == nullptr ? NodeState::kNormal : ring->view()->nodes[ring->self()].state;
   return {.body = "State: " + std::string(node_state_name(state)) + "\n"};
 }
 
-AdminPage set_state(Server& server, std::string_view what) {
-  RingNode* ring = server.ring();
+AdminPage set_state(RingNode* ring, std::string_view what) {
   for (const StateName& each : kStates) {
     if (each.name != what) continue;
     if (ring == nullptr) return alone_page();
@@ -142,7 +138,7 @@ AdminPage set_state(Server& server, std::string_view what) {
 
 }  // namespace
 
-AdminPage admin_page(Server& server, const AdminRequest& request) {
+AdminPage admin_page(const PageSources& sources, const AdminRequest& request) {
   const std::string_view path = request.path;
   if (path == "/" && request.wants_html) {
     return {.type = "text/html; charset=utf-8",
@@ -152,27 +148,29 @@ AdminPage admin_page(Server& server, const AdminRequest& request) {
   if (path == "/ping") return {.body = "OK\n"};
   if (path == "/help") return help_page(request.is_read_only);
   if (path == "/healthz") return {.body = "ok\n"};
-  if (path == "/metrics") return metrics_page(server, request);
+  if (path == "/metrics") return metrics_page(sources.metrics, request);
   if (request.is_loading) return {.status = 503, .body = "LOADING\n"};
-  if (path == "/readyz") return ready_page(server);
-  if (path == "/info" || path == "/") return info_page(server);
-  if (path == "/get_consistency") return levels_page(server);
-  if (const auto map = dynomite_token_map(server, request)) return json_page(*map);
+  if (path == "/readyz") return ready_page(sources.ring);
+  if (path == "/info" || path == "/") return info_page(sources);
+  if (path == "/get_consistency") return levels_page(sources.config.ring);
+  if (const auto map = dynomite_token_map(sources.config, sources.ring, path, request.host)) {
+    return json_page(*map);
+  }
   if (path == "/cluster_describe") {
-    if (server.ring() == nullptr) return alone_page();
-    const SharedView view = server.ring()->view();
+    if (sources.ring == nullptr) return alone_page();
+    const SharedView view = sources.ring->view();
     return json_page(view->epoch->describe_json(addresses_in(*view)));
   }
   if (path == "/ring") {
-    if (server.ring() == nullptr) return alone_page();
-    const SharedView view = server.ring()->view();
+    if (sources.ring == nullptr) return alone_page();
+    const SharedView view = sources.ring->view();
     return {.body =
-                view->epoch->describe_status(server.ring()->statuses(*view), addresses_in(*view))};
+                view->epoch->describe_status(sources.ring->statuses(*view), addresses_in(*view))};
   }
   if (path == "/ring.json") {
-    return server.ring() == nullptr ? alone_page() : ring_json_page(*server.ring());
+    return sources.ring == nullptr ? alone_page() : ring_json_page(*sources.ring);
   }
-  if (path == kGetStatePath) return state_page(server);
+  if (path == kGetStatePath) return state_page(sources.ring);
   return {.status = 404, .body = "no such path; /help has them\n"};
 }
 
@@ -181,9 +179,9 @@ bool is_changing_path(std::string_view path) {
          (path.starts_with(kStatePath) && path != kGetStatePath);
 }
 
-AdminPage admin_change(Server& server, std::string_view path) {
-  if (path.starts_with(kStatePath)) return set_state(server, path.substr(kStatePath.size()));
-  return set_level(server, path.substr(kSetConsistencyPath.size()));
+AdminPage admin_change(const PageSources& sources, std::string_view path) {
+  if (path.starts_with(kStatePath)) return set_state(sources.ring, path.substr(kStatePath.size()));
+  return set_level(sources.config_table, path.substr(kSetConsistencyPath.size()));
 }
 
 }  // namespace dyno

@@ -20,11 +20,22 @@
 
 #include <string_view>
 
+#include "src/admin/dynomite_pages.h"
 #include "src/admin/http_server.h"
+#include "src/admin/metrics.h"
 
 namespace dyno {
 
-class Server;
+class ConfigTable;
+
+struct PageSources {
+  const Config& config;
+  ConfigTable& config_table;
+  const Info& info;
+  const LatePointer<RingNode>& ring;
+  MetricSources metrics;
+  DynomiteSources dynomite;
+};
 
 struct AdminRequest {
   std::string_view path;
@@ -37,10 +48,10 @@ struct AdminRequest {
 using AdminPage = HttpResponse;
 
 // Changes nothing, whatever the path.
-[[nodiscard]] AdminPage admin_page(Server& server, const AdminRequest& request);
+[[nodiscard]] AdminPage admin_page(const PageSources& sources, const AdminRequest& request);
 
 [[nodiscard]] bool is_changing_path(std::string_view path);
 // The status is 200 if the change is made. REQUIRES: is_changing_path(path); the server has loaded.
-[[nodiscard]] AdminPage admin_change(Server& server, std::string_view path);
+[[nodiscard]] AdminPage admin_change(const PageSources& sources, std::string_view path);
 
 }  // namespace dyno

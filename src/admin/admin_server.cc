@@ -5,10 +5,13 @@
 
 #include "protocol/number.h"
 #include "protocol/words.h"
+#include "src/acl/acl.h"
 #include "src/admin/admin_pages.h"
 #include "src/admin/console_data.h"
 #include "src/admin/host_check.h"
+#include "src/config/config.h"
 #include "src/stats/audit_log.h"
+#include "src/stats/log.h"
 
 namespace dyno {
 namespace {
@@ -43,20 +46,20 @@ HttpResponse wrong_method(std::string_view allowed) {
 
 }  // namespace
 
-AdminServer::AdminServer(Server& server)
-    : server_(server),
-      ring_monitor_(server),
+AdminServer::AdminServer(const Parts& parts)
+    : parts_(parts),
+      ring_monitor_(parts.monitor),
       admin_("admin", [this](const HttpRequest& request) { return answer(request, false); }),
       monitor_("monitor", [this](const HttpRequest& request) { return answer(request, true); }) {}
 
 std::optional<std::string> AdminServer::open() {
-  const Log& log = server_.log();
-  if (const std::string address = server_.config().monitor.listen.get(); !address.empty()) {
+  const Log& log = parts_.log;
+  if (const std::string address = parts_.config.monitor.listen.get(); !address.empty()) {
     if (auto error = monitor_.start(address)) return "monitor.listen: " + *error;
     log.write(LogLevel::kNotice, "the monitoring port is open",
               {{"port", std::to_string(monitor_.port())}});
   }
-  const std::string address = server_.config().admin.listen.get();
+  const std::string address = parts_.config.admin.listen.get();
   if (address.empty()) return std::nullopt;
   if (auto error = admin_.start(address)) {
     if (address != kAdminListenDefault) return "admin.listen: " + *error;
@@ -82,7 +85,7 @@ HttpResponse AdminServer::answer(const HttpRequest& request, bool is_read_only) 
   const std::string_view method = request.method;
   const bool may_change = method == "GET" || method == "POST";
   if (!takes_any_host(request.path, is_read_only) &&
-      !is_known_host(server_.config(), request.header("Host").value_or(""))) {
+      !is_known_host(parts_.config, request.header("Host").value_or(""))) {
     return {.status = 403, .body = "expected an address as Host, or a name that admin.hosts has\n"};
   }
   if (is_changing_path(request.path)) {
@@ -93,11 +96,11 @@ HttpResponse AdminServer::answer(const HttpRequest& request, bool is_read_only) 
   if (request.path.starts_with(kConsolePath)) return console_data(request, is_read_only);
   // Balancers check with OPTIONS, so it has the status of GET.
   const bool is_of_server = method == "OPTIONS" && request.path == "*";
-  HttpResponse page = admin_page(server_, {.path = is_of_server ? "/healthz" : request.path,
-                                           .host = request.header("Host").value_or(""),
-                                           .wants_html = wants_html(request),
-                                           .is_loading = is_loading_.load(),
-                                           .is_read_only = is_read_only});
+  HttpResponse page = admin_page(parts_.pages, {.path = is_of_server ? "/healthz" : request.path,
+                                                .host = request.header("Host").value_or(""),
+                                                .wants_html = wants_html(request),
+                                                .is_loading = is_loading_.load(),
+                                                .is_read_only = is_read_only});
   if (method == "OPTIONS") page.headers.emplace_back("Allow", kReadMethods);
   return page;
 }
@@ -114,18 +117,20 @@ HttpResponse AdminServer::console_data(const HttpRequest& request, bool is_read_
     return page;
   };
   if (what == "overview") {
-    return read(RingMonitor::Interest::kFigures,
-                [&](const RingRecord& record) { return overview_json(server_, record); });
+    return read(RingMonitor::Interest::kFigures, [&](const RingRecord& record) {
+      return overview_json(parts_.config, parts_.ring, record);
+    });
   }
   if (what == "history" || (node && *node < kNoNode)) {
     return read(RingMonitor::Interest::kFigures,
                 [&](const RingRecord& record) { return history_json(record, node); });
   }
   if (what != "diagnosis") return {.status = 404, .body = "no such data of the console\n"};
-  const std::optional<Viewer> viewer = Viewer::of(server_, request, !is_read_only);
+  const std::optional<Viewer> viewer =
+      Viewer::of(parts_.config, parts_.acl, request, !is_read_only);
   if (!viewer) {
-    server_.log().write(LogLevel::kWarning, "a wrong password is refused at the console",
-                        {{"caller", std::string(request.caller)}});
+    parts_.log.write(LogLevel::kWarning, "a wrong password is refused at the console",
+                     {{"caller", std::string(request.caller)}});
     audit_wrong_password(request);
     // With Basic, a browser would ask for the password in a dialog of its own. And after any 401,
     // it forgets the password that it has for a proxy.
@@ -140,14 +145,15 @@ HttpResponse AdminServer::console_data(const HttpRequest& request, bool is_read_
 HttpResponse AdminServer::change(const HttpRequest& request) const {
   if (is_loading_.load()) return {.status = 503, .body = "LOADING\n"};
   const auto log = [&](LogLevel level, std::string_view message) {
-    server_.log().write(
+    parts_.log.write(
         level, message,
         {{"path", std::string(request.path)}, {"caller", std::string(request.caller)}});
   };
   const bool is_of_state = request.path.starts_with("/state/");
-  const std::optional<Viewer> caller = Viewer::of(server_, request, /*is_admin_port=*/true);
+  const std::optional<Viewer> caller =
+      Viewer::of(parts_.config, parts_.acl, request, /*is_admin_port=*/true);
   const auto audit = [&](AuditOutcome outcome) {
-    AuditLog(server_.log())
+    AuditLog(parts_.log)
         .write({is_of_state ? AuditTopic::kState : AuditTopic::kSettings,
                 std::string(request.path),
                 {},
@@ -176,14 +182,14 @@ HttpResponse AdminServer::change(const HttpRequest& request) const {
                 "basic authentication\n",
             .headers = {{"WWW-Authenticate", "Basic realm=\"dyno\", charset=\"UTF-8\""}}};
   }
-  HttpResponse page = admin_change(server_, request.path);
+  HttpResponse page = admin_change(parts_.pages, request.path);
   if (page.status == 200) log(LogLevel::kNotice, "changed through the admin port");
   audit(page.status == 200 ? AuditOutcome::kOk : AuditOutcome::kFailed);
   return page;
 }
 
 void AdminServer::audit_wrong_password(const HttpRequest& request) const {
-  AuditLog(server_.log())
+  AuditLog(parts_.log)
       .write({.action = std::string(request.path),
               .user = Credentials::of(request).value_or(Credentials()).user,
               .from = std::string(request.caller),

@@ -12,21 +12,31 @@
 #include <optional>
 #include <string>
 
+#include "src/admin/admin_pages.h"
 #include "src/admin/http_server.h"
 #include "src/admin/ring_monitor.h"
-#include "src/server.h"
 
 namespace dyno {
 
-class AdminServer final : public ServerCompanion {
+class Log;
+
+class AdminServer {
  public:
-  explicit AdminServer(Server& server);
+  struct Parts {
+    const Config& config;
+    const Log& log;
+    Acl& acl;
+    const LatePointer<RingNode>& ring;
+    PageSources pages;
+    RingMonitor::Parts monitor;
+  };
+  explicit AdminServer(const Parts& parts);
 
   // Binds the addresses that are set, and starts to serve.
-  [[nodiscard]] std::optional<std::string> open() override;
+  [[nodiscard]] std::optional<std::string> open();
   // Until this is called, it only tells that the process runs.
-  void end_loading() override;
-  void close() override;
+  void end_loading();
+  void close();
 
  private:
   [[nodiscard]] HttpResponse answer(const HttpRequest& request, bool is_read_only);
@@ -34,7 +44,7 @@ class AdminServer final : public ServerCompanion {
   [[nodiscard]] HttpResponse change(const HttpRequest& request) const;
   void audit_wrong_password(const HttpRequest& request) const;
 
-  Server& server_;
+  const Parts parts_;
   std::atomic<bool> is_loading_{true};
   RingMonitor ring_monitor_;
   HttpServer admin_;

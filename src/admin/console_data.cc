@@ -11,9 +11,9 @@
 #include "ring/change/change_text.h"
 #include "ring/change/layout.h"
 #include "src/admin/outages.h"
+#include "src/config/config.h"
 #include "src/config/setup_review.h"
 #include "src/peers/ring_node.h"
-#include "src/server.h"
 
 namespace dyno {
 namespace {
@@ -145,8 +145,7 @@ void add_outages(const RingRecord& record, std::optional<NodeIndex> only, JsonWr
 
 }  // namespace
 
-std::string overview_json(Server& server, const RingRecord& record) {
-  const RingNode* ring = server.ring();
+std::string overview_json(const Config& config, const RingNode* ring, const RingRecord& record) {
   JsonWriter json;
   json.open('{').add("now_ms", unix_time_ms()).add("is_ring", ring != nullptr);
   json.add("self", ring == nullptr ? 0 : ring->self()).name("nodes").open('[');
@@ -159,7 +158,7 @@ std::string overview_json(Server& server, const RingRecord& record) {
   }
   json.close(']');
   if (ring != nullptr) {
-    const SharedLevels& levels = server.config().ring.levels;
+    const SharedLevels& levels = config.ring.levels;
     add_group_rows(*ring, json);
     json.add("cluster", ring->identity().cluster).add("slots", kSlotCount);
     json.add("read_level", to_lower(level_name(levels.read.get())));

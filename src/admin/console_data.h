@@ -11,10 +11,12 @@
 
 namespace dyno {
 
-class Server;
+class RingNode;
+struct Config;
 
 // The nodes with their places, states and latest figures, and the events.
-[[nodiscard]] std::string overview_json(Server& server, const RingRecord& record);
+[[nodiscard]] std::string overview_json(const Config& config, const RingNode* ring,
+                                        const RingRecord& record);
 // The last hour of one node, or of all together.
 [[nodiscard]] std::string history_json(const RingRecord& record, std::optional<NodeIndex> node);
 // The nodes' diagnoses as one, without the texts that the viewer may not see.

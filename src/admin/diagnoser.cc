@@ -7,10 +7,14 @@
 #include <vector>
 
 #include "engine/base/system_clock.h"
+#include "engine/execution/executor.h"
 #include "protocol/peer_message.h"
 #include "protocol/words.h"
 #include "src/admin/history.h"
-#include "src/server.h"
+#include "src/config/config.h"
+#include "src/stats/hot_keys.h"
+#include "src/stats/recent_rates.h"
+#include "src/stats/slow_log.h"
 
 namespace dyno {
 namespace {
@@ -77,31 +81,31 @@ std::set<std::string> private_settings(const ConfigTable& table) {
 
 }  // namespace
 
-Diagnoser::Diagnoser(Server& server, NodeSampler& sampler)
-    : server_(server), sampler_(sampler), large_keys_(server.keyspace()) {}
+Diagnoser::Diagnoser(const Parts& parts, NodeSampler& sampler)
+    : parts_(parts), sampler_(sampler), large_keys_(parts.executor.keyspace()) {}
 
 std::string Diagnoser::diagnose() {
   // A longer first search gives a small data set its answer at once.
   if (std::exchange(works_until_us_, monotonic_us() + kLingerUs) == 0) work(4 * kSearchUs);
-  std::vector<SlowLog::Item> slow = slowest_items(server_.reporter().slow_log());
-  for (SlowLog::Item& run : slowest_items(server_.reporter().slow_runs())) {
+  std::vector<SlowLog::Item> slow = slowest_items(parts_.slow_log);
+  for (SlowLog::Item& run : slowest_items(parts_.slow_runs)) {
     run.address.clear();
     slow.push_back(std::move(run));
   }
-  const std::vector<HotKeys::Key> hot = server_.reporter().hot_keys().hottest(kDiagnosedRowsMax);
-  const std::vector<ConfigTable::Pair> settings = all_settings(server_.config_table());
-  if (private_settings_.empty()) private_settings_ = private_settings(server_.config_table());
+  const std::vector<HotKeys::Key> hot = parts_.hot_keys.hottest(kDiagnosedRowsMax);
+  const std::vector<ConfigTable::Pair> settings = all_settings(parts_.config_table);
+  if (private_settings_.empty()) private_settings_ = private_settings(parts_.config_table);
 
   Diagnosis diagnosis;
   diagnosis.commands = sampler_.recent().commands;
   diagnosis.commands.resize(std::min(diagnosis.commands.size(), kDiagnosedRowsMax));
   for (const SlowLog::Item& item : slow) {
-    diagnosis.slow.push_back(slow_command(item, server_.commands()));
+    diagnosis.slow.push_back(slow_command(item, parts_.executor.commands()));
   }
   for (const HotKeys::Key& key : hot) {
     diagnosis.hot.push_back(diagnosed_key(key.db, key.name, key.command, key.per_second));
   }
-  diagnosis.has_sampled = server_.reporter().hot_keys().has_sampled();
+  diagnosis.has_sampled = parts_.hot_keys.has_sampled();
   for (const LargeKeys::Key& key : large_keys_.largest()) {
     diagnosis.large.push_back(
         diagnosed_key(key.db, key.name, type_name(key.type), static_cast<double>(key.bytes)));
@@ -118,15 +122,14 @@ void Diagnoser::look() {
   if (works_until_us_ == 0) return;
   if (monotonic_us() < works_until_us_) return work(kSearchUs);
   works_until_us_ = 0;
-  server_.reporter().hot_keys().stop();
+  parts_.hot_keys.stop();
   large_keys_.stop();
 }
 
 void Diagnoser::work(int64_t search_us) {
   const int64_t now_us = monotonic_us();
   const double seconds = static_cast<double>(now_us - std::exchange(worked_us_, now_us)) / 1e6;
-  server_.reporter().hot_keys().advance(seconds,
-                                        static_cast<double>(server_.rates().get().commands_per_s));
+  parts_.hot_keys.advance(seconds, static_cast<double>(parts_.rates.get().commands_per_s));
   large_keys_.search(search_us);
 }
 

@@ -13,6 +13,11 @@
 
 namespace dyno {
 
+class ConfigTable;
+class HotKeys;
+class RecentRates;
+class SlowLog;
+
 class Diagnoser {
  public:
   // It goes on for so long after the last question.
@@ -20,7 +25,15 @@ class Diagnoser {
   // Of each second, for the search: half a percent of a processor.
   static constexpr int64_t kSearchUs = 5000;
 
-  Diagnoser(Server& server, NodeSampler& sampler);
+  struct Parts {
+    ConfigTable& config_table;
+    Executor& executor;
+    SlowLog& slow_log;
+    SlowLog& slow_runs;
+    HotKeys& hot_keys;
+    RecentRates& rates;
+  };
+  Diagnoser(const Parts& parts, NodeSampler& sampler);
 
   // The body of a Diagnosis.
   [[nodiscard]] std::string diagnose();
@@ -30,7 +43,7 @@ class Diagnoser {
  private:
   void work(int64_t search_us);
 
-  Server& server_;
+  const Parts parts_;
   NodeSampler& sampler_;
   LargeKeys large_keys_;
   std::set<std::string> private_settings_;  // Found when first needed.

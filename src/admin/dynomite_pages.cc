@@ -10,11 +10,14 @@
 #include <vector>
 
 #include "engine/base/system_clock.h"
+#include "engine/execution/executor.h"
 #include "protocol/json_writer.h"
+#include "src/config/config.h"
 #include "src/config/dynomite_tokens.h"
 #include "src/config/listen_address.h"
+#include "src/network/network_threads.h"
 #include "src/peers/ring_node.h"
-#include "src/server.h"
+#include "src/stats/command_stats.h"
 
 namespace dyno {
 namespace {
@@ -72,11 +75,11 @@ struct CommandTotals {
   int64_t writes = 0;
 };
 
-CommandTotals total_commands(Server& server) {
+CommandTotals total_commands(const DynomiteSources& sources) {
   CommandTotals totals;
   std::vector<int64_t>& histogram = totals.all.histogram;
-  for (const CommandSpec& spec : server.commands().all()) {
-    const CommandStats::Sum sum = server.reporter().stats().sum(spec, /*with_histogram=*/true);
+  for (const CommandSpec& spec : sources.executor.commands().all()) {
+    const CommandStats::Sum sum = sources.stats.sum(spec, /*with_histogram=*/true);
     totals.all.calls += sum.calls;
     totals.all.ns += sum.ns;
     totals.all.rejected += sum.rejected;
@@ -88,8 +91,8 @@ CommandTotals total_commands(Server& server) {
   return totals;
 }
 
-void add_pool_members(Server& server, const std::string& pool, JsonWriter& json) {
-  const auto [all, writes] = total_commands(server);
+void add_pool_members(const DynomiteSources& sources, const std::string& pool, JsonWriter& json) {
+  const auto [all, writes] = total_commands(sources);
   constexpr std::pair<std::string_view, double> kPercentiles[] = {
       {"latency_max", 100}, {"latency_999th", 99.9}, {"latency_99th", 99}, {"latency_95th", 95}};
   for (const auto& [name, percent] : kPercentiles) {
@@ -98,7 +101,7 @@ void add_pool_members(Server& server, const std::string& pool, JsonWriter& json)
   }
   json.add("latency_mean", all.ns / std::max<int64_t>(all.calls, 1) / 1000);
   int64_t clients = 0;
-  for (const auto& thread : server.threads().all()) clients += thread->stats().clients.load();
+  for (const auto& thread : sources.threads.all()) clients += thread->stats().clients.load();
   json.name(pool).open('{').add("client_connections", clients);
   json.add("client_read_requests", all.calls - writes).add("client_write_requests", writes);
   json.add("client_dropped_requests", all.rejected).close('}');
@@ -106,25 +109,25 @@ void add_pool_members(Server& server, const std::string& pool, JsonWriter& json)
 
 }  // namespace
 
-std::optional<std::string> dynomite_token_map(Server& server, const AdminRequest& request) {
-  const Config::Ring& config = server.config().ring;
-  if (server.ring() == nullptr || config.hash != RingHash::kDynomite) return std::nullopt;
-  const bool is_flat = request.path == "/REST/v1/admin/cluster_describe";
-  if (!is_flat && request.path != "/cluster_describe") return std::nullopt;
-  const TokenMap map(*server.ring(), request.host);
-  return is_flat ? map.flat(config.hash_tag.get()) : map.by_rack();
+std::optional<std::string> dynomite_token_map(const Config& config, const RingNode* ring,
+                                              std::string_view path, std::string_view host) {
+  if (ring == nullptr || config.ring.hash != RingHash::kDynomite) return std::nullopt;
+  const bool is_flat = path == "/REST/v1/admin/cluster_describe";
+  if (!is_flat && path != "/cluster_describe") return std::nullopt;
+  const TokenMap map(*ring, host);
+  return is_flat ? map.flat(config.ring.hash_tag.get()) : map.by_rack();
 }
 
-void add_dynomite_info(Server& server, JsonWriter& json) {
-  const Config::Ring& config = server.config().ring;
+void add_dynomite_info(const DynomiteSources& sources, JsonWriter& json) {
+  const Config::Ring& config = sources.config.ring;
   const std::string pool = config.pool.get();
   char host[256] = {};
   ::gethostname(host, sizeof(host) - 1);
   const int64_t now_ms = unix_time_ms();
   json.add("service", pool.empty() ? "dyno" : "dynomite").add("source", host);
-  json.add("version", DYNO_VERSION).add("uptime", (now_ms - server.started_ms()) / 1000);
+  json.add("version", DYNO_VERSION).add("uptime", (now_ms - sources.started_ms) / 1000);
   json.add("timestamp", now_ms / 1000).add("rack", config.rack.get()).add("dc", config.dc.get());
-  if (!pool.empty()) add_pool_members(server, pool, json);
+  if (!pool.empty()) add_pool_members(sources, pool, json);
 }
 
 }  // namespace dyno

@@ -11,7 +11,6 @@
 #include "protocol/words.h"
 #include "src/admin/metric_family.h"
 #include "src/commands/info.h"
-#include "src/server.h"
 
 namespace dyno {
 namespace {
@@ -142,14 +141,14 @@ constexpr FieldMetric kFieldMetrics[] = {
 
 using InfoNumbers = std::map<std::string, std::string, std::less<>>;
 
-InfoNumbers info_numbers(Server& server) {
+InfoNumbers info_numbers(const Info& info) {
   InfoNumbers numbers;
   const auto add = [&numbers](std::string name, std::string_view value) {
     const auto is_odd = [](char c) { return std::isalnum(static_cast<unsigned char>(c)) == 0; };
     std::ranges::replace_if(name, is_odd, '_');
     if (parse_int64(value) || parse_double(value)) numbers[std::move(name)] = value;
   };
-  for_each_info_field(server, [&](std::string_view name, std::string_view value) {
+  info.for_each_field([&](std::string_view name, std::string_view value) {
     add(std::string(name), value);
     if (!name.starts_with("db")) return;
     // db0:keys=2,expires=1 has several numbers: db0_expires, and one of dyno_keys.
@@ -173,7 +172,7 @@ bool is_conventional(std::string_view name) {
 }
 
 // Takes the fields that it uses out of `numbers`.
-void add_process(Server& server, InfoNumbers& numbers, std::string* page) {
+void add_process(int64_t started_ms, InfoNumbers& numbers, std::string* page) {
   const auto number = [&](const char* name) {
     const double value = parse_double(numbers.at(name)).value_or(0);
     numbers.erase(name);
@@ -189,14 +188,14 @@ void add_process(Server& server, InfoNumbers& numbers, std::string* page) {
   add("process_resident_memory_bytes", "Memory of the process, by the kernel's count.",
       number("used_memory_rss"));
   add("process_start_time_seconds", "Unix time at which the process started.",
-      static_cast<double>(server.started_ms()) / 1e3);
+      static_cast<double>(started_ms) / 1e3);
 }
 
 }  // namespace
 
-void add_info_metrics(Server& server, std::string* page) {
-  InfoNumbers numbers = info_numbers(server);
-  add_process(server, numbers, page);
+void add_info_metrics(const Info& info, int64_t started_ms, std::string* page) {
+  InfoNumbers numbers = info_numbers(info);
+  add_process(started_ms, numbers, page);
   for (const FieldMetric& metric : kFieldMetrics) {
     const auto found = numbers.find(metric.field);
     if (found == numbers.end()) continue;

@@ -4,12 +4,13 @@
 // Prometheus, a type and a base unit. The others are passed on untyped, by their own names.
 #pragma once
 
+#include <cstdint>
 #include <string>
 
 namespace dyno {
 
-class Server;
+class Info;
 
-void add_info_metrics(Server& server, std::string* page);
+void add_info_metrics(const Info& info, int64_t started_ms, std::string* page);
 
 }  // namespace dyno

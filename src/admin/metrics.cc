@@ -7,13 +7,18 @@
 #include <vector>
 
 #include "engine/base/error_counts.h"
+#include "engine/execution/executor.h"
 #include "protocol/commit.h"
 #include "protocol/redis_version.h"
 #include "protocol/words.h"
+#include "src/acl/acl.h"
 #include "src/admin/info_metrics.h"
 #include "src/admin/metric_family.h"
+#include "src/config/config.h"
 #include "src/peers/ring_node.h"
-#include "src/server.h"
+#include "src/stats/command_stats.h"
+#include "src/storage/disk_tier.h"
+#include "src/storage/memory_budget.h"
 
 namespace dyno {
 namespace {
@@ -36,12 +41,12 @@ std::vector<Bucket> buckets_of(const CommandStats::Sum& sum) {
   return buckets;
 }
 
-void add_commands(Server& server, std::string* page) {
+void add_commands(const MetricSources& sources, std::string* page) {
   using Sum = CommandStats::Sum;
-  const bool is_timed = server.config().latency.tracking.load();
+  const bool is_timed = sources.config.latency.tracking.load();
   std::vector<std::pair<std::string, Sum>> used;
-  for (const CommandSpec& spec : server.commands().all()) {
-    Sum sum = server.reporter().stats().sum(spec, is_timed);
+  for (const CommandSpec& spec : sources.executor.commands().all()) {
+    Sum sum = sources.stats.sum(spec, is_timed);
     if (sum.calls == 0 && sum.rejected == 0) continue;
     used.emplace_back(metric_label("cmd", to_lower(spec.name)), std::move(sum));
   }
@@ -58,10 +63,10 @@ void add_commands(Server& server, std::string* page) {
     times.add(labels, buckets_of(sum), metric_value(sum.ns, 1e9));
 }
 
-void add_users(Server& server, std::string* page) {
+void add_users(const MetricSources& sources, std::string* page) {
   using Counts = UserLoad::Counts;
   std::vector<std::pair<std::string, Counts>> users;
-  for (const Acl::UserPtr& user : server.acl().users()) {
+  for (const Acl::UserPtr& user : sources.acl.users()) {
     const Counts counts = user->load()->counts();
     if (counts.connections == 0 && counts.requests == 0) continue;
     users.emplace_back(metric_label("user", user->name()), counts);
@@ -185,29 +190,29 @@ void add_groups(const RingNode& ring, std::string* page) {
 }
 
 // Known before the node has loaded.
-void add_identity(Server& server, std::string* page) {
+void add_identity(const MetricSources& sources, std::string* page) {
   MetricFamily(page, "build_info", "gauge", "1, with the build of the server.")
       .add(metric_label("version", DYNO_VERSION) + "," + metric_label("commit", source_commit()) +
                "," + metric_label("redis_version", kRedisVersion),
            "1");
-  const RingNode* ring = server.ring();
+  const RingNode* ring = sources.ring;
   MetricFamily(page, "node_info", "gauge", "1, with the place of the node if it is of a ring.")
       .add(ring == nullptr ? "" : place_labels(ring->topology()->node(ring->self())), "1");
 }
 
-void add_keys_and_limits(Server& server, std::string* page) {
+void add_keys_and_limits(const MetricSources& sources, std::string* page) {
   MetricFamily keys(page, "keys", "gauge", "Keys on this node.");
-  for (int db = 0; db < server.keyspace().database_end(); ++db) {
-    const int64_t count = server.keyspace().key_count(db);
+  for (int db = 0; db < sources.executor.keyspace().database_end(); ++db) {
+    const int64_t count = sources.executor.keyspace().key_count(db);
     if (count != 0 || db == 0)
       keys.add(metric_label("db", std::to_string(db)), std::to_string(count));
   }
   MetricFamily(page, "memory_available_bytes", "gauge",
                "Memory of the machine, or the limit of the control group if that is less.")
-      .add("", std::to_string(int64_t{server.limits().machine_bytes}));
+      .add("", std::to_string(int64_t{sources.executor.limits().machine_bytes}));
   MetricFamily(page, "memory_makes_room", "gauge",
                "1 if keys are evicted, or values moved to disk, at memory.maxmemory.")
-      .add("", server.memory().evicts() || server.disks().spill() != nullptr ? "1" : "0");
+      .add("", sources.memory.evicts() || sources.disks.spill() != nullptr ? "1" : "0");
 }
 
 void add_own_state(const RingNode& ring, std::string* page) {
@@ -239,22 +244,22 @@ void add_tasks(const std::vector<RingTask>& tasks, std::string* page) {
 
 }  // namespace
 
-std::string loading_metrics_text(Server& server) {
+std::string loading_metrics_text(const MetricSources& sources) {
   std::string page;
-  add_identity(server, &page);
+  add_identity(sources, &page);
   MetricFamily(&page, "loading", "gauge", "1 while a ring node reads its disk or bootstraps.")
       .add("", "1");
   return page;
 }
 
-std::string metrics_text(Server& server) {
+std::string metrics_text(const MetricSources& sources) {
   std::string page;
-  add_identity(server, &page);
-  add_keys_and_limits(server, &page);
-  add_commands(server, &page);
-  add_users(server, &page);
+  add_identity(sources, &page);
+  add_keys_and_limits(sources, &page);
+  add_commands(sources, &page);
+  add_users(sources, &page);
   add_errors(&page);
-  if (const RingNode* ring = server.ring()) {
+  if (const RingNode* ring = sources.ring) {
     const LaneFigures figures = ring->figures();
     add_own_state(*ring, &page);
     add_tasks(ring->tasks(), &page);
@@ -262,7 +267,7 @@ std::string metrics_text(Server& server) {
     add_peers(*ring, figures, &page);
     add_groups(*ring, &page);
   }
-  add_info_metrics(server, &page);
+  add_info_metrics(sources.info, sources.started_ms, &page);
   return page;
 }
 

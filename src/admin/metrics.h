@@ -4,15 +4,37 @@
 // and labelled series for what INFO sums up or cannot show. See docs/operating/monitoring.md.
 #pragma once
 
+#include <cstdint>
 #include <string>
+
+#include "src/os/late_pointer.h"
 
 namespace dyno {
 
-class Server;
+class Acl;
+class CommandStats;
+class DiskTier;
+class Executor;
+class Info;
+class MemoryBudget;
+class RingNode;
+struct Config;
+
+struct MetricSources {
+  const Config& config;
+  Executor& executor;
+  CommandStats& stats;
+  Acl& acl;
+  MemoryBudget& memory;
+  const DiskTier& disks;
+  const Info& info;
+  const LatePointer<RingNode>& ring;
+  int64_t started_ms;
+};
 
 // Any thread.
-[[nodiscard]] std::string metrics_text(Server& server);
+[[nodiscard]] std::string metrics_text(const MetricSources& sources);
 // The few that are known while the node reads its disk, so that it does not look dead.
-[[nodiscard]] std::string loading_metrics_text(Server& server);
+[[nodiscard]] std::string loading_metrics_text(const MetricSources& sources);
 
 }  // namespace dyno

@@ -6,18 +6,24 @@
 #include <utility>
 
 #include "engine/base/system_clock.h"
+#include "engine/execution/executor.h"
 #include "engine/keyspace/shown_keys.h"
 #include "protocol/number.h"
+#include "src/acl/acl.h"
 #include "src/admin/history.h"
 #include "src/admin/legible.h"
 #include "src/backup/backups.h"
 #include "src/commands/info.h"
-#include "src/commands/info_section.h"
+#include "src/commands/persistence_info.h"
+#include "src/config/config.h"
 #include "src/config/setup_review.h"
+#include "src/network/network_threads.h"
 #include "src/os/control_group.h"
 #include "src/peers/ring_node.h"
-#include "src/server.h"
+#include "src/stats/command_stats.h"
 #include "src/stats/crossing_counts.h"
+#include "src/storage/disk_tier.h"
+#include "src/storage/memory_budget.h"
 
 namespace dyno {
 namespace {
@@ -80,13 +86,13 @@ CommandStats::Sum growth(const CommandStats::Sum& from, CommandStats::Sum to) {
 
 }  // namespace
 
-NodeSampler::NodeSampler(Server& server)
-    : server_(server),
-      snapshot_ms_(last_snapshot_ms(server.config())),
+NodeSampler::NodeSampler(const Parts& parts)
+    : parts_(parts),
+      snapshot_ms_(last_snapshot_ms(parts.config)),
       cores_(usable_cores()),
-      disk_(server.config().storage.mode == StorageMode::kOff
+      disk_(parts.config.storage.mode == StorageMode::kOff
                 ? nullptr
-                : std::make_unique<DiskSpace>(server.config().storage.path.get())),
+                : std::make_unique<DiskSpace>(parts.config.storage.path.get())),
       step_(read()),
       former_step_(step_) {}
 
@@ -101,22 +107,22 @@ NodeSampler::Reading NodeSampler::read() {
     Figures& figures = sampled->is_count ? reading.counts : reading.gauges;
     figures[sampled->figure] = parse_double(value).value_or(0);
   };
-  for_each_info_field(server_, take, kSections);
+  parts_.info.for_each_field(take, kSections);
   const auto add = [&](std::string_view name, auto value) {
     reading.gauges[name] += static_cast<double>(value);
   };
-  for (const auto& thread : server_.threads().all()) add("clients", thread->stats().clients.load());
-  add("keys", count_own_keys(server_.keyspace()));
-  add("maxclients", server_.config().client.maxclients.load());
-  add("port", server_.port());
-  add("machine_memory", int64_t{server_.limits().machine_bytes});
-  add("makes_room", server_.memory().evicts() || server_.disks().spill() != nullptr);
+  for (const auto& thread : parts_.threads.all()) add("clients", thread->stats().clients.load());
+  add("keys", count_own_keys(parts_.executor.keyspace()));
+  add("maxclients", parts_.config.client.maxclients.load());
+  add("port", parts_.config.client.port.load());
+  add("machine_memory", int64_t{parts_.executor.limits().machine_bytes});
+  add("makes_room", parts_.memory.evicts() || parts_.disks.spill() != nullptr);
   if (disk_ != nullptr && disk_->used_bytes() >= 0) add("disk", disk_->used_bytes());
   if (disk_ != nullptr && disk_->free_bytes() >= 0) add("disk_free", disk_->free_bytes());
   add("cores_max", cores_);
-  add("threads", server_.threads().all().size());
-  if (RingNode* ring = server_.ring()) add("held_writes", ring->figure_exchange().own_writes());
-  if (const Backups::Status backups = server_.backups().status();
+  add("threads", parts_.threads.all().size());
+  if (RingNode* ring = parts_.ring) add("held_writes", ring->figure_exchange().own_writes());
+  if (const Backups::Status backups = parts_.backups.status();
       backups.role != Backups::Role::kOff) {
     add("restorable_s", backups.last_second);
     add("backup_is_failing", !backups.error.empty());
@@ -126,9 +132,9 @@ NodeSampler::Reading NodeSampler::read() {
   reading.counts["cores"] = process_seconds();
   // between() adds the requests that have named a command.
   reading.counts["requests"] = reading.counts["errors"] =
-      static_cast<double>(server_.reporter().stats().unknown_count());
-  for (const CommandSpec& spec : server_.commands().all()) {
-    const CommandStats& stats = server_.reporter().stats();
+      static_cast<double>(parts_.stats.unknown_count());
+  for (const CommandSpec& spec : parts_.executor.commands().all()) {
+    const CommandStats& stats = parts_.stats;
     const CommandStats::Sum sum = stats.sum(spec, /*with_histogram=*/false);
     if (sum.calls + sum.rejected != 0) reading.commands[spec.name] = stats.sum(spec, true);
     add_crossings(spec, &reading.counts);
@@ -137,21 +143,21 @@ NodeSampler::Reading NodeSampler::read() {
 }
 
 void NodeSampler::add_findings(Figures* gauges) {
-  const SharedTopology topology = server_.ring() == nullptr ? nullptr : server_.ring()->topology();
-  const Snapshots::State backups = state_of_backups(server_);
+  const SharedTopology topology = parts_.ring == nullptr ? nullptr : parts_.ring->topology();
+  const Snapshots::State backups = parts_.persistence.backups();
   const SetupFacts facts{.is_of_ring = topology != nullptr,
                          .topology = topology.get(),
-                         .has_password = server_.acl().requires_password(),
-                         .has_memory_limit = server_.limits().maxmemory_bytes != 0,
+                         .has_password = parts_.acl.requires_password(),
+                         .has_memory_limit = parts_.executor.limits().maxmemory_bytes != 0,
                          .backup_ms = backups.count == 0 ? snapshot_ms_ : backups.saved_ms};
   for (const SetupFinding& finding : all_setup_findings()) {
-    if (finding.applies(server_.config(), facts)) (*gauges)[finding.name] = 1;
+    if (finding.applies(parts_.config, facts)) (*gauges)[finding.name] = 1;
   }
 }
 
 // As "user_requests:cache".
 void NodeSampler::add_users(Reading* reading) {
-  for (const Acl::UserPtr& user : server_.acl().users()) {
+  for (const Acl::UserPtr& user : parts_.acl.users()) {
     const UserLoad::Counts counts = user->load()->counts();
     if (counts.connections == 0 && counts.requests == 0) continue;
     const auto add = [&](Figures& figures, std::string_view prefix, int64_t count) {
@@ -168,7 +174,7 @@ void NodeSampler::add_users(Reading* reading) {
 // As "split:MGET" and "crossing:EXEC".
 void NodeSampler::add_crossings(const CommandSpec& spec, Figures* counts) {
   const auto add = [&](std::string_view prefix, const CrossingCounts& crossings) {
-    const uint64_t count = crossings.of(server_.commands().index_of(spec));
+    const uint64_t count = crossings.of(parts_.executor.commands().index_of(spec));
     if (count == 0) return;
     const std::string& name = *names_.insert(std::string(prefix).append(spec.name)).first;
     (*counts)[name] = static_cast<double>(count);

@@ -14,18 +14,41 @@
 
 #include "protocol/figure_messages.h"
 #include "src/admin/disk_space.h"
+#include "src/os/late_pointer.h"
 #include "src/stats/command_stats.h"
 
 namespace dyno {
 
-class Server;
+class Acl;
+class Backups;
+class DiskTier;
+class Executor;
+class Info;
+class MemoryBudget;
+class NetworkThreads;
+class PersistenceInfo;
+class RingNode;
+struct Config;
 
 class NodeSampler {
  public:
   // The names are in node_sampler.cc. A figure that does not apply is left out.
   using Figures = std::map<std::string_view, double>;
 
-  explicit NodeSampler(Server& server);
+  struct Parts {
+    const Config& config;
+    Executor& executor;
+    CommandStats& stats;
+    Acl& acl;
+    MemoryBudget& memory;
+    const DiskTier& disks;
+    NetworkThreads& threads;
+    Backups& backups;
+    const Info& info;
+    const PersistenceInfo& persistence;
+    const LatePointer<RingNode>& ring;
+  };
+  explicit NodeSampler(const Parts& parts);
 
   // The figures since the last call, for a point of the history. If the process has run only for a
   // part of the step, its rates are still those over the whole.
@@ -54,7 +77,7 @@ class NodeSampler {
   void add_findings(Figures* gauges);
   [[nodiscard]] static Recent between(const Reading& from, const Reading& to, int64_t least_us = 1);
 
-  Server& server_;
+  const Parts parts_;
   const int64_t snapshot_ms_;  // The last one before the start.
   const double cores_;
   const std::unique_ptr<DiskSpace> disk_;  // Null if the node uses none.

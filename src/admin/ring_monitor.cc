@@ -9,10 +9,10 @@
 #include "engine/base/system_clock.h"
 #include "protocol/commit.h"
 #include "protocol/words.h"
+#include "src/config/config.h"
 #include "src/os/named_thread.h"
 #include "src/peers/ring_node.h"
 #include "src/search/index_keeper.h"
-#include "src/server.h"
 
 namespace dyno {
 namespace {
@@ -37,8 +37,8 @@ ReportedTask reported_task(const RingTask& task) {
 }  // namespace
 
 void RingMonitor::start() {
-  sampler_.emplace(server_);
-  diagnoser_.emplace(server_, *sampler_);
+  sampler_.emplace(parts_.sampler);
+  diagnoser_.emplace(parts_.diagnoser, *sampler_);
   step_ = unix_time_ms() / 1000 / History::kStepS;
   // By then the links are up.
   next_ask_us_ = monotonic_us() + 2 * kMonitorSecondUs;
@@ -49,8 +49,8 @@ void RingMonitor::start() {
 
 // A single node may found one at any time.
 void RingMonitor::listen_to_ring() {
-  if (server_.ring() == nullptr || std::exchange(is_listening_, true)) return;
-  server_.ring()->figure_exchange().listen([this](Outbox::Figures message) {
+  if (parts_.ring == nullptr || std::exchange(is_listening_, true)) return;
+  parts_.ring->figure_exchange().listen([this](Outbox::Figures message) {
     constexpr size_t kInboxMax = 4 * kNodesMax;
     const std::lock_guard lock(inbox_mutex_);
     if (inbox_.size() < kInboxMax) inbox_.push_back(std::move(message));
@@ -66,7 +66,7 @@ void RingMonitor::stop() {
   }
   has_work_.notify_one();
   thread_.join();
-  if (is_listening_) server_.ring()->figure_exchange().listen(nullptr);
+  if (is_listening_) parts_.ring->figure_exchange().listen(nullptr);
 }
 
 void RingMonitor::wake() {
@@ -121,8 +121,8 @@ void RingMonitor::look_at_ring() {
   const int64_t looked_us = std::exchange(looked_us_, now_us);
   if (looked_us != 0 && now_us - looked_us > kPauseUs)
     record_.events.note_pause(self(), unix_time_ms());
-  if (server_.ring() != nullptr) {
-    const SharedTopology topology = server_.ring()->topology();
+  if (parts_.ring != nullptr) {
+    const SharedTopology topology = parts_.ring->topology();
     for (NodeIndex node = 0; node < topology->nodes().size(); ++node) {
       const uint32_t succeeded = topology->member(node).succeeded;
       if (std::exchange(succeeded_[node], succeeded) == succeeded) continue;
@@ -185,7 +185,7 @@ void RingMonitor::ask_all(int64_t now_us) {
 
 void RingMonitor::send(NodeIndex to, MessageKind kind, std::string body) {
   if (to == self()) return handle({to, kind, std::move(body)});
-  server_.ring()->figure_exchange().send(to, kind, body);
+  parts_.ring->figure_exchange().send(to, kind, body);
 }
 
 void RingMonitor::handle(const Outbox::Figures& message) {
@@ -209,12 +209,12 @@ std::string RingMonitor::report_for(NodeIndex to, const ReportWanted& wanted) {
   NodeReport report;
   report.version = DYNO_VERSION;
   report.commit = source_commit();
-  report.started_ms = server_.started_ms();
+  report.started_ms = parts_.started_ms;
   report.state_since_ms = std::max(report.started_ms, record_.events.changed_ms(self()));
   report.disk_error = recent.disk_error;
   for (const auto& [name, value] : recent.figures) report.figures.push_back({name, value});
-  auto tasks = server_.ring() == nullptr ? std::vector<RingTask>() : server_.ring()->tasks();
-  if (auto task = server_.index_keeper().task()) tasks.push_back(std::move(*task));
+  auto tasks = parts_.ring == nullptr ? std::vector<RingTask>() : parts_.ring->tasks();
+  if (auto task = parts_.index_keeper.task()) tasks.push_back(std::move(*task));
   for (const RingTask& task : tasks) report.tasks.push_back(reported_task(task));
   report.points = record_.history.after(self(), wanted.after_s);
   report.has_past = wanted.wants_past;
@@ -231,7 +231,7 @@ std::string RingMonitor::report_for(NodeIndex to, const ReportWanted& wanted) {
 
 // A node that is up, and has been for longer than this one, knows its own history best.
 ReportedHistories RingMonitor::histories_for(NodeIndex to) const {
-  const int64_t since_ms = std::max(server_.started_ms(), unix_time_ms() - History::kSpanS * 1000);
+  const int64_t since_ms = std::max(parts_.started_ms, unix_time_ms() - History::kSpanS * 1000);
   std::set<NodeIndex> unsteady;
   for (const EventLog::Event& event : record_.events.events()) {
     if (event.at_ms > since_ms) unsteady.insert(event.node);
@@ -281,7 +281,7 @@ void RingMonitor::take_report(NodeIndex from, std::string_view body) {
   // A node that has started together with this one knows no more. One of the others may have been
   // cut off for a while, so several are asked.
   constexpr size_t kEldersMax = 3;
-  const bool is_elder = report.started_ms + 1000 < server_.started_ms();
+  const bool is_elder = report.started_ms + 1000 < parts_.started_ms;
   if (told_past_.contains(from) || told_past_.size() >= kEldersMax || !is_elder ||
       now_us < next_past_us_)
     return;
@@ -290,9 +290,9 @@ void RingMonitor::take_report(NodeIndex from, std::string_view body) {
 }
 
 EventLog::Ring RingMonitor::ring_now() const {
-  const RingNode* node = server_.ring();
+  const RingNode* node = parts_.ring;
   if (node == nullptr) return {.states = {{0, NodeState::kNormal}}};
-  const SharedLevels& levels = server_.config().ring.levels;
+  const SharedLevels& levels = parts_.config.ring.levels;
   EventLog::Ring ring{.levels = to_lower(level_name(levels.read.get())) + " " +
                                 to_lower(level_name(levels.write.get()))};
   const SharedView view = node->view();
@@ -310,7 +310,7 @@ EventLog::Ring RingMonitor::ring_now() const {
 }
 
 NodeIndex RingMonitor::self() const {
-  return server_.ring() == nullptr ? 0 : server_.ring()->self();
+  return parts_.ring == nullptr ? 0 : parts_.ring->self();
 }
 
 }  // namespace dyno

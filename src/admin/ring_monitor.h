@@ -25,9 +25,19 @@
 
 namespace dyno {
 
+class IndexKeeper;
+
 class RingMonitor {
  public:
-  explicit RingMonitor(Server& server) : server_(server) {}
+  struct Parts {
+    const Config& config;
+    IndexKeeper& index_keeper;
+    const LatePointer<RingNode>& ring;
+    int64_t started_ms;
+    NodeSampler::Parts sampler;
+    Diagnoser::Parts diagnoser;
+  };
+  explicit RingMonitor(const Parts& parts) : parts_(parts) {}
   ~RingMonitor() { stop(); }
   RingMonitor(const RingMonitor&) = delete;
   RingMonitor& operator=(const RingMonitor&) = delete;
@@ -61,7 +71,7 @@ class RingMonitor {
   [[nodiscard]] EventLog::Ring ring_now() const;
   [[nodiscard]] NodeIndex self() const;
 
-  Server& server_;
+  const Parts parts_;
 
   // Network threads take only this lock.
   std::mutex inbox_mutex_;

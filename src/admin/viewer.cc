@@ -5,9 +5,9 @@
 
 #include "protocol/number.h"
 #include "protocol/words.h"
+#include "src/acl/acl.h"
 #include "src/acl/secrets.h"
 #include "src/config/text_file.h"
-#include "src/server.h"
 
 namespace dyno {
 namespace {
@@ -48,15 +48,16 @@ bool Credentials::has_password(const std::string& expected) const {
   return is_same_secret(sha256_hex(password), sha256_hex(expected));
 }
 
-std::optional<Viewer> Viewer::of(Server& server, const HttpRequest& request, bool is_admin_port) {
-  const std::string admin_password = server.config().admin.password.get();
+std::optional<Viewer> Viewer::of(const Config& config, const Acl& acl, const HttpRequest& request,
+                                 bool is_admin_port) {
+  const std::string admin_password = config.admin.password.get();
   const std::optional<Credentials> given = Credentials::of(request);
   Viewer viewer;
   if (!given) {
     const bool is_trusted = is_admin_port && admin_password.empty() && is_local(request);
-    if (!is_trusted || server.acl().requires_password()) return viewer;
+    if (!is_trusted || acl.requires_password()) return viewer;
     viewer.name_ = "default";
-    viewer.rules_ = server.acl().default_user()->rules();
+    viewer.rules_ = acl.default_user()->rules();
     return viewer;
   }
   if (!admin_password.empty() && given->has_password(admin_password)) {
@@ -64,8 +65,8 @@ std::optional<Viewer> Viewer::of(Server& server, const HttpRequest& request, boo
     viewer.sees_all_ = true;
     return viewer;
   }
-  const Acl::UserPtr user = server.acl().find(given->user.empty() ? "default" : given->user);
-  if (user == nullptr || server.acl().doubts(user->name())) return std::nullopt;
+  const Acl::UserPtr user = acl.find(given->user.empty() ? "default" : given->user);
+  if (user == nullptr || acl.doubts(user->name())) return std::nullopt;
   viewer.name_ = user->name();
   viewer.rules_ = user->rules();
   // Such a user accepts any password, and the HTTP ports may be open wider than the clients' port.

@@ -14,7 +14,8 @@
 
 namespace dyno {
 
-class Server;
+class Acl;
+struct Config;
 
 // Of an Authorization header: basic authentication, or a bearer token, which has no user.
 struct Credentials {
@@ -38,8 +39,8 @@ class Viewer {
   //
   // Without credentials it is the default user only where a client would be that: on this machine,
   // and if that user needs no password. And only on the admin port, unless that has a password.
-  [[nodiscard]] static std::optional<Viewer> of(Server& server, const HttpRequest& request,
-                                                bool is_admin_port);
+  [[nodiscard]] static std::optional<Viewer> of(const Config& config, const Acl& acl,
+                                                const HttpRequest& request, bool is_admin_port);
 
   // Empty: nobody.
   [[nodiscard]] const std::string& name() const { return name_; }

@@ -11,8 +11,10 @@
 #include "src/acl/acl.h"
 #include "src/acl/command_categories.h"
 #include "src/acl/secrets.h"
-#include "src/commands/all_commands.h"
-#include "src/server.h"
+#include "src/clients/client_home.h"
+#include "src/clients/client_registry.h"
+#include "src/commands/families.h"
+#include "src/config/config.h"
 
 namespace dyno {
 namespace {
@@ -25,13 +27,13 @@ constexpr std::string_view kNoFile =
     "restart";
 
 Acl& acl_of(Context& c) {
-  return server_of(c).acl();
+  return parts_of<AclFamily>(c).acl;
 }
 
 // Closes the clients of the users with these names.
 void close_clients(Context& c, const std::vector<std::string>& names) {
   Client& own = client_of(c);
-  server_of(c).clients().for_each([&](const ClientFacts& facts, ClientHome& thread) {
+  parts_of<AclFamily>(c).clients.for_each([&](const ClientFacts& facts, ClientHome& thread) {
     if (!contains(names, facts.user_name())) return;
     if (facts.id == own.id) {
       own.close_after_reply = true;
@@ -44,7 +46,7 @@ void close_clients(Context& c, const std::vector<std::string>& names) {
 // Checks clients' subscriptions after the rules of a user, or without a name of any user, have
 // changed.
 void judge_listeners(Context& c, std::string_view user) {
-  server_of(c).clients().for_each([&](const ClientFacts& facts, ClientHome& thread) {
+  parts_of<AclFamily>(c).clients.for_each([&](const ClientFacts& facts, ClientHome& thread) {
     if (user.empty() || user == facts.user_name()) thread.judge_listener(facts.id);
   });
 }
@@ -227,7 +229,7 @@ void show_log(Context& c) {
 }
 
 void load(Context& c) {
-  if (server_of(c).config().client.acl_file.empty()) return c.error(kNoFile);
+  if (parts_of<AclFamily>(c).config.client.acl_file.empty()) return c.error(kNoFile);
   Acl& acl = acl_of(c);
   const auto before = acl.users();
   if (auto error = acl.load()) return c.error("ERR " + *error);
@@ -241,7 +243,7 @@ void load(Context& c) {
 }
 
 void save_users(Context& c) {
-  if (server_of(c).config().client.acl_file.empty()) return c.error(kNoFile);
+  if (parts_of<AclFamily>(c).config.client.acl_file.empty()) return c.error(kNoFile);
   if (auto error = acl_of(c).save()) {
     return c.error("ERR There was an error trying to save the ACLs: " + *error);
   }

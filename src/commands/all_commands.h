@@ -12,7 +12,7 @@ namespace dyno {
 // The commands of all families.
 [[nodiscard]] CommandTable all_commands();
 
-// Families of commands that need the Server.
+// The families of this folder. See families.h for what they use.
 extern const std::span<const CommandSpec> kAclCommands;
 extern const std::span<const CommandSpec> kConnectionCommands;
 extern const std::span<const CommandSpec> kClientCommands;

@@ -7,12 +7,15 @@
 #include "engine/execution/subcommands.h"
 #include "protocol/words.h"
 #include "src/acl/acl.h"
+#include "src/clients/client_home.h"
 #include "src/clients/client_line.h"
+#include "src/clients/client_pause.h"
+#include "src/clients/client_registry.h"
 #include "src/clients/monitors.h"
-#include "src/commands/all_commands.h"
+#include "src/commands/families.h"
 #include "src/commands/sentinel_guard.h"
+#include "src/config/config.h"
 #include "src/peers/ring_node.h"
-#include "src/server.h"
 
 namespace dyno {
 namespace {
@@ -67,7 +70,7 @@ void client_list(Context& c) {
   auto add_line = [&](const ClientFacts& facts, ClientHome&) {
     if (has_type(facts, type)) text += client_line(facts, c.now_ms) + "\n";
   };
-  const ClientRegistry& clients = server_of(c).clients();
+  const ClientRegistry& clients = parts_of<ClientFamily>(c).clients;
   for (uint64_t id : ids) clients.with(id, add_line);
   if (ids.empty()) clients.for_each(add_line);
   c.reply.verbatim(text);
@@ -147,7 +150,7 @@ bool read_kill_filter(Context& c, KillFilter* filter) {
     } else if (is_word(word, "LADDR")) {
       filter->local_address = value;
     } else if (is_word(word, "USER")) {
-      if (server_of(c).acl().find(value) == nullptr) {
+      if (parts_of<ClientFamily>(c).acl.find(value) == nullptr) {
         c.error("ERR No such user '" + std::string(value.substr(0, 128)) + "'");
         return false;
       }
@@ -165,7 +168,7 @@ bool read_kill_filter(Context& c, KillFilter* filter) {
 }
 
 void client_kill(Context& c) {
-  if (refuses_sentinel(c)) return;
+  if (refuses_sentinel(c, parts_of<ClientFamily>(c).config)) return;
   Client& client = client_of(c);
   KillFilter filter;
   bool old_form = c.args.size() == 3;
@@ -176,7 +179,7 @@ void client_kill(Context& c) {
     return;
   }
   int64_t killed = 0;
-  server_of(c).clients().for_each([&](const ClientFacts& facts, ClientHome& thread) {
+  parts_of<ClientFamily>(c).clients.for_each([&](const ClientFacts& facts, ClientHome& thread) {
     if (!filter.matches(facts, c.now_ms)) return;
     if (facts.id == client.id) {
       if (filter.skip_me) return;
@@ -202,12 +205,12 @@ void client_pause(Context& c) {
   }
   int64_t timeout_ms = 0;
   if (!read_timeout_ms(c, c.args[2], &timeout_ms)) return;
-  server_of(c).pause().begin(c.now_ms + timeout_ms, all);
+  parts_of<ClientFamily>(c).pause.begin(c.now_ms + timeout_ms, all);
   c.reply.ok();
 }
 
 void client_unpause(Context& c) {
-  server_of(c).pause().end();
+  parts_of<ClientFamily>(c).pause.end();
   c.reply.ok();
 }
 
@@ -239,7 +242,7 @@ void client_unblock(Context& c) {
   if (!id) return c.error(errors::kNotInteger);
   const Unblocking how = error ? Unblocking::kError : Unblocking::kTimeout;
   bool blocked = false;
-  server_of(c).clients().with(
+  parts_of<ClientFamily>(c).clients.with(
       static_cast<uint64_t>(*id),
       [&](const ClientFacts& facts, ClientHome& thread) { blocked = thread.unblock(facts, how); });
   c.reply.integer(blocked ? 1 : 0);
@@ -292,7 +295,7 @@ void monitor(Context& c) {
   if (c.in_exec) return c.error("ERR MONITOR isn't allowed for DENY BLOCKING client");
   if (!client.monitor) {
     client.monitor = true;
-    server_of(c).reporter().monitors().add(client.id, *client.thread);
+    parts_of<ClientFamily>(c).monitors.add(client.id, *client.thread);
   }
   c.reply.ok();
 }

@@ -7,11 +7,11 @@
 #include <mutex>
 
 #include "protocol/number.h"
-#include "src/commands/all_commands.h"
+#include "src/commands/families.h"
 #include "src/commands/own_host.h"
+#include "src/config/config.h"
 #include "src/peers/members/cluster_map.h"
 #include "src/peers/ring_node.h"
-#include "src/server.h"
 
 namespace dyno {
 namespace {
@@ -21,17 +21,17 @@ using SharedMap = std::shared_ptr<const ClusterMap>;
 // Null after an error reply.
 SharedMap map_of(Context& c) {
   const Client& client = client_of(c);
-  Server& server = server_of(c);
-  if (!server.config().ring.redis_cluster) {
+  const auto& parts = parts_of<ClusterFamily>(c);
+  if (!parts.config.ring.redis_cluster) {
     c.error("ERR This instance has cluster support disabled");
     return nullptr;
   }
   SharedMap map;
-  if (server.ring() != nullptr) {
-    map = server.ring()->cluster_map();
+  if (parts.ring != nullptr) {
+    map = parts.ring->cluster_map();
   } else {
     map = std::make_shared<const ClusterMap>(
-        ClusterMap::of_one(server.run_id(), client_address_of(server.config())));
+        ClusterMap::of_one(parts.run_id, client_address_of(parts.config)));
   }
   const std::string& own_host = map->nodes[map->self()].clients.host;
   if (host_for(client, own_host) == own_host) return map;

@@ -12,9 +12,9 @@
 #include "src/acl/key_specs.h"
 #include "src/commands/all_commands.h"
 #include "src/commands/command_docs.h"
+#include "src/commands/command_host.h"
 #include "src/commands/command_tips.h"
 #include "src/commands/modules.h"
-#include "src/server.h"
 
 namespace dyno {
 namespace {

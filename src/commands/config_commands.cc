@@ -6,10 +6,15 @@
 
 #include "engine/base/error_counts.h"
 #include "engine/base/stats.h"
+#include "src/acl/acl.h"
 #include "src/acl/user_files.h"
-#include "src/commands/all_commands.h"
-#include "src/server.h"
+#include "src/clients/client_log.h"
+#include "src/commands/families.h"
+#include "src/config/config.h"
+#include "src/network/network_threads.h"
+#include "src/stats/command_stats.h"
 #include "src/stats/log.h"
+#include "src/stats/recent_rates.h"
 
 namespace dyno {
 namespace {
@@ -19,7 +24,7 @@ constexpr std::string_view kWriteOnlySettings[] = {"peer.secret", "peer.previous
                                                    "client.rename_commands"};
 
 void config_get(Context& c) {
-  const ConfigTable& table = server_of(c).config_table();
+  const ConfigTable& table = parts_of<ConfigFamily>(c).config_table;
   std::vector<ConfigTable::Pair> found = table.get(c.args.subspan(2));
   std::erase_if(found, [&](const ConfigTable::Pair& pair) {
     return std::ranges::count(kWriteOnlySettings, table.name_in_file(pair.first)) != 0;
@@ -35,35 +40,34 @@ void config_set(Context& c) {
   if (c.args.size() % 2 != 0) return c.error(errors::kSyntax);
   std::vector<ConfigTable::Pair> pairs;
   for (size_t i = 2; i < c.args.size(); i += 2) pairs.emplace_back(c.args[i], c.args[i + 1]);
-  Server& server = server_of(c);
+  const auto& parts = parts_of<ConfigFamily>(c);
   for (const auto& [name, value] : pairs) {
-    const std::string_view setting = server.config_table().name_in_file(name);
+    const std::string_view setting = parts.config_table.name_in_file(name);
     if ((setting == "rdb.filename" || setting == "storage.path") &&
-        !has_access(c, server.config().client.enable_protected_configs)) {
+        !has_access(c, parts.config.client.enable_protected_configs)) {
       return c.error("ERR CONFIG SET failed (possibly related to argument '" + name +
                      "') - can't set protected config");
     }
   }
-  set_config(c, pairs);
+  set_config(c, parts.config_table, parts.log, pairs);
 }
 
 void config_rewrite(Context& c) {
-  Server& server = server_of(c);
-  if (const std::optional<std::string> error =
-          rewrite_with_users(server.config_table(), server.acl())) {
+  const auto& parts = parts_of<ConfigFamily>(c);
+  if (const std::optional<std::string> error = rewrite_with_users(parts.config_table, parts.acl)) {
     return c.error("ERR " + *error);
   }
-  server.log().write(LogLevel::kNotice, "configuration file rewritten",
-                     {{"client", client_of(c).facts.address}});
+  parts.log.write(LogLevel::kNotice, "configuration file rewritten",
+                  {{"client", client_of(c).facts.address}});
   c.reply.ok();
 }
 
 void config_resetstat(Context& c) {
-  Server& server = server_of(c);
-  server.rates().clear();
-  server.reporter().stats().reset();
+  const auto& parts = parts_of<ConfigFamily>(c);
+  parts.rates.clear();
+  parts.stats.reset();
   reset_error_counts();
-  for (const auto& thread : server.threads().all()) thread->reset_counts();
+  for (const auto& thread : parts.threads.all()) thread->reset_counts();
   for_each_stats(
       [](ThreadStats& s, void*) {
         s.commands.reset();
@@ -75,7 +79,7 @@ void config_resetstat(Context& c) {
         s.errors.reset();
       },
       nullptr);
-  server.client_log().reset_counts();
+  parts.client_log.reset_counts();
   c.reply.ok();
 }
 
@@ -110,15 +114,15 @@ bool has_access(Context& c, GuardedAccess access) {
   return access == GuardedAccess::kYes || (access == GuardedAccess::kLocal && is_local);
 }
 
-void set_config(Context& c, std::span<const ConfigTable::Pair> pairs) {
-  Server& server = server_of(c);
-  if (const std::optional<std::string> error = server.set_config(pairs)) {
+void set_config(Context& c, ConfigTable& table, const Log& log,
+                std::span<const ConfigTable::Pair> pairs) {
+  if (const std::optional<std::string> error = table.set(pairs)) {
     return c.error("ERR " + *error);
   }
   for (const auto& [name, value] : pairs) {
-    const bool sensitive = server.config_table().is_sensitive(name);
-    const bool is_ignored = server.config_table().ignores(name);
-    server.log().write(
+    const bool sensitive = table.is_sensitive(name);
+    const bool is_ignored = table.ignores(name);
+    log.write(
         LogLevel::kNotice,
         is_ignored ? "setting of Redis without a meaning here, ignored" : "configuration changed",
         {{"client", client_of(c).facts.address},

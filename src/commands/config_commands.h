@@ -9,10 +9,12 @@
 
 namespace dyno {
 
+class Log;
 struct Context;
 
 // Changes all of these settings or none, logs who has changed them, and replies.
-void set_config(Context& c, std::span<const ConfigTable::Pair> pairs);
+void set_config(Context& c, ConfigTable& table, const Log& log,
+                std::span<const ConfigTable::Pair> pairs);
 
 [[nodiscard]] bool has_access(Context& c, GuardedAccess access);
 

@@ -5,13 +5,16 @@
 #include "protocol/words.h"
 #include "src/acl/acl.h"
 #include "src/clients/channels.h"
+#include "src/clients/client_log.h"
 #include "src/clients/monitors.h"
 #include "src/clients/tracking.h"
-#include "src/commands/all_commands.h"
+#include "src/commands/families.h"
 #include "src/commands/modules.h"
+#include "src/config/config.h"
 #include "src/peers/ring_node.h"
-#include "src/server.h"
+#include "src/server/sentinel.h"
 #include "src/stats/audit_log.h"
+#include "src/stats/log.h"
 
 namespace dyno {
 namespace {
@@ -20,7 +23,7 @@ void ping(Context& c) {
   if (c.args.size() > 2) {
     return c.error("ERR wrong number of arguments for 'ping' command");
   }
-  const RingNode* ring = server_of(c).ring();
+  const RingNode* ring = parts_of<ConnectionFamily>(c).ring;
   if (ring != nullptr && !c.in_exec && ring->is_loading()) return c.error(kLoadingError);
   const std::string_view message = c.args.size() == 2 ? c.args[1] : "";
   if (c.session.is_restricted()) {
@@ -59,24 +62,23 @@ void select(Context& c) {
 // Authenticates the session; false after an error reply.
 bool authenticate(Context& c, std::string_view user, std::string_view password) {
   Client& client = client_of(c);
-  Server& server = server_of(c);
+  const auto& parts = parts_of<ConnectionFamily>(c);
   if (client.facts.fd < 0) {
     // On this node the client has no connection, and the users may differ.
     c.error("ERR the user cannot change in a transaction that another node runs");
     return false;
   }
-  if (server.acl().doubts(user)) {
-    AuditLog(server.log())
-        .write({.action = "AUTH",
-                .user = std::string(user),
-                .from = client.facts.monitored_as(),
-                .outcome = AuditOutcome::kFailed});
+  if (parts.acl.doubts(user)) {
+    AuditLog(parts.log).write({.action = "AUTH",
+                               .user = std::string(user),
+                               .from = client.facts.monitored_as(),
+                               .outcome = AuditOutcome::kFailed});
     c.error(
         "LOADING no other node has told this one yet which users are valid; see "
         "ring.trust_own_users");
     return false;
   }
-  std::shared_ptr<const AclUser> known = server.acl().find(user);
+  std::shared_ptr<const AclUser> known = parts.acl.find(user);
   if (known != nullptr && known->rules()->accepts(password)) {
     if (!client.share.join(known->load())) {
       c.error(kTooManyOfUser);
@@ -86,12 +88,11 @@ bool authenticate(Context& c, std::string_view user, std::string_view password) 
     log_in(client, std::move(known));
     return true;
   }
-  server.acl().log().add_failed_login(client, user);
-  server.client_log().counts().auth_failures.fetch_add(1, std::memory_order_relaxed);
-  if (server.client_log().may_warn_of_stranger()) {
-    server.log().write(
-        LogLevel::kWarning, "authentication failed",
-        {{"client", client.facts.address}, {"user", std::string(user.substr(0, 64))}});
+  parts.acl.log().add_failed_login(client, user);
+  parts.client_log.counts().auth_failures.fetch_add(1, std::memory_order_relaxed);
+  if (parts.client_log.may_warn_of_stranger()) {
+    parts.log.write(LogLevel::kWarning, "authentication failed",
+                    {{"client", client.facts.address}, {"user", std::string(user.substr(0, 64))}});
   }
   c.error("WRONGPASS invalid username-password pair or user is disabled.");
   return false;
@@ -99,8 +100,8 @@ bool authenticate(Context& c, std::string_view user, std::string_view password) 
 
 void auth(Context& c) {
   if (c.args.size() > 3) return c.error(errors::kSyntax);
-  Server& server = server_of(c);
-  if (c.args.size() == 2 && server.acl().default_user()->rules()->needs_no_password) {
+  const auto& parts = parts_of<ConnectionFamily>(c);
+  if (c.args.size() == 2 && parts.acl.default_user()->rules()->needs_no_password) {
     return c.error(
         "ERR AUTH <password> called without any password configured for the default user. Are you "
         "sure your configuration is correct?");
@@ -173,13 +174,12 @@ void hello(Context& c) {
   c.reply.bulk("id");
   c.reply.integer(static_cast<int64_t>(client.id));
   c.reply.bulk("mode");
-  Server& server = server_of(c);
-  const bool is_cluster = server.config().ring.redis_cluster;
+  const auto& parts = parts_of<ConnectionFamily>(c);
+  const bool is_cluster = parts.config.ring.redis_cluster;
   c.reply.bulk(is_sentinel ? "sentinel" : is_cluster ? "cluster" : "standalone");
   if (!is_sentinel) {
-    const std::optional<Sentinel::Picture> roles = server.sentinel().roles();
-    const bool is_replica =
-        !server.config().import.source.empty() || (roles && !roles->is_master());
+    const std::optional<Sentinel::Picture> roles = parts.sentinel.roles();
+    const bool is_replica = !parts.config.import.source.empty() || (roles && !roles->is_master());
     c.reply.bulk("role");
     c.reply.bulk(is_replica ? "replica" : "master");
   }
@@ -192,10 +192,10 @@ void reset(Context& c) {
   c.executor.end_multi(client);
   if (client.monitor) {
     client.monitor = false;
-    server_of(c).reporter().monitors().remove(client.id);
+    parts_of<ConnectionFamily>(c).monitors.remove(client.id);
   }
-  server_of(c).channels().unsubscribe_all(client);
-  server_of(c).tracking().stop(client);
+  parts_of<ConnectionFamily>(c).channels.unsubscribe_all(client);
+  parts_of<ConnectionFamily>(c).tracking.stop(client);
   client.db = 0;
   client.name.clear();
   client.protocol = 2;
@@ -205,9 +205,9 @@ void reset(Context& c) {
   client.facts.reads_at_replicas = false;
   client.read_level.reset();
   client.write_level.reset();
-  client.authenticated = !server_of(c).acl().requires_password();
+  client.authenticated = !parts_of<ConnectionFamily>(c).acl.requires_password();
   client.share.leave();
-  log_in(client, server_of(c).acl().default_user());
+  log_in(client, parts_of<ConnectionFamily>(c).acl.default_user());
   client.publish_texts();
   c.reply.set_version(2);
   c.reply.simple("RESET");

@@ -8,15 +8,15 @@
 #include "engine/keyspace/access_clock.h"
 #include "engine/keyspace/value.h"
 #include "protocol/words.h"
-#include "src/commands/all_commands.h"
 #include "src/commands/config_commands.h"
-#include "src/server.h"
+#include "src/commands/families.h"
+#include "src/config/config.h"
 
 namespace dyno {
 namespace {
 
 bool allowed(Context& c) {
-  if (has_access(c, server_of(c).config().client.enable_debug_command)) return true;
+  if (has_access(c, parts_of<DebugFamily>(c).config.client.enable_debug_command)) return true;
   c.error(
       "ERR DEBUG command not allowed. If the enable-debug-command option is set to \"local\", you "
       "can "

@@ -1,7 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-//
-// INFO: the state of the process as text, by section, with the field names that clients, tools and
-// dashboards for Redis expect.
 #include "src/commands/info.h"
 
 #include <malloc.h>
@@ -17,6 +14,7 @@
 #include "engine/base/error_counts.h"
 #include "engine/base/stats.h"
 #include "engine/base/system_clock.h"
+#include "engine/execution/executor.h"
 #include "engine/keyspace/reclaimer.h"
 #include "engine/keyspace/shown_keys.h"
 #include "engine/memory/memory.h"
@@ -27,16 +25,25 @@
 #include "protocol/redis_version.h"
 #include "src/acl/acl.h"
 #include "src/clients/channels.h"
+#include "src/clients/client_log.h"
+#include "src/clients/client_registry.h"
 #include "src/clients/tracking.h"
-#include "src/commands/all_commands.h"
+#include "src/commands/families.h"
 #include "src/commands/info_section.h"
 #include "src/commands/modules.h"
+#include "src/commands/persistence_info.h"
+#include "src/commands/replication_info.h"
+#include "src/config/config.h"
 #include "src/network/client_placement.h"
+#include "src/network/network_threads.h"
 #include "src/os/process_memory.h"
 #include "src/os/systemd.h"
 #include "src/peers/ring_node.h"
-#include "src/server.h"
+#include "src/server/sentinel.h"
+#include "src/stats/command_stats.h"
+#include "src/stats/recent_rates.h"
 #include "src/stats/slow_log.h"
+#include "src/storage/memory_budget.h"
 #include "src/storage/storage.h"
 
 namespace dyno {
@@ -49,19 +56,19 @@ std::string policy_name(const ConfigTable& table) {
   return pairs.empty() ? "noeviction" : pairs.front().second;
 }
 
-template <class Read>
-int64_t over_threads(Server& server, Read&& read) {
+int64_t over_threads(const NetworkThreads& threads, std::atomic<int64_t> NetworkStats::*figure) {
   int64_t sum = 0;
-  for (const auto& thread : server.threads().all())
-    sum += read(thread->stats()).load(std::memory_order_relaxed);
+  for (const auto& thread : threads.all()) {
+    sum += (thread->stats().*figure).load(std::memory_order_relaxed);
+  }
   return sum;
 }
 
-void add_server(Server& server, std::string* text) {
+void add_server(const Info::Parts& parts, std::string* text) {
   utsname system;
   ::uname(&system);
   int64_t now_us = unix_time_us();
-  int64_t uptime_s = (now_us / 1000 - server.started_ms()) / 1000;
+  int64_t uptime_s = (now_us / 1000 - parts.started_ms) / 1000;
   char path[4096];
   ssize_t size = ::readlink("/proc/self/exe", path, sizeof(path));
   Section s(text, "Server");
@@ -69,7 +76,7 @@ void add_server(Server& server, std::string* text) {
   s.add("redis_git_sha1", "00000000");
   s.add("redis_git_dirty", int64_t{0});
   s.add("redis_build_id", DYNO_VERSION);
-  s.add("redis_mode", server.config().ring.redis_cluster ? "cluster" : "standalone");
+  s.add("redis_mode", parts.config.ring.redis_cluster ? "cluster" : "standalone");
   s.add("server_name", "dyno");
   s.add("dyno_version", DYNO_VERSION);
   s.add("dyno_commit", source_commit());
@@ -81,52 +88,47 @@ void add_server(Server& server, std::string* text) {
   s.add("gcc_version", __VERSION__);
   s.add("process_id", ::getpid());
   s.add("process_supervised", Systemd::supervises() ? "systemd" : "no");
-  s.add("run_id", server.run_id());
-  s.add("tcp_port", server.port());
+  s.add("run_id", parts.run_id);
+  s.add("tcp_port", parts.config.client.port.load());
   s.add("server_time_usec", now_us);
   s.add("uptime_in_seconds", uptime_s);
   s.add("uptime_in_days", uptime_s / 86400);
-  s.add("hz", server.config().server.hz.load());
-  s.add("configured_hz", server.config().server.hz.load());
+  s.add("hz", parts.config.server.hz.load());
+  s.add("configured_hz", parts.config.server.hz.load());
   s.add("lru_clock", (now_us / 1000000) & 0xffffff);
   s.add("executable", std::string(path, size > 0 ? static_cast<size_t>(size) : 0));
-  s.add("config_file", server.config_table().file_path());
-  s.add("io_threads_active", int64_t{server.threads().placement().threads_in_use() > 1});
-  s.add("network_threads", server.threads().all().size());
-  s.add("network_threads_in_use", server.threads().placement().threads_in_use());
+  s.add("config_file", parts.config_table.file_path());
+  s.add("io_threads_active", int64_t{parts.threads.placement().threads_in_use() > 1});
+  s.add("network_threads", parts.threads.all().size());
+  s.add("network_threads_in_use", parts.threads.placement().threads_in_use());
 }
 
-void add_clients(Server& server, std::string* text) {
+void add_clients(const Info::Parts& parts, std::string* text) {
   int64_t input_max = 0;
   int64_t output_max = 0;
   int64_t subscribers = 0;
-  server.clients().for_each([&](const ClientFacts& facts, ClientHome&) {
+  parts.clients.for_each([&](const ClientFacts& facts, ClientHome&) {
     input_max = std::max(input_max, facts.input_bytes.load());
     output_max = std::max(output_max, facts.output_bytes.load());
     subscribers += facts.subscribed() ? 1 : 0;
   });
   Section s(text, "Clients");
-  s.add("connected_clients", over_threads(
-                                 server, [](auto& t) -> auto& { return t.clients; }));
+  s.add("connected_clients", over_threads(parts.threads, &NetworkStats::clients));
   s.add("cluster_connections", int64_t{0});
-  s.add("maxclients", server.config().client.maxclients.load());
+  s.add("maxclients", parts.config.client.maxclients.load());
   s.add("client_recent_max_input_buffer", input_max);
   s.add("client_recent_max_output_buffer", output_max);
-  s.add("blocked_clients", over_threads(
-                               server, [](auto& t) -> auto& { return t.blocked_clients; }));
-  s.add("tracking_clients", server.tracking().figures().clients);
+  s.add("blocked_clients", over_threads(parts.threads, &NetworkStats::blocked_clients));
+  s.add("tracking_clients", parts.tracking.figures().clients);
   s.add("pubsub_clients", subscribers);
-  s.add("clients_in_timeout_table",
-        over_threads(
-            server, [](auto& t) -> auto& { return t.blocked_clients; }));
+  s.add("clients_in_timeout_table", over_threads(parts.threads, &NetworkStats::blocked_clients));
 }
 
-void add_memory(Server& server, std::string* text) {
+void add_memory(const Info::Parts& parts, std::string* text) {
   ProcessMemory memory = read_process_memory();
   int64_t used = memory.allocated;
-  const int64_t peak = server.memory().note_peak(used);
-  int64_t clients = over_threads(
-      server, [](auto& t) -> auto& { return t.client_memory_bytes; });
+  const int64_t peak = parts.memory.note_peak(used);
+  int64_t clients = over_threads(parts.threads, &NetworkStats::client_memory_bytes);
   auto ratio = [](int64_t a, int64_t b) {
     return b == 0 ? 1.0 : static_cast<double>(a) / static_cast<double>(b);
   };
@@ -150,8 +152,8 @@ void add_memory(Server& server, std::string* text) {
   s.add("number_of_cached_scripts", script_library().count());
   s.add("number_of_functions", function_registry().current()->function_count());
   s.add("number_of_libraries", function_registry().current()->library_count());
-  s.add_bytes("maxmemory", server.limits().maxmemory_bytes);
-  s.add("maxmemory_policy", policy_name(server.config_table()));
+  s.add_bytes("maxmemory", parts.executor.limits().maxmemory_bytes);
+  s.add("maxmemory_policy", policy_name(parts.config_table));
   s.add_number("allocator_frag_ratio", "%.2f", ratio(memory.active, memory.allocated));
   s.add("allocator_frag_bytes", memory.active - memory.allocated);
   s.add_number("allocator_rss_ratio", "%.2f", ratio(memory.allocator_resident, memory.active));
@@ -160,23 +162,23 @@ void add_memory(Server& server, std::string* text) {
   s.add("rss_overhead_bytes", memory.resident - memory.allocator_resident);
   s.add_number("mem_fragmentation_ratio", "%.2f", ratio(memory.resident, used));
   s.add("mem_fragmentation_bytes", memory.resident - used);
-  s.add("mem_not_counted_for_evict", server.memory().uncounted_bytes());
+  s.add("mem_not_counted_for_evict", parts.memory.uncounted_bytes());
   s.add("mem_clients_slaves", int64_t{0});
   s.add("mem_clients_normal", clients);
   s.add("mem_cluster_links", int64_t{0});
   s.add("mem_aof_buffer", int64_t{0});
   s.add("mem_allocator", memory.allocator);
   s.add("active_defrag_running", int64_t{0});
-  s.add("lazyfree_pending_objects", server.keyspace().reclaimer().pending());
-  s.add("lazyfreed_objects", server.keyspace().reclaimer().freed());
+  s.add("lazyfree_pending_objects", parts.executor.keyspace().reclaimer().pending());
+  s.add("lazyfreed_objects", parts.executor.keyspace().reclaimer().freed());
 }
 
 // A request may have to wait for a whole turn of a network thread's loop before it is read.
-void add_turn_times(Server& server, Section& s) {
+void add_turn_times(const Info::Parts& parts, Section& s) {
   int64_t count = 0;
   int64_t total_us = 0;
   int64_t longest_us = 0;
-  for (const auto& thread : server.threads().all()) {
+  for (const auto& thread : parts.threads.all()) {
     const TurnTimes& times = thread->turn_times();
     count += times.count.load(std::memory_order_relaxed);
     total_us += times.total_us.load(std::memory_order_relaxed);
@@ -187,19 +189,17 @@ void add_turn_times(Server& server, Section& s) {
   s.add("eventloop_duration_max", longest_us);
 }
 
-void add_stats(Server& server, std::string* text) {
-  ClientCounts& st = server.client_log().counts();
-  const RecentRates::Rates rates = server.rates().get();
+void add_stats(const Info::Parts& parts, std::string* text) {
+  ClientCounts& st = parts.client_log.counts();
+  const RecentRates::Rates rates = parts.rates.get();
   int64_t errors = 0;
   for (const auto& [_, count] : error_counts()) errors += count;
   Section s(text, "Stats");
   s.add("total_connections_received", st.connections_received.load());
   s.add("total_commands_processed", sum_stats([](ThreadStats& t) { return t.commands.get(); }));
   s.add("instantaneous_ops_per_sec", rates.commands_per_s);
-  s.add("total_net_input_bytes", over_threads(
-                                     server, [](auto& t) -> auto& { return t.input_bytes; }));
-  s.add("total_net_output_bytes", over_threads(
-                                      server, [](auto& t) -> auto& { return t.output_bytes; }));
+  s.add("total_net_input_bytes", over_threads(parts.threads, &NetworkStats::input_bytes));
+  s.add("total_net_output_bytes", over_threads(parts.threads, &NetworkStats::output_bytes));
   s.add("total_net_repl_input_bytes", int64_t{0});
   s.add("total_net_repl_output_bytes", int64_t{0});
   s.add_number("instantaneous_input_kbps", "%.2f", rates.input_kib_per_s);
@@ -213,14 +213,13 @@ void add_stats(Server& server, std::string* text) {
   s.add("expired_keys", sum_stats([](ThreadStats& t) { return t.expired_keys.get(); }));
   s.add_number("expired_stale_perc", "%.2f", 0);
   s.add("expired_time_cap_reached_count",
-        over_threads(
-            server, [](auto& t) -> auto& { return t.hurried_expiries; }));
+        over_threads(parts.threads, &NetworkStats::hurried_expiries));
   s.add("expired_hash_fields", sum_stats([](ThreadStats& t) { return t.expired_fields.get(); }));
   s.add("evicted_keys", sum_stats([](ThreadStats& t) { return t.evicted_keys.get(); }));
   s.add("evicted_clients", st.clients_over_memory_limit.load());
   s.add("keyspace_hits", sum_stats([](ThreadStats& t) { return t.keyspace_hits.get(); }));
   s.add("keyspace_misses", sum_stats([](ThreadStats& t) { return t.keyspace_misses.get(); }));
-  const Channels& channels = server.channels();
+  const Channels& channels = parts.channels;
   auto count = [&](ChannelKind kind) { return static_cast<int64_t>(channels.count(kind)); };
   s.add("pubsub_channels", count(ChannelKind::kChannel));
   s.add("pubsub_patterns", count(ChannelKind::kPattern));
@@ -236,26 +235,24 @@ void add_stats(Server& server, std::string* text) {
         "current_active_defrag_time"}) {
     s.add(name, int64_t{0});
   }
-  const Tracking::Figures tracked = server.tracking().figures();
+  const Tracking::Figures tracked = parts.tracking.figures();
   s.add("tracking_total_keys", tracked.keys);
   s.add("tracking_total_items", tracked.items);
   s.add("tracking_total_prefixes", tracked.prefixes);
   s.add("unexpected_error_replies", int64_t{0});
   s.add("total_error_replies", errors);
-  s.add("total_reads_processed", over_threads(
-                                     server, [](auto& t) -> auto& { return t.reads; }));
-  s.add("total_writes_processed", over_threads(
-                                      server, [](auto& t) -> auto& { return t.writes; }));
+  s.add("total_reads_processed", over_threads(parts.threads, &NetworkStats::reads));
+  s.add("total_writes_processed", over_threads(parts.threads, &NetworkStats::writes));
   s.add("client_query_buffer_limit_disconnections", st.clients_over_query_limit.load());
   s.add("client_output_buffer_limit_disconnections", st.clients_over_output_limit.load());
   s.add("protocol_errors", st.protocol_errors.load());
   s.add("acl_access_denied_auth", st.auth_failures.load());
-  AclLog::Counts& denied = server.acl().log().counts();
+  AclLog::Counts& denied = parts.acl.log().counts();
   s.add("acl_access_denied_cmd", denied.commands.load());
   s.add("acl_access_denied_key", denied.keys.load());
   s.add("acl_access_denied_channel", denied.channels.load());
   s.add("acl_access_denied_db", denied.databases.load());
-  add_turn_times(server, s);
+  add_turn_times(parts, s);
 }
 
 // Of the process' first thread, which only waits for signals while others serve.
@@ -292,10 +289,10 @@ void add_cpu(std::string* text) {
   add_main_thread_cpu(s);
 }
 
-void add_commandstats(Server& server, std::string* text) {
+void add_commandstats(const Info::Parts& parts, std::string* text) {
   Section s(text, "Commandstats");
-  for (const CommandSpec& spec : server.commands().all()) {
-    CommandStats::Sum sum = server.reporter().stats().sum(spec, false);
+  for (const CommandSpec& spec : parts.executor.commands().all()) {
+    CommandStats::Sum sum = parts.stats.sum(spec, false);
     if (sum.calls == 0 && sum.rejected == 0) continue;
     char line[160];
     double us = static_cast<double>(sum.ns) / 1000;
@@ -315,12 +312,12 @@ void add_errorstats(std::string* text) {
   }
 }
 
-void add_latencystats(Server& server, std::string* text) {
+void add_latencystats(const Info::Parts& parts, std::string* text) {
   Section s(text, "Latencystats");
-  if (!server.config().latency.tracking.load()) return;
+  if (!parts.config.latency.tracking.load()) return;
   std::vector<std::string> percentiles;
   std::string word;
-  for (char c : server.config().latency.info_percentiles.get() + " ") {
+  for (char c : parts.config.latency.info_percentiles.get() + " ") {
     if (c != ' ') {
       word += c;
     } else if (!word.empty()) {
@@ -328,8 +325,8 @@ void add_latencystats(Server& server, std::string* text) {
       word.clear();
     }
   }
-  for (const CommandSpec& spec : server.commands().all()) {
-    CommandStats::Sum sum = server.reporter().stats().sum(spec, true);
+  for (const CommandSpec& spec : parts.executor.commands().all()) {
+    CommandStats::Sum sum = parts.stats.sum(spec, true);
     if (sum.calls == 0) continue;
     std::string line;
     for (const std::string& p : percentiles) {
@@ -342,10 +339,10 @@ void add_latencystats(Server& server, std::string* text) {
   }
 }
 
-void add_keyspace(Server& server, bool may_lock, std::string* text) {
+void add_keyspace(Keyspace& keyspace, bool may_lock, std::string* text) {
   Section s(text, "Keyspace");
-  server.keyspace().sweep().await();
-  for (const auto& [db, counts] : count_own_keys_by_db(server.keyspace(), may_lock)) {
+  keyspace.sweep().await();
+  for (const auto& [db, counts] : count_own_keys_by_db(keyspace, may_lock)) {
     if (counts.keys == 0) continue;
     s.add("db" + std::to_string(db), "keys=" + std::to_string(counts.keys) + ",expires=" +
                                          std::to_string(counts.expires) + ",avg_ttl=0");
@@ -373,37 +370,33 @@ class Wanted {
   std::set<std::string> names_;
 };
 
-std::string sections_text(Server& server, Args names, bool may_lock) {
-  Wanted wanted(names);
-  std::string text;
-  if (wanted("server")) add_server(server, &text);
-  if (wanted("clients")) add_clients(server, &text);
-  if (wanted("memory")) add_memory(server, &text);
-  if (wanted("persistence")) add_persistence(server, &text);
-  if (wanted("stats")) add_stats(server, &text);
-  if (wanted("replication")) add_replication(server, &text);
-  if (wanted("cpu")) add_cpu(&text);
-  if (wanted("modules")) add_modules(&text);
-  if (wanted("commandstats", false)) add_commandstats(server, &text);
-  if (wanted("errorstats")) add_errorstats(&text);
-  if (wanted("latencystats", false)) add_latencystats(server, &text);
-  if (wanted("ring") && server.ring() != nullptr) add_ring(*server.ring(), &text);
-  if (wanted("cluster")) {
-    Section(&text, "Cluster").add("cluster_enabled", int64_t{server.config().ring.redis_cluster});
-  }
-  if (wanted("keyspace")) add_keyspace(server, may_lock, &text);
-  return text;
-}
-
 }  // namespace
 
-std::string info_text(Server& server, Args names) {
-  return sections_text(server, names, /*may_lock=*/true);
+std::string Info::text(Args names, bool may_lock) const {
+  Wanted wanted(names);
+  std::string lines;
+  if (wanted("server")) add_server(parts_, &lines);
+  if (wanted("clients")) add_clients(parts_, &lines);
+  if (wanted("memory")) add_memory(parts_, &lines);
+  if (wanted("persistence")) parts_.persistence.add(&lines);
+  if (wanted("stats")) add_stats(parts_, &lines);
+  if (wanted("replication")) parts_.replication.add(&lines);
+  if (wanted("cpu")) add_cpu(&lines);
+  if (wanted("modules")) add_modules(&lines);
+  if (wanted("commandstats", false)) add_commandstats(parts_, &lines);
+  if (wanted("errorstats")) add_errorstats(&lines);
+  if (wanted("latencystats", false)) add_latencystats(parts_, &lines);
+  if (wanted("ring") && parts_.ring != nullptr) add_ring(*parts_.ring, &lines);
+  if (wanted("cluster")) {
+    Section(&lines, "Cluster").add("cluster_enabled", int64_t{parts_.config.ring.redis_cluster});
+  }
+  if (wanted("keyspace")) add_keyspace(parts_.executor.keyspace(), may_lock, &lines);
+  return lines;
 }
 
-void for_each_info_field(Server& server, const VisitField& visit, Args names) {
-  std::string text = info_text(server, names);
-  std::string_view rest = text;
+void Info::for_each_field(const VisitField& visit, Args names) const {
+  const std::string all = text(names, /*may_lock=*/true);
+  std::string_view rest = all;
   while (!rest.empty()) {
     size_t end = rest.find("\r\n");
     std::string_view line = rest.substr(0, end);
@@ -414,29 +407,29 @@ void for_each_info_field(Server& server, const VisitField& visit, Args names) {
   }
 }
 
-namespace {
-
-// Its clients may not have signed in.
-std::string sentinel_port_text(Server& server, const Client& client, Args names) {
+std::string Info::sentinel_text(const Client& client, Args names) const {
   const Wanted wanted(names);
-  std::string text;
+  std::string lines;
   if (wanted("server")) {
-    Section s(&text, "Server");
+    Section s(&lines, "Server");
     s.add("redis_version", kRedisVersion);
     s.add("redis_mode", "sentinel");
     s.add("server_name", "dyno");
-    s.add("run_id", server.run_id());
-    s.add("tcp_port", server.config().sentinel.port.load());
+    s.add("run_id", parts_.run_id);
+    s.add("tcp_port", parts_.config.sentinel.port.load());
   }
-  if (wanted("sentinel")) add_sentinel(server, client, &text);
-  return text;
+  if (wanted("sentinel")) add_sentinel(parts_.sentinel, client, &lines);
+  return lines;
 }
 
+namespace {
+
 void info(Context& c) {
-  if (client_of(c).is_at_sentinel_port) {
-    return c.reply.verbatim(sentinel_port_text(server_of(c), client_of(c), c.args.subspan(1)));
-  }
-  c.reply.verbatim(sections_text(server_of(c), c.args.subspan(1), /*may_lock=*/!c.in_exec));
+  const Info& state = parts_of<InfoFamily>(c).info;
+  const Client& client = client_of(c);
+  const Args names = c.args.subspan(1);
+  c.reply.verbatim(client.is_at_sentinel_port ? state.sentinel_text(client, names)
+                                              : state.text(names, /*may_lock=*/!c.in_exec));
 }
 
 // clang-format off

@@ -10,14 +10,11 @@
 #include <string>
 #include <string_view>
 
-#include "src/storage/snapshots.h"
-
 namespace dyno {
 
 class Client;
-class Reply;
 class RingNode;
-class Server;
+class Sentinel;
 
 // Appends to a text: a title, then lines "name:value".
 class Section {
@@ -51,12 +48,7 @@ class Section {
   std::string* text_;
 };
 
-void add_persistence(Server& server, std::string* text);
-void add_replication(Server& server, std::string* text);
-void add_sentinel(Server& server, const Client& client, std::string* text);
-void reply_role(Server& server, const Client& client, Reply& reply);
-// The snapshots and RDB files of the node together.
-[[nodiscard]] Snapshots::State state_of_backups(Server& server);
+void add_sentinel(Sentinel& sentinel, const Client& client, std::string* text);
 void add_ring(RingNode& ring, std::string* text);
 
 }  // namespace dyno

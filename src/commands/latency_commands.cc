@@ -6,8 +6,8 @@
 
 #include "engine/execution/subcommands.h"
 #include "protocol/number.h"
-#include "src/commands/all_commands.h"
-#include "src/server.h"
+#include "src/commands/families.h"
+#include "src/stats/command_stats.h"
 #include "src/stats/latency_events.h"
 #include "src/stats/slow_log.h"
 
@@ -24,7 +24,7 @@ void slowlog_get(Context& c) {
   } else if (c.args.size() > 3) {
     return c.error(wrong_subcommand(c.args));
   }
-  auto items = server_of(c).reporter().slow_log().newest(count);
+  auto items = parts_of<SlowLogFamily>(c).slow_log.newest(count);
   c.reply.array(items.size());
   for (const SlowLog::Item& item : items) {
     c.reply.array(6);
@@ -39,17 +39,17 @@ void slowlog_get(Context& c) {
 }
 
 void slowlog_len(Context& c) {
-  c.reply.integer(static_cast<int64_t>(server_of(c).reporter().slow_log().size()));
+  c.reply.integer(static_cast<int64_t>(parts_of<SlowLogFamily>(c).slow_log.size()));
 }
 
 void slowlog_reset(Context& c) {
-  server_of(c).reporter().slow_log().reset();
-  server_of(c).reporter().slow_runs().reset();
+  parts_of<SlowLogFamily>(c).slow_log.reset();
+  parts_of<SlowLogFamily>(c).slow_runs.reset();
   c.reply.ok();
 }
 
 void latency_latest(Context& c) {
-  auto events = server_of(c).reporter().latency_events().all();
+  auto events = parts_of<LatencyFamily>(c).latency_events.all();
   c.reply.array(events.size());
   for (const auto& event : events) {
     c.reply.array(4);
@@ -61,7 +61,7 @@ void latency_latest(Context& c) {
 }
 
 void latency_history(Context& c) {
-  auto events = server_of(c).reporter().latency_events().all();
+  auto events = parts_of<LatencyFamily>(c).latency_events.all();
   for (const auto& event : events) {
     if (event.name != c.args[2]) continue;
     c.reply.array(event.samples.size());
@@ -77,12 +77,12 @@ void latency_history(Context& c) {
 
 void latency_reset(Context& c) {
   std::vector<std::string> names(c.args.begin() + 2, c.args.end());
-  c.reply.integer(static_cast<int64_t>(server_of(c).reporter().latency_events().reset(names)));
+  c.reply.integer(static_cast<int64_t>(parts_of<LatencyFamily>(c).latency_events.reset(names)));
 }
 
 void latency_graph(Context& c) {
   constexpr int64_t kRows = 4;
-  auto events = server_of(c).reporter().latency_events().all();
+  auto events = parts_of<LatencyFamily>(c).latency_events.all();
   auto event = std::find_if(events.begin(), events.end(),
                             [&](const auto& e) { return e.name == c.args[2]; });
   if (event == events.end()) {
@@ -109,17 +109,17 @@ void latency_graph(Context& c) {
 }
 
 void latency_doctor(Context& c) {
-  Server& server = server_of(c);
-  auto events = server.reporter().latency_events().all();
+  const auto& parts = parts_of<LatencyFamily>(c);
+  auto events = parts.latency_events.all();
   std::string text;
-  if (server.limits().latency_threshold_ms <= 0) {
+  if (c.limits.latency_threshold_ms <= 0) {
     text =
         "Latency is not monitored. CONFIG SET latency-monitor-threshold <milliseconds> turns it "
         "on; "
         "LATENCY HISTOGRAM works without.\n";
   } else if (events.empty()) {
     text = "No event passed the threshold of " +
-           std::to_string(static_cast<int64_t>(server.limits().latency_threshold_ms)) + " ms.\n";
+           std::to_string(static_cast<int64_t>(c.limits.latency_threshold_ms)) + " ms.\n";
   }
   for (const auto& event : events) {
     text += event.name + ": " + std::to_string(event.samples.size()) + " spikes, worst " +
@@ -159,24 +159,24 @@ void reply_histogram(Context& c, const CommandSpec& spec, const CommandStats::Su
 }
 
 void latency_histogram(Context& c) {
-  Server& server = server_of(c);
+  const auto& parts = parts_of<LatencyFamily>(c);
   std::vector<const CommandSpec*> specs;
   if (c.args.size() == 2) {
-    for (const CommandSpec& spec : server.commands().all()) specs.push_back(&spec);
+    for (const CommandSpec& spec : c.executor.commands().all()) specs.push_back(&spec);
   }
   for (std::string_view name : c.args.subspan(2)) {
-    const CommandSpec* named = server.commands().find_name(name);
+    const CommandSpec* named = c.executor.commands().find_name(name);
     if (named == nullptr) continue;
     if (named->body != nullptr) specs.push_back(named);
     std::string prefix = std::string(named->name) + "|";
-    for (const CommandSpec& spec : server.commands().all()) {
+    for (const CommandSpec& spec : c.executor.commands().all()) {
       if (spec.name.starts_with(prefix)) specs.push_back(&spec);
     }
   }
   size_t begun = c.reply.begin();
   size_t pairs = 0;
   for (const CommandSpec* spec : specs) {
-    CommandStats::Sum sum = server.reporter().stats().sum(*spec, true);
+    CommandStats::Sum sum = parts.stats.sum(*spec, true);
     if (sum.calls == 0) continue;
     reply_histogram(c, *spec, sum);
     ++pairs;

@@ -10,7 +10,7 @@
 #include "protocol/words.h"
 #include "ring/change/change_text.h"
 #include "ring/change/plan.h"
-#include "src/commands/all_commands.h"
+#include "src/commands/families.h"
 #include "src/commands/ring_commands.h"
 #include "src/peers/ring_node.h"
 
@@ -48,7 +48,7 @@ void submit_edit(Context& c, RingNode& node, MemberEdit edit, std::string_view a
 }
 
 void plan_members(Context& c) {
-  RingNode* node = ring_of(c);
+  RingNode* node = require_ring(c, parts_of<MemberFamily>(c).ring);
   if (node == nullptr) return;
   const Members members(*node);
   const RingDocument& present = members.topology->document();
@@ -69,7 +69,7 @@ void plan_members(Context& c) {
 void commit_plan(Context& c) {
   const bool is_forced = c.args.size() == 4 && is_word(c.args[3], "FORCE");
   if (c.args.size() > 3 && !is_forced) return c.error(errors::kSyntax);
-  RingNode* node = ring_of(c);
+  RingNode* node = require_ring(c, parts_of<MemberFamily>(c).ring);
   if (node == nullptr) return;
   const Members members(*node);
   MemberPlan plan = plan_of_id(c.args[2], is_forced, members.topology->document(), members.facts);
@@ -78,14 +78,14 @@ void commit_plan(Context& c) {
 }
 
 void leave_ring(Context& c) {
-  RingNode* node = ring_of(c);
+  RingNode* node = require_ring(c, parts_of<MemberFamily>(c).ring);
   if (node == nullptr) return;
   submit_edit(c, *node, {.leave = {node->self()}},
               "leaving; RING STATUS tells when this node may be stopped");
 }
 
 void abort_members(Context& c) {
-  RingNode* node = ring_of(c);
+  RingNode* node = require_ring(c, parts_of<MemberFamily>(c).ring);
   if (node == nullptr) return;
   submit_edit(c, *node, {.aborts = true}, "change aborted; the old layout stays");
 }

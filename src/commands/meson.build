@@ -6,6 +6,7 @@ dyno_server_sources += files(
   'cluster_commands.cc',
   'command_commands.cc',
   'command_docs.cc',
+  'command_host.cc',
   'command_page.cc',
   'command_tips.cc',
   'config_commands.cc',

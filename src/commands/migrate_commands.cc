@@ -28,12 +28,11 @@
 #include "engine/keyspace/effect.h"
 #include "engine/types/dump.h"
 #include "protocol/words.h"
-#include "src/commands/all_commands.h"
+#include "src/commands/families.h"
 #include "src/commands/migration_target.h"
 #include "src/network/loop_drivers.h"
 #include "src/peers/ring_node.h"
 #include "src/peers/serving/request_text.h"
-#include "src/server.h"
 
 namespace dyno {
 namespace {
@@ -101,7 +100,8 @@ class Migration {
   Migration(Context& c, const Options& options)
       : c_(c),
         options_(options),
-        target_(std::chrono::milliseconds(options.timeout_ms), server_of(c).stopping()) {}
+        target_(std::chrono::milliseconds(options.timeout_ms),
+                parts_of<MigrateFamily>(c).stopping) {}
 
   // Moves all keys, and replies.
   void run();
@@ -232,7 +232,7 @@ bool Migration::greet() {
 }
 
 bool Migration::is_target_here() {
-  const RingNode* ring = server_of(c_).ring();
+  const RingNode* ring = parts_of<MigrateFamily>(c_).ring;
   if (ring == nullptr || options_.copies || options_.db != c_.session.db) return false;
   // The target may never have heard of this process, but has one of the ring's marks.
   std::vector<uint64_t> numbers = ring->ring_marks();

@@ -1,14 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
-//
-// INFO persistence: the data on disk, with Redis' field names where they exist, and otherwise our
-// own.
+#include "src/commands/persistence_info.h"
+
 #include "engine/base/system_clock.h"
 #include "engine/keyspace/keyspace.h"
 #include "engine/memory/memory.h"
 #include "src/backup/backups.h"
+#include "src/clients/replica_mode.h"
 #include "src/commands/info_section.h"
 #include "src/peers/ring_node.h"
-#include "src/server.h"
+#include "src/storage/disk_tier.h"
 #include "src/storage/scratch_values.h"
 #include "src/storage/spill.h"
 #include "src/storage/storage.h"
@@ -133,42 +133,41 @@ void add_backups(Backups::Status status, Section& s) {
 
 }  // namespace
 
-Snapshots::State state_of_backups(Server& server) {
-  Storage* storage = server.disks().storage();
+Snapshots::State PersistenceInfo::backups() const {
+  Storage* storage = parts_.disks.storage();
   Snapshots::State all = storage != nullptr ? storage->snapshots().state()
-                                            : Snapshots::State{.saved_ms = server.started_ms()};
-  const Snapshots::State rdb = server.transfers().saver().state();
+                                            : Snapshots::State{.saved_ms = parts_.started_ms};
+  const Snapshots::State rdb = parts_.transfers.saver().state();
   if (rdb.began_us > all.began_us) {
     all.began_us = rdb.began_us;
     all.took_ms = rdb.took_ms;
   }
   all.is_running |= rdb.is_running;
-  all.saved_ms = std::max({all.saved_ms, rdb.saved_ms, server.transfers().downloads().last_ms()});
+  all.saved_ms = std::max({all.saved_ms, rdb.saved_ms, parts_.transfers.downloads().last_ms()});
   all.changes = std::max(all.changes, rdb.changes);
-  all.count = std::max(all.count, rdb.count) + server.transfers().downloads().count();
+  all.count = std::max(all.count, rdb.count) + parts_.transfers.downloads().count();
   all.failure += rdb.failure;
   return all;
 }
 
-void add_persistence(Server& server, std::string* text) {
-  Storage* storage = server.disks().storage();
-  const Snapshots::State saved = state_of_backups(server);
+void PersistenceInfo::add(std::string* text) const {
+  Storage* storage = parts_.disks.storage();
+  const Snapshots::State saved = backups();
   const WriteLog::Figures log = storage != nullptr ? storage->log_figures() : WriteLog::Figures{};
   Section s(text, "Persistence");
-  const RingNode* ring = server.ring();
+  const RingNode* ring = parts_.ring;
   const bool is_loading = ring != nullptr && ring->is_loading();
-  s.add("loading",
-        is_loading || server.replica_mode().get() == ReplicaMode::State::kLoading ? 1 : 0);
-  s.add("async_loading", ring == nullptr && server.disks().is_reading() ? 1 : 0);
-  if (is_loading) add_loading(*ring, server.disks(), s);
-  if (const auto file = server.transfers().startup_load().progress()) add_file_loading(*file, s);
+  s.add("loading", is_loading || parts_.replica_mode.get() == ReplicaMode::State::kLoading ? 1 : 0);
+  s.add("async_loading", ring == nullptr && parts_.disks.is_reading() ? 1 : 0);
+  if (is_loading) add_loading(*ring, parts_.disks, s);
+  if (const auto file = parts_.transfers.startup_load().progress()) add_file_loading(*file, s);
   s.add("current_cow_peak", int64_t{0});
   s.add("current_cow_size", int64_t{0});
   s.add("rdb_changes_since_last_save", Snapshots::change_count() - saved.changes);
   s.add("rdb_bgsave_in_progress", saved.is_running ? 1 : 0);
   s.add("rdb_last_save_time", saved.saved_ms / 1000);
-  const int64_t exported_ms = std::max(server.transfers().saver().state().saved_ms,
-                                       server.transfers().downloads().last_ms());
+  const int64_t exported_ms =
+      std::max(parts_.transfers.saver().state().saved_ms, parts_.transfers.downloads().last_ms());
   s.add("rdb_last_export_time", exported_ms / 1000);
   s.add("rdb_last_bgsave_status", saved.failure.empty() ? "ok" : "err");
   s.add("rdb_last_bgsave_time_sec", saved.took_ms < 0 ? -1 : saved.took_ms / 1000);
@@ -186,14 +185,14 @@ void add_persistence(Server& server, std::string* text) {
   s.add("aof_rewrites", rewrites.count);
   s.add("aof_last_write_status", log.failing_since_ms != 0 ? "err" : "ok");
   s.add("aof_last_cow_size", int64_t{0});
-  add_backups(server.backups().status(), s);
+  add_backups(parts_.backups.status(), s);
   if (storage != nullptr) add_storage(*storage, log, s);
-  if (server.disks().spill() != nullptr) {
-    s.add("storage_is_stalled", server.disks().is_stalled() ? 1 : 0);
-    add_spill(*server.disks().spill(), s);
+  if (parts_.disks.spill() != nullptr) {
+    s.add("storage_is_stalled", parts_.disks.is_stalled() ? 1 : 0);
+    add_spill(*parts_.disks.spill(), s);
   }
-  if (server.disks().scratch_values() != nullptr)
-    add_scratch_values(*server.disks().scratch_values(), s);
+  if (parts_.disks.scratch_values() != nullptr)
+    add_scratch_values(*parts_.disks.scratch_values(), s);
 }
 
 }  // namespace dyno

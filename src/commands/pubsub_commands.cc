@@ -13,9 +13,8 @@
 #include "protocol/glob.h"
 #include "src/clients/channels.h"
 #include "src/clients/sentinel_port.h"
-#include "src/commands/all_commands.h"
+#include "src/commands/families.h"
 #include "src/peers/ring_node.h"
-#include "src/server.h"
 
 namespace dyno {
 namespace {
@@ -60,7 +59,7 @@ void subscribe(Context& c) {
                    " subscriptions at a Sentinel");
   }
   for (std::string_view name : c.args.subspan(1)) {
-    server_of(c).channels().subscribe(client, Kind, name);
+    parts_of<PubSubFamily>(c).channels.subscribe(client, Kind, name);
     confirm(c, kWords[index_of(Kind)], name, Kind);
   }
 }
@@ -72,7 +71,7 @@ void unsubscribe(Context& c) {
   Client& client = client_of(c);
   const std::string_view word = kWords[index_of(Kind)];
   auto leave = [&](std::string_view name) {
-    server_of(c).channels().unsubscribe(client, Kind, name);
+    parts_of<PubSubFamily>(c).channels.unsubscribe(client, Kind, name);
     confirm(c, word, name, Kind);
   };
   if (c.args.size() > 1) {
@@ -93,10 +92,11 @@ void publish(Context& c) {
     return c.error("ERR only Sentinel publishes to this channel");
   }
   Client& client = client_of(c);
-  RingNode* ring = server_of(c).ring();
+  RingNode* ring = parts_of<PubSubFamily>(c).ring;
   // It must not overtake the message of a transaction that has been answered.
   if (ring != nullptr) ring->logs().messages().release();
-  const Channels::Audience audience = server_of(c).channels().publish(Kind, c.args[1], c.args[2]);
+  const Channels::Audience audience =
+      parts_of<PubSubFamily>(c).channels.publish(Kind, c.args[1], c.args[2]);
   if (audience.late != nullptr) client.awaited_thread = audience.late;
   if (ring != nullptr) {
     if (HeldPublications::is_holding()) {
@@ -116,7 +116,7 @@ void names(Context& c) {
   if (c.args.size() > 3) return c.error(wrong_subcommand(c.args));
   const size_t begun = c.reply.begin();
   size_t count = 0;
-  server_of(c).channels().for_each(Kind, [&](const std::string& name) {
+  parts_of<PubSubFamily>(c).channels.for_each(Kind, [&](const std::string& name) {
     if (c.args.size() == 3 && !glob_match(c.args[2], name)) return;
     c.reply.bulk(name);
     ++count;
@@ -130,12 +130,12 @@ void numbers(Context& c) {
   c.reply.array(channels.size() * 2);
   for (std::string_view name : channels) {
     c.reply.bulk(name);
-    c.reply.integer(static_cast<int64_t>(server_of(c).channels().listeners(Kind, name)));
+    c.reply.integer(static_cast<int64_t>(parts_of<PubSubFamily>(c).channels.listeners(Kind, name)));
   }
 }
 
 void pattern_count(Context& c) {
-  const size_t count = server_of(c).channels().count_in_ring(ChannelKind::kPattern);
+  const size_t count = parts_of<PubSubFamily>(c).channels.count_in_ring(ChannelKind::kPattern);
   c.reply.integer(static_cast<int64_t>(count));
 }
 

@@ -1,13 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
-//
-// INFO replication and ROLE: a node is a master, unless it imports from a running server, or
-// sentinel.replica_role has it pass for a replica.
+#include "src/commands/replication_info.h"
+
 #include <algorithm>
 
 #include "engine/base/system_clock.h"
 #include "src/backup/replica_feeds.h"
 #include "src/commands/info_section.h"
-#include "src/server.h"
+#include "src/config/config.h"
+#include "src/server/sentinel.h"
 #include "src/transfer/transfers.h"
 
 namespace dyno {
@@ -32,7 +32,7 @@ void add_snapshot_progress(const ImportStatus& status, int64_t silent_s, Section
   s.add("master_sync_last_io_seconds_ago", silent_s);
 }
 
-void add_source(Server& server, const ImportStatus& status, Section& s) {
+void add_source(const ImportStatus& status, bool is_read_only, Section& s) {
   const bool is_up = status.phase == ImportPhase::kStreaming;
   const int64_t now_us = monotonic_us();
   const int64_t silent_s = status.heard_us == 0 ? -1 : (now_us - status.heard_us) / 1'000'000;
@@ -47,7 +47,7 @@ void add_source(Server& server, const ImportStatus& status, Section& s) {
   if (!is_up) s.add("master_link_down_since_seconds", (now_us - status.down_since_us) / 1'000'000);
   // Sentinel never promotes a replica of this priority.
   s.add("slave_priority", 0);
-  s.add("slave_read_only", server.ring() == nullptr && server.config().import.read_only ? 1 : 0);
+  s.add("slave_read_only", is_read_only ? 1 : 0);
   s.add("replica_announced", 1);
   s.add("import_state", kImportPhaseNames[static_cast<size_t>(status.phase)]);
   s.add("import_snapshot_keys", status.snapshot_keys);
@@ -86,8 +86,7 @@ void add_followers(const ReplicaFeeds::Figures& figures, Section& s) {
   s.add("follower_partial_syncs", figures.partial_syncs);
 }
 
-void reply_role_in_ring(Server& server, bool is_tls, Reply& reply) {
-  const std::optional<Sentinel::Picture> roles = server.sentinel().roles();
+void reply_role_in_ring(const std::optional<Sentinel::Picture>& roles, bool is_tls, Reply& reply) {
   if (roles && !roles->is_master()) {
     reply.array(5);
     reply.bulk("slave");
@@ -111,15 +110,15 @@ void reply_role_in_ring(Server& server, bool is_tls, Reply& reply) {
 
 }  // namespace
 
-void add_replication(Server& server, std::string* text) {
-  ImportStatus status = server.transfers().follower().status();
+void ReplicationInfo::add(std::string* text) const {
+  ImportStatus status = parts_.transfers.follower().status();
   const bool imports = status.phase != ImportPhase::kNone;
   Section s(text, "Replication");
-  const std::optional<Sentinel::Picture> roles = imports ? std::nullopt : server.sentinel().roles();
+  const std::optional<Sentinel::Picture> roles = imports ? std::nullopt : parts_.sentinel.roles();
   const bool follows = roles && !roles->is_master();
   s.add("role", imports || follows ? "slave" : "master");
   if (follows) add_named_master(roles->master()->clients, s);
-  if (imports) add_source(server, status, s);
+  if (imports) add_source(status, parts_.ring == nullptr && parts_.config.import.read_only, s);
   std::ranges::replace_if(
       status.error, [](char ch) { return ch == '\r' || ch == '\n'; }, ' ');
   if (imports || !status.error.empty()) s.add("import_error", status.error);
@@ -131,9 +130,9 @@ void add_replication(Server& server, std::string* text) {
           "ip=" + address.host + ",port=" + std::to_string(address.any_port_for(/*is_tls=*/false)) +
               ",state=online,offset=0,lag=0");
   }
-  add_followers(server.followers().figures(), s);
+  add_followers(parts_.followers.figures(), s);
   s.add("master_failover_state", "no-failover");
-  s.add("master_replid", status.history.empty() ? server.run_id() : status.history);
+  s.add("master_replid", status.history.empty() ? parts_.run_id : status.history);
   s.add("master_replid2", std::string(40, '0'));
   s.add("master_repl_offset", status.offset);
   s.add("second_repl_offset", int64_t{-1});
@@ -143,16 +142,16 @@ void add_replication(Server& server, std::string* text) {
   s.add("repl_backlog_histlen", int64_t{0});
 }
 
-void reply_role(Server& server, const Client& client, Reply& reply) {
+void ReplicationInfo::reply_role(const Client& client, Reply& reply) const {
   if (client.is_at_sentinel_port) {
     reply.array(2);
     reply.bulk("sentinel");
     reply.array(1);
-    return reply.bulk(server.config().sentinel.master_name.get());
+    return reply.bulk(parts_.config.sentinel.master_name.get());
   }
-  const ImportStatus status = server.transfers().follower().status();
+  const ImportStatus status = parts_.transfers.follower().status();
   if (status.phase == ImportPhase::kNone) {
-    return reply_role_in_ring(server, client.tls != nullptr, reply);
+    return reply_role_in_ring(parts_.sentinel.roles(), client.tls != nullptr, reply);
   }
   reply.array(5);
   reply.bulk("slave");

@@ -12,25 +12,30 @@
 #include "engine/replica/key_export.h"
 #include "protocol/number.h"
 #include "protocol/words.h"
-#include "src/commands/all_commands.h"
 #include "src/commands/config_commands.h"
+#include "src/commands/families.h"
 #include "src/commands/later_reply.h"
+#include "src/config/config.h"
 #include "src/config/listen_address.h"
 #include "src/peers/ring_node.h"
-#include "src/server.h"
 #include "src/server/founder_recall.h"
 #include "src/stats/audit_log.h"
+#include "src/stats/log.h"
+#include "src/storage/disk_tier.h"
 #include "src/storage/storage.h"
 
 namespace dyno {
 
-RingNode* ring_of(Context& c) {
-  RingNode* node = server_of(c).ring();
-  if (node == nullptr) c.error("ERR this node is alone: ring.seeds is empty");
-  return node;
+RingNode* require_ring(Context& c, RingNode* ring) {
+  if (ring == nullptr) c.error("ERR this node is alone: ring.seeds is empty");
+  return ring;
 }
 
 namespace {
+
+RingNode* ring_of(Context& c) {
+  return require_ring(c, parts_of<RingFamily>(c).ring);
+}
 
 void describe_ring(Context& c) {
   RingNode* node = ring_of(c);
@@ -77,11 +82,10 @@ void status(Context& c) {
 
 // No stream has what an earlier process has left on disk. A peer claims nothing beyond this one's
 // start before it has pulled that: see rule 7 of ring/repair/frontier.h.
-const char* link_state(Server& server, const View::NodeView& peer) {
+const char* link_state(const RingFamily& parts, const View::NodeView& peer) {
   if (peer.is_being_filled()) return " loading\n";
-  const bool had_data =
-      server.disks().storage() != nullptr && server.disks().storage()->kept().has_data;
-  return had_data && stamp_ms(peer.complete) < server.started_ms() ? " comparing\n" : " linked\n";
+  const bool had_data = parts.disks.storage() != nullptr && parts.disks.storage()->kept().has_data;
+  return had_data && stamp_ms(peer.complete) < parts.started_ms ? " comparing\n" : " linked\n";
 }
 
 void hints(Context& c) {
@@ -94,7 +98,7 @@ void hints(Context& c) {
   for (NodeIndex index : view->epoch->node(node->self()).sharers) {
     const Topology::Node& peer = view->epoch->node(index);
     const LaneFigures::Peer& hint = figures.peers[index];
-    const char* linked = link_state(server_of(c), view->nodes[index]);
+    const char* linked = link_state(parts_of<RingFamily>(c), view->nodes[index]);
     text += peer.dc + " " + peer.rack + " " + addresses[index].text() + " writes " +
             std::to_string(hint.unacked_frames) + " bytes " +
             std::to_string(hint.unacked_bytes + hint.disk_bytes) + " slots " +
@@ -111,29 +115,28 @@ void create_ring(Context& c) {
   }
   const auto reached = parse_listen_address(client_of(c).facts.local_address);
   const bool is_tcp = reached && !reached->host.empty();
-  server_of(c).create_ring({std::string(c.args[2]), is_tcp ? reached->host : "127.0.0.1"},
-                           reply_later(c));
+  parts_of<RingFamily>(c).create_ring(
+      {std::string(c.args[2]), is_tcp ? reached->host : "127.0.0.1"}, reply_later(c));
 }
 
 void recall(Context& c) {
   if (!parse_listen_address(c.args[2]) || !parse_listen_address(c.args[3])) {
     return c.error("ERR expected two peer addresses as host:port");
   }
-  const std::string why = server_of(c).recall(c.args[2], c.args[3]);
+  const std::string why = parts_of<RingFamily>(c).recall(c.args[2], c.args[3]);
   why.empty() ? c.reply.ok() : c.error("ERR " + why);
 }
 
 void recall_proven(Context& c) {
   if (c.args[7].empty()) return c.error("CHALLENGE " + recall_challenge());
-  Server& server = server_of(c);
-  if (is_recall_proven(server.config(), {c.args[2], c.args[3], c.args[4], c.args[5]},
+  const auto& parts = parts_of<RingFamily>(c);
+  if (is_recall_proven(parts.config, {c.args[2], c.args[3], c.args[4], c.args[5]},
                        {std::string(c.args[6]), std::string(c.args[7])})) {
     return recall(c);
   }
-  AuditLog(server.log())
-      .write({.action = "RING RECALL-PROVEN",
-              .from = client_of(c).facts.address,
-              .outcome = AuditOutcome::kDenied});
+  AuditLog(parts.log).write({.action = "RING RECALL-PROVEN",
+                             .from = client_of(c).facts.address,
+                             .outcome = AuditOutcome::kDenied});
   c.error("WRONGPASS expected a proof of this node's peer.secret, or by a certificate of its ring");
 }
 
@@ -203,14 +206,15 @@ void consistency(Context& c) {
   if (c.args.size() > 4) {
     RingNode* node = ring_of(c);
     if (node == nullptr) return;
-    SharedLevels& levels = server_of(c).config().ring.levels;
+    SharedLevels& levels = parts_of<RingFamily>(c).config.ring.levels;
     const auto change = parse_uint64(c.args[4]);
     const bool is_good = change && (is_read ? levels.read : levels.write).merge(*change);
     return is_good ? c.reply.simple("OK") : c.error(errors::kSyntax);
   }
   const std::array<ConfigTable::Pair, 1> pairs = {ConfigTable::Pair{
       is_read ? "read-consistency" : "write-consistency", std::string(c.args[3])}};
-  set_config(c, pairs);
+  const auto& parts = parts_of<RingFamily>(c);
+  set_config(c, parts.config_table, parts.log, pairs);
 }
 
 void answer_version(Context& c, Version version) {

@@ -9,7 +9,7 @@ namespace dyno {
 
 class RingNode;
 
-// The node of a ring, or null after an error reply.
-[[nodiscard]] RingNode* ring_of(Context& c);
+// Returns `ring`; if that is null, after an error reply.
+[[nodiscard]] RingNode* require_ring(Context& c, RingNode* ring);
 
 }  // namespace dyno

@@ -7,13 +7,12 @@
 #include "engine/search/search_module.h"
 #include "protocol/peer_codec.h"
 #include "protocol/words.h"
-#include "src/commands/all_commands.h"
+#include "src/commands/families.h"
 #include "src/peers/ring_node.h"
 #include "src/peers/serving/request_text.h"
 #include "src/search/index_access.h"
 #include "src/search/index_keeper.h"
 #include "src/search/ring_parts.h"
-#include "src/server.h"
 
 namespace dyno::search {
 namespace {
@@ -23,7 +22,7 @@ constexpr std::string_view kUnknownIndex = "Unknown index name";
 constexpr std::string_view kIndexExists = "Index already exists";
 
 IndexKeeper& keeper_of(Context& c) {
-  return server_of(c).index_keeper();
+  return parts_of<SearchFamily>(c).index_keeper;
 }
 
 // Most of these errors lack a code, as in Redis, and must not become one in the statistics.
@@ -42,7 +41,8 @@ bool is_lenient(const Context& c) {
 
 // For what has to run at the client's node, which a ring's script need not.
 bool refuses_elsewhere(Context& c) {
-  if (server_of(c).ring() == nullptr || (!c.in_script && !c.session.is_forwarded)) return false;
+  if (parts_of<SearchFamily>(c).ring == nullptr || (!c.in_script && !c.session.is_forwarded))
+    return false;
   c.error("ERR " + std::string(c.spec->name) + " cannot run in a script of a ring");
   return true;
 }
@@ -64,7 +64,7 @@ SharedIndex find_index(Context& c, std::string_view name) {
 void change_declarations(Context& c, const IndexKeeper::Edit& edit) {
   if (refuses_elsewhere(c)) return;
   if (const std::string error = keeper_of(c).change(edit); !error.empty()) return refuse(c, error);
-  RingNode* ring = server_of(c).ring();
+  RingNode* ring = parts_of<SearchFamily>(c).ring;
   client_of(c).has_changed_catalog = ring != nullptr && ring->catalog() != nullptr;
   stats().changes.add();
   c.reply.ok();
@@ -174,7 +174,7 @@ Part own_part(Context& c, LiveIndex& index, const Request& request, const PartOr
 Part whole_of(Context& c, LiveIndex& index, const Request& request, Effort& effort) {
   std::vector<Part> parts;
   const std::shared_ptr<GatheredParts> gathered = std::exchange(client_of(c).gathered, nullptr);
-  const RingNode* ring = server_of(c).ring();
+  const RingNode* ring = parts_of<SearchFamily>(c).ring;
   // A transaction or script has come to the node that runs all keys.
   const bool has_all = ring != nullptr && c.holds_all && request.kind != Request::Kind::kKeys &&
                        refusal_of_part(*ring, {}).empty();
@@ -295,7 +295,7 @@ void ft_cursor(Context& c) {
 }
 
 void ft_part(Context& c) {
-  const RingNode* ring = server_of(c).ring();
+  const RingNode* ring = parts_of<SearchFamily>(c).ring;
   PartOrder order;
   if (ring == nullptr || !c.session.is_forwarded || c.in_exec || !read_body(c.args[1], &order)) {
     return c.error("ERR FT._PART is only for the nodes of a ring");

@@ -8,10 +8,11 @@
 #include <vector>
 
 #include "ring/membership/failure_detector.h"
-#include "src/commands/all_commands.h"
+#include "src/commands/families.h"
 #include "src/commands/info_section.h"
 #include "src/commands/own_host.h"
-#include "src/server.h"
+#include "src/config/config.h"
+#include "src/server/sentinel.h"
 
 namespace dyno {
 namespace sentinel_answers {
@@ -21,8 +22,8 @@ using Node = Sentinel::Node;
 using Picture = Sentinel::Picture;
 using Fields = std::vector<std::pair<std::string_view, std::string>>;
 
-Picture picture_for(Server& server, const Client& client) {
-  Picture picture = server.sentinel().look();
+Picture picture_for(Sentinel& sentinel, const Client& client) {
+  Picture picture = sentinel.look();
   for (Node& node : picture.nodes) {
     if (node.is_self) node.clients.host = host_for(client, node.clients.host);
   }
@@ -31,7 +32,7 @@ Picture picture_for(Server& server, const Client& client) {
 
 // Nothing after an error reply.
 std::optional<Picture> named_picture(Context& c) {
-  Picture picture = picture_for(server_of(c), client_of(c));
+  Picture picture = picture_for(parts_of<SentinelFamily>(c).sentinel, client_of(c));
   if (picture.name == c.args[2]) return picture;
   c.error("ERR No such master with that name");
   return std::nullopt;
@@ -87,21 +88,22 @@ void reply_master(Context& c, const Picture& picture) {
   const Client& client = client_of(c);
   Node node = picture.master() != nullptr ? *picture.master() : picture.self();
   node.is_up = picture.master() != nullptr;
-  reply_instance(c, node, picture.name, data_port(client, node), "master",
-                 {{"info-refresh", "0"},
-                  {"role-reported", "master"},
-                  {"role-reported-time", "0"},
-                  {"config-epoch", std::to_string(picture.epoch)},
-                  {"num-slaves", std::to_string(picture.replicas().size())},
-                  {"num-other-sentinels", std::to_string(other_sentinels(client, picture).size())},
-                  {"quorum", std::to_string(majority(picture))},
-                  {"failover-timeout", std::to_string(server_of(c).config().ring.timeout_ms)},
-                  {"parallel-syncs", "1"}});
+  reply_instance(
+      c, node, picture.name, data_port(client, node), "master",
+      {{"info-refresh", "0"},
+       {"role-reported", "master"},
+       {"role-reported-time", "0"},
+       {"config-epoch", std::to_string(picture.epoch)},
+       {"num-slaves", std::to_string(picture.replicas().size())},
+       {"num-other-sentinels", std::to_string(other_sentinels(client, picture).size())},
+       {"quorum", std::to_string(majority(picture))},
+       {"failover-timeout", std::to_string(parts_of<SentinelFamily>(c).config.ring.timeout_ms)},
+       {"parallel-syncs", "1"}});
 }
 
 void masters(Context& c) {
   c.reply.array(1);
-  reply_master(c, picture_for(server_of(c), client_of(c)));
+  reply_master(c, picture_for(parts_of<SentinelFamily>(c).sentinel, client_of(c)));
 }
 
 // node-redis asks the next Sentinel after an error, but the same again after the flag s_down.
@@ -113,7 +115,7 @@ void master(Context& c) {
 }
 
 void master_address(Context& c) {
-  const Picture picture = picture_for(server_of(c), client_of(c));
+  const Picture picture = picture_for(parts_of<SentinelFamily>(c).sentinel, client_of(c));
   if (picture.name != c.args[2] || picture.master() == nullptr) return c.reply.null_array();
   c.reply.array(2);
   c.reply.bulk(picture.master()->clients.host);
@@ -168,7 +170,7 @@ void check_quorum(Context& c) {
 }
 
 void myid(Context& c) {
-  c.reply.bulk(server_of(c).sentinel().look().self().id);
+  c.reply.bulk(parts_of<SentinelFamily>(c).sentinel.look().self().id);
 }
 
 void refuse_failover(Context& c) {
@@ -244,8 +246,8 @@ const CommandSpec kRows[] = {
 
 const std::span<const CommandSpec> kSentinelCommands{sentinel_answers::kRows};
 
-void add_sentinel(Server& server, const Client& client, std::string* text) {
-  const Sentinel::Picture picture = sentinel_answers::picture_for(server, client);
+void add_sentinel(Sentinel& sentinel, const Client& client, std::string* text) {
+  const Sentinel::Picture picture = sentinel_answers::picture_for(sentinel, client);
   const bool is_up = picture.master() != nullptr;
   const Sentinel::Node& node = is_up ? *picture.master() : picture.self();
   const size_t others = sentinel_answers::other_sentinels(client, picture).size();

@@ -9,12 +9,16 @@
 #include "engine/keyspace/value.h"
 #include "protocol/redis_version.h"
 #include "protocol/words.h"
-#include "src/commands/all_commands.h"
-#include "src/commands/info_section.h"
+#include "src/commands/families.h"
 #include "src/commands/later_reply.h"
 #include "src/commands/modules.h"
+#include "src/commands/replication_info.h"
+#include "src/network/network_threads.h"
 #include "src/os/process_memory.h"
-#include "src/server.h"
+#include "src/server/shutdown_request.h"
+#include "src/stats/log.h"
+#include "src/storage/disk_tier.h"
+#include "src/storage/memory_budget.h"
 #include "src/storage/storage.h"
 #include "src/transfer/transfers.h"
 
@@ -32,24 +36,26 @@ void time_command(Context& c) {
 }
 
 void role(Context& c) {
-  reply_role(server_of(c), client_of(c), c.reply);
+  parts_of<ServerFamily>(c).replication.reply_role(client_of(c), c.reply);
 }
 
 // After a success the client gets no reply: its connection ends with the process.
 void save_and_shut_down(Context& c, bool now, bool forces) {
-  Server& server = server_of(c);
-  const auto then = [&server, now, forces, reply = reply_later(c)](const std::string& error) {
+  const auto& parts = parts_of<ServerFamily>(c);
+  const auto then = [&request = parts.shutdown, now, forces,
+                     reply = reply_later(c)](const std::string& error) {
     if (!error.empty() && !forces) return reply(std::string(kShutdownError));
-    server.skip_last_save();
-    server.shut_down(now);
+    request.skip_save();
+    request.make(now);
   };
-  const std::string refusal = server.transfers().saver().save(RdbSaver::Writers::kEnd, then);
+  const std::string refusal = parts.transfers.saver().save(RdbSaver::Writers::kEnd, then);
   if (refusal.empty()) return;
-  server.log().write(LogLevel::kWarning, "the RDB file was not written", {{"reason", refusal}});
+  parts.log.write(LogLevel::kWarning, "the RDB file was not written", {{"reason", refusal}});
   then(refusal);
 }
 
 void shutdown(Context& c) {
+  const auto& parts = parts_of<ServerFamily>(c);
   const Args words = c.args.subspan(1);
   const auto has = [&](std::string_view wanted) {
     return std::any_of(words.begin(), words.end(),
@@ -65,27 +71,25 @@ void shutdown(Context& c) {
     return c.error(errors::kSyntax);
   }
   if (aborts) {
-    return server_of(c).abort_shutdown() ? c.reply.ok() : c.error("ERR No shutdown in progress.");
+    return parts.shutdown.abort() ? c.reply.ok() : c.error("ERR No shutdown in progress.");
   }
   Client& client = client_of(c);
   // With a working disk everything is saved anyway; without one, refuse to pretend.
-  Storage* storage = server_of(c).disks().storage();
-  Transfers& transfers = server_of(c).transfers();
-  const bool writes_rdb = has("SAVE")
-                              ? transfers.saver().is_in_use() && server_of(c).ring() == nullptr
-                              : !has("NOSAVE") && transfers.saves_at_end();
+  Storage* storage = parts.disks.storage();
+  Transfers& transfers = parts.transfers;
+  const bool writes_rdb = has("SAVE") ? transfers.saver().is_in_use() && parts.ring == nullptr
+                                      : !has("NOSAVE") && transfers.saves_at_end();
   if (has("SAVE") && !has("FORCE") && (storage == nullptr ? !writes_rdb : !storage->may_end())) {
     return c.error(kShutdownError);
   }
   if (!has("NOSAVE") && !has("FORCE") && storage != nullptr && storage->must_stay()) {
     return c.error(kShutdownError);
   }
-  server_of(c).log().write(LogLevel::kNotice, "shutdown asked for",
-                           {{"client", client.facts.address}});
+  parts.log.write(LogLevel::kNotice, "shutdown asked for", {{"client", client.facts.address}});
   if (writes_rdb) return save_and_shut_down(c, has("NOW"), has("FORCE"));
   client.close_after_reply = true;
-  server_of(c).skip_last_save();
-  server_of(c).shut_down(has("NOW"));
+  parts.shutdown.skip_save();
+  parts.shutdown.make(has("NOW"));
 }
 
 void wait(Context& c) {
@@ -143,9 +147,9 @@ void memory_of_db(Context& c, int64_t keys) {
 }
 
 void memory_stats(Context& c) {
-  Server& server = server_of(c);
+  const auto& parts = parts_of<MemoryFamily>(c);
   const ProcessMemory memory = read_process_memory();
-  const int64_t peak = server.memory().note_peak(memory.allocated);
+  const int64_t peak = parts.memory.note_peak(memory.allocated);
   const int64_t data = memory::used_bytes();
   const size_t begun = c.reply.begin();
   size_t count = 0;
@@ -166,11 +170,11 @@ void memory_stats(Context& c) {
   add("startup.allocated", 0);
   add("replication.backlog", 0);
   add("clients.slaves", 0);
-  add("clients.normal", server.threads().client_memory_bytes());
+  add("clients.normal", parts.threads.client_memory_bytes());
   for (auto text : {"cluster.links", "aof.buffer", "lua.caches", "functions.caches"}) add(text, 0);
   int64_t keys = 0;
-  for (int db = 0; db < server.keyspace().database_end(); ++db) {
-    const int64_t in_db = server.keyspace().key_count(db);
+  for (int db = 0; db < c.keyspace.database_end(); ++db) {
+    const int64_t in_db = c.keyspace.key_count(db);
     if (in_db == 0) continue;
     keys += in_db;
     name("db." + std::to_string(db));

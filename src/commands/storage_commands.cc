@@ -9,11 +9,11 @@
 #include "engine/execution/blocking.h"
 #include "protocol/number.h"
 #include "protocol/words.h"
-#include "src/commands/all_commands.h"
-#include "src/commands/info_section.h"
+#include "src/commands/families.h"
 #include "src/commands/later_reply.h"
+#include "src/commands/persistence_info.h"
 #include "src/peers/ring_node.h"
-#include "src/server.h"
+#include "src/storage/disk_tier.h"
 #include "src/storage/storage.h"
 #include "src/transfer/transfers.h"
 
@@ -24,7 +24,7 @@ constexpr size_t kNameMax = 64;
 
 // Null after an error reply.
 Storage* storage_of(Context& c) {
-  Storage* storage = server_of(c).disks().storage();
+  Storage* storage = parts_of<StorageFamily>(c).disks.storage();
   if (storage == nullptr) c.error("ERR Nothing is kept for a restart: storage.mode is not durable");
   return storage;
 }
@@ -32,9 +32,10 @@ Storage* storage_of(Context& c) {
 // The same, but a node that is being filled has only a part of the data, which is no backup.
 Storage* storage_to_save(Context& c) {
   Storage* storage = storage_of(c);
-  const RingNode* ring = server_of(c).ring();
+  const RingNode* ring = parts_of<StorageFamily>(c).ring;
   if (storage == nullptr) return nullptr;
-  if (const std::string why = server_of(c).transfers().refusal_to_save(); !why.empty()) {
+  if (const std::string why = parts_of<StorageFamily>(c).transfers.refusal_to_save();
+      !why.empty()) {
     return c.error(why), nullptr;
   }
   if (ring == nullptr || !ring->view()->lacks_data) return storage;
@@ -50,11 +51,11 @@ void reply_snapshot(Context& c, Storage& storage, std::string_view name) {
 
 // Makes or begins the snapshot, unless the node only has an RDB file. False after an error reply.
 bool save_snapshot(Context& c, bool waits) {
-  Server& server = server_of(c);
-  if (state_of_backups(server).is_running) {
+  const auto& parts = parts_of<StorageFamily>(c);
+  if (parts.persistence.backups().is_running) {
     return c.error("ERR Background save already in progress"), false;
   }
-  if (server.disks().storage() == nullptr && server.transfers().saver().is_in_use()) return true;
+  if (parts.disks.storage() == nullptr && parts.transfers.saver().is_in_use()) return true;
   Storage* storage = storage_to_save(c);
   if (storage == nullptr) return false;
   const std::string why = waits ? storage->snapshots().make(Snapshots::kSavedName)
@@ -64,7 +65,7 @@ bool save_snapshot(Context& c, bool waits) {
 }
 
 void save(Context& c) {
-  RdbSaver& saver = server_of(c).transfers().saver();
+  RdbSaver& saver = parts_of<StorageFamily>(c).transfers.saver();
   if (!save_snapshot(c, /*waits=*/true)) return;
   if (!saver.is_in_use()) return c.reply.ok();
   const WhenDone reply = reply_later(c);
@@ -77,14 +78,14 @@ void save(Context& c) {
 void bgsave(Context& c) {
   bool schedules = c.args.size() == 2 && is_word(c.args[1], "SCHEDULE");
   if (c.args.size() > 1 && !schedules) return c.error(errors::kSyntax);
-  RdbSaver& saver = server_of(c).transfers().saver();
+  RdbSaver& saver = parts_of<StorageFamily>(c).transfers.saver();
   if (!save_snapshot(c, /*waits=*/false)) return;
   const std::string refusal = saver.is_in_use() ? saver.save(RdbSaver::Writers::kGoOn, {}) : "";
   refusal.empty() ? c.reply.simple("Background saving started") : c.error(refusal);
 }
 
 void lastsave(Context& c) {
-  c.reply.integer(state_of_backups(server_of(c)).saved_ms / 1000);
+  c.reply.integer(parts_of<StorageFamily>(c).persistence.backups().saved_ms / 1000);
 }
 
 void rewrite_log(Context& c) {
@@ -125,7 +126,7 @@ void waitaof(Context& c) {
   if (!replicas || *replicas < 0) return c.error("ERR value is out of range, must be positive");
   int64_t timeout_ms = 0;
   if (!read_timeout_ms(c, c.args[3], &timeout_ms)) return;
-  Storage* storage = server_of(c).disks().storage();
+  Storage* storage = parts_of<StorageFamily>(c).disks.storage();
   if (*local > 0 && storage == nullptr) {
     return c.error("ERR WAITAOF cannot be used when numlocal is set but appendonly is disabled.");
   }

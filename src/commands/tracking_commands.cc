@@ -4,10 +4,10 @@
 #include <string>
 
 #include "protocol/words.h"
+#include "src/clients/client_registry.h"
 #include "src/clients/tracking.h"
-#include "src/commands/all_commands.h"
+#include "src/commands/families.h"
 #include "src/peers/ring_node.h"
-#include "src/server.h"
 
 namespace dyno {
 namespace {
@@ -39,8 +39,8 @@ bool read_redirect(Context& c, std::string_view text, uint64_t* redirect) {
     c.error(errors::kNotInteger);
   } else if (*redirect != 0) {
     c.error("ERR A client can only redirect to a single other client");
-  } else if (!is_of_other_node(server_of(c).ring(), static_cast<uint64_t>(*id)) &&
-             !server_of(c).tracking().has_listener(static_cast<uint64_t>(*id))) {
+  } else if (!is_of_other_node(parts_of<TrackingFamily>(c).ring, static_cast<uint64_t>(*id)) &&
+             !parts_of<TrackingFamily>(c).tracking.has_listener(static_cast<uint64_t>(*id))) {
     c.error(kNoSuchListener);
   } else {
     *redirect = static_cast<uint64_t>(*id);
@@ -101,20 +101,20 @@ void client_tracking(Context& c) {
   TrackingRequest request;
   if (!read_request(c, &request)) return;
   if (is_word(c.args[2], "OFF")) {
-    server_of(c).tracking().stop(client);
+    parts_of<TrackingFamily>(c).tracking.stop(client);
     return c.reply.ok();
   }
   if (!is_word(c.args[2], "ON")) return c.error(errors::kSyntax);
   const std::string_view refusal = conflict(client, request);
   if (!refusal.empty()) return c.error(refusal);
   // An older node tells of no changes.
-  RingNode* ring = server_of(c).ring();
+  RingNode* ring = parts_of<TrackingFamily>(c).ring;
   if (request.broadcasts && ring != nullptr && !ring->topology()->owns_all(ring->self()) &&
       ring->view()->leaders->has_older_nodes) {
     return c.error("ERR BCAST needs a node that has all keys, until all nodes are upgraded");
   }
   request.options.mode = request.mode();
-  const std::string error = server_of(c).tracking().start(client, request.options);
+  const std::string error = parts_of<TrackingFamily>(c).tracking.start(client, request.options);
   error.empty() ? c.reply.ok() : c.error(error);
 }
 

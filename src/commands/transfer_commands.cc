@@ -11,33 +11,34 @@
 #include "protocol/words.h"
 #include "src/backup/backups.h"
 #include "src/backup/replica_feeds.h"
-#include "src/commands/all_commands.h"
+#include "src/clients/replica_mode.h"
+#include "src/commands/families.h"
 #include "src/commands/later_reply.h"
 #include "src/commands/sentinel_guard.h"
+#include "src/config/config.h"
 #include "src/peers/ring_node.h"
-#include "src/server.h"
+#include "src/storage/disk_tier.h"
 #include "src/transfer/transfers.h"
 
 namespace dyno {
 namespace {
 
 void replicaof(Context& c) {
-  Server& server = server_of(c);
-  if (refuses_sentinel(c)) return;
-  Follower& follower = server.transfers().follower();
+  const auto& parts = parts_of<TransferFamily>(c);
+  if (refuses_sentinel(c, parts_of<TransferFamily>(c).config)) return;
+  Follower& follower = parts.transfers.follower();
   const bool ends = is_word(c.args[1], "NO") && is_word(c.args[2], "ONE");
   const ConfigTable::Pair setting{
       "import.source", ends ? "" : std::string(c.args[1]) + " " + std::string(c.args[2])};
   const std::optional<SourceAddress> source = parse_source_address(setting.second);
   if (!ends && !source) return c.error("ERR Invalid master port");
   const ImportStatus before = follower.status();
-  const bool is_same =
-      source && parse_source_address(server.config().import.source.get()) == source;
+  const bool is_same = source && parse_source_address(parts.config.import.source.get()) == source;
   if (is_same && before.phase != ImportStatus::Phase::kFailed &&
       before.phase != ImportStatus::Phase::kCopied) {
     return c.reply.simple("OK Already connected to specified master");
   }
-  if (const auto error = server.config_table().set({&setting, 1})) return c.error("ERR " + *error);
+  if (const auto error = parts.config_table.set({&setting, 1})) return c.error("ERR " + *error);
   if (is_same) follower.follow_setting();
   if (!ends || c.in_exec || before.phase == ImportStatus::Phase::kNone) return c.reply.ok();
   follower.await_end([reply = reply_later(c)](const std::string& error) {
@@ -51,12 +52,14 @@ void replconf(Context& c) {
     const std::string_view option = c.args[i];
     const std::string_view value = c.args[i + 1];
     if (is_word(option, "ACK")) {
-      return server_of(c).followers().acknowledge(c.session.id, parse_int64(value).value_or(0));
+      return parts_of<TransferFamily>(c).followers.acknowledge(c.session.id,
+                                                               parse_int64(value).value_or(0));
     }
     if (is_word(option, "capa") && is_word(value, "dyno")) {
       return c.error(std::string(kNoReplicasOfDyno) + " of Dyno: redis-cli --rdb fetches its data");
     }
-    if (is_word(option, "version")) server_of(c).followers().note_version(c.session.id, value);
+    if (is_word(option, "version"))
+      parts_of<TransferFamily>(c).followers.note_version(c.session.id, value);
     client_of(c).is_redis_replica |= is_word(option, "listening-port");
     if (is_word(option, "rdb-filter-only") && is_word(value, "functions")) {
       client_of(c).wants_only_functions = true;
@@ -70,7 +73,7 @@ void replconf(Context& c) {
 }
 
 void sync_command(Context& c) {
-  Transfers& transfers = server_of(c).transfers();
+  Transfers& transfers = parts_of<TransferFamily>(c).transfers;
   Client& client = client_of(c);
   // It would take one snapshot for a live copy.
   if (client.is_redis_replica) return c.error("ERR a replica must use PSYNC");
@@ -83,7 +86,7 @@ void sync_command(Context& c) {
 }
 
 void psync_command(Context& c) {
-  Server& server = server_of(c);
+  const auto& parts = parts_of<TransferFamily>(c);
   Client& client = client_of(c);
   const std::optional<int64_t> offset = parse_int64(c.args[2]);
   if (!offset) return c.error(errors::kNotInteger);
@@ -92,9 +95,9 @@ void psync_command(Context& c) {
   if (client.is_transfer) return c.error("ERR the connection is used for a transfer already");
   // The two could feed each other for ever.
   const std::string error =
-      !server.config().import.source.empty()
+      !parts.config.import.source.empty()
           ? "the node is importing"
-          : server.followers().begin(client.id, client.facts.address, c.args[1], *offset);
+          : parts.followers.begin(client.id, client.facts.address, c.args[1], *offset);
   if (!error.empty()) return c.error("NOMASTERLINK " + error);
   client.is_transfer = client.no_evict = true;
   // It goes on sending, and no reply may get between the commands that it is sent.
@@ -102,15 +105,15 @@ void psync_command(Context& c) {
 }
 
 void transfer_begin(Context& c) {
-  Server& server = server_of(c);
+  const auto& parts = parts_of<TransferFamily>(c);
   Client& client = client_of(c);
-  const RingNode* ring = server.ring();
+  const RingNode* ring = parts.ring;
   int64_t other_racks = 0;
   if (ring != nullptr) {
     client.read_level = client.write_level = Level::kDcPrimary;
     const SharedTopology topology = ring->topology();
     other_racks = std::ssize(topology->dcs()[topology->node(ring->self()).dc_index].racks) - 1;
-  } else if (!client.is_internal && server.replica_mode().get() != ReplicaMode::State::kOff) {
+  } else if (!client.is_internal && parts.replica_mode.get() != ReplicaMode::State::kOff) {
     return c.error("READONLY the node is loading a file, or follows a source");
   }
   client.is_transfer = client.no_evict = true;
@@ -119,7 +122,7 @@ void transfer_begin(Context& c) {
   c.reply.integer(c.keyspace.is_redis_cluster() ? 1 : int64_t{c.limits.databases});
   c.reply.integer(other_racks);
   c.reply.integer(ring == nullptr || ring->catalog() != nullptr ? 1 : 0);
-  c.reply.integer(server.disks().storage() != nullptr ? 1 : 0);
+  c.reply.integer(parts.disks.storage() != nullptr ? 1 : 0);
 }
 
 void transfer_dump(Context& c) {
@@ -132,9 +135,9 @@ void transfer_dump(Context& c) {
 }
 
 void transfer_feed(Context& c) {
-  Server& server = server_of(c);
-  if (is_word(c.args[3], "BACKUP")) return server.backups().answer(c.reply);
-  server.transfers().context().sources->answer(c.args.subspan(3), server.ring(), c.reply);
+  const auto& parts = parts_of<TransferFamily>(c);
+  if (is_word(c.args[3], "BACKUP")) return parts.backups.answer(c.reply);
+  parts.transfers.context().sources->answer(c.args.subspan(3), parts.ring, c.reply);
 }
 
 // True if any field had a held deadline.
