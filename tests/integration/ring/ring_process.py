@@ -508,7 +508,7 @@ class RingTest(unittest.TestCase):
             with ring.client(node) as client:
                 client.must("SET", "key", "value", "EX", "100")
             metrics = self.ask(node, "/metrics")[1]
-            for line in (b"ring_nodes 1", b"db0_keys 1", b"db0_expires 1"):
+            for line in (b"ring_nodes 1", b'keys{db="0"} 1', b"db0_expires 1"):
                 self.assertIn(b"\ndyno_" + line + b"\n", metrics)
             self.assertEqual(self.ask(node, "/set_consistency/read/dc_quorum")[1], b"OK\n")
             self.assertIn(b"Read Consistency: DC_QUORUM", self.ask(node, "/get_consistency")[1])
