@@ -371,9 +371,8 @@ std::string Conditions::describe() const {
          (wish_percent > 0 ? ", operator " + number(wish_percent) + " %" : "") +
          (move_percent > 0 ? ", moves " + number(move_percent) + " %" : "") +
          (hint_disk_bytes > 0 ? ", hints on disk " + std::to_string(hint_disk_bytes) : "") +
-         (flush_every_us > 0 ? ", flushes" : "") + (grows ? ", grows" : "") +
-         (pops_wait ? ", pops wait" : "") + (runs_scripts ? ", scripts" : "") +
-         (uses_primaries ? ", primaries" : "") +
+         (flush_every_us > 0 ? ", flushes" : "") + (pops_wait ? ", pops wait" : "") +
+         (runs_scripts ? ", scripts" : "") + (uses_primaries ? ", primaries" : "") +
          (primary_rack > 0 ? ", rack " + number(primary_rack) + " first" : "") +
          (moves_members ? ", members move" : "") + (has_streams ? ", streams" : "") +
          (starts_off_time ? ", starts off time" : "") + (freezes_clocks ? ", clocks freeze" : "") +

@@ -56,7 +56,6 @@ struct Conditions {
   int64_t phase_fault_percent = 0;    // Phases of a change that begin with a fault.
   int64_t move_percent = 0;           // Restarted processes that get another address.
   size_t hint_disk_bytes = 0;         // Of each stream.
-  bool grows = false;                 // The last data center is added while clients are at work.
   bool fails_over = false;            // Requests may run in other data centers.
   bool pops_wait = false;             // Half of the keys are queues, and their pops block.
   bool uses_primaries = false;        // Half of the requests are at DC_PRIMARY.

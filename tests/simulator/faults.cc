@@ -14,13 +14,13 @@ namespace dyno::simulator {
 
 bool World::is_whole() const {
   if (!blocked_.empty() || !barred_.empty()) return false;
-  for (NodeIndex node = 0; node < joined_; ++node) {
+  for (NodeIndex node = 0; node < node_count(); ++node) {
     const Process& process = processes_[node];
     if (!is_member(node) && topology_.node(node).held.empty() && !topology_.document().votes(node))
       continue;
     if (!process.up || process.paused || !is_member(node)) return false;
     const std::vector<View::NodeView>& seen = process.steward->view()->nodes;
-    for (NodeIndex peer = 0; peer < std::min<size_t>(seen.size(), joined_); ++peer) {
+    for (NodeIndex peer = 0; peer < std::min<size_t>(seen.size(), node_count()); ++peer) {
       if (seen[peer].state != NodeState::kNormal && is_member(peer)) return false;
     }
   }
@@ -56,9 +56,9 @@ uint64_t World::health() {
   constexpr int64_t kTellUs = 10 * kMs;
   if (healthy_ == upsets_) return healthy_;
   if (now_us_ - upset_us_ < kTellUs || !is_whole()) return 0;
-  for (NodeIndex node = 0; node < joined_; ++node) {
+  for (NodeIndex node = 0; node < node_count(); ++node) {
     for (const auto& lane : processes_[node].lanes) {
-      for (NodeIndex peer = 0; peer < joined_; ++peer) {
+      for (NodeIndex peer = 0; peer < node_count(); ++peer) {
         if (peer != node && is_member(peer) && !lane->is_linked(peer)) return 0;
       }
     }
@@ -70,12 +70,11 @@ void World::next_fault() {
   if (calm_) return;
   at(fault_random_.between(conditions_.fault_every_us / 4, conditions_.fault_every_us * 2),
      [this] { next_fault(); });
-  auto joined_end = processes_.begin() + joined_;
-  bool recovering = std::any_of(processes_.begin(), joined_end, [](const Process& process) {
+  bool recovering = std::ranges::any_of(processes_, [](const Process& process) {
     return !process.has_ended &&
            (!process.up || process.steward->own_state() == NodeState::kLoading);
   });
-  for (NodeIndex node = 0; node < joined_; ++node) {
+  for (NodeIndex node = 0; node < node_count(); ++node) {
     recovering |= !is_member(node) && !topology_.node(node).held.empty();
   }
   if (recovering) {
@@ -289,7 +288,7 @@ void World::wish(NodeIndex node, NodeState state, int64_t for_us) {
 void World::make_outage() {
   const auto dc = static_cast<uint16_t>(fault_random_.below(std::ssize(topology_.dcs())));
   std::vector<NodeIndex> nodes;
-  for (NodeIndex node = 0; node < joined_; ++node) {
+  for (NodeIndex node = 0; node < node_count(); ++node) {
     if (topology_.node(node).dc_index == dc && processes_[node].up) nodes.push_back(node);
   }
   if (fault_random_.percent(50) || conditions_.long_cut_us > 0) {
@@ -413,7 +412,7 @@ void World::heal() {
   read_rotten();
   std::vector<std::pair<NodeIndex, NodeIndex>> pairs(blocked_.begin(), blocked_.end());
   for (auto [a, b] : pairs) set_blocked(a, b, false);
-  for (NodeIndex node = 0; node < joined_; ++node) {
+  for (NodeIndex node = 0; node < node_count(); ++node) {
     processes_[node].wall_offset_ms = fault_random_.between(-40, 40);
     processes_[node].frozen_ms.reset();
     if (!processes_[node].up) start(node);

@@ -198,7 +198,7 @@ void World::check_linearizable() {
 }
 
 bool World::are_logs_sound(NodeIndex except) const {
-  for (NodeIndex node = 0; node < joined_; ++node) {
+  for (NodeIndex node = 0; node < node_count(); ++node) {
     const Process& process = processes_[node];
     if (node != except && process.up && is_member(node) && !process.steward->consensus().is_sound())
       return false;

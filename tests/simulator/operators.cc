@@ -74,7 +74,6 @@ void World::note_epoch(NodeIndex proposer, const Topology& topology) {
       if (!processes_[node].up) start(node);
     });
   }
-  joined_ = static_cast<NodeIndex>(processes_.size());
   if (document.phase == before) return;
   if (scene_ == Scene::kChanges) disturb_phase(proposer);
   if (scene_ == Scene::kLaggards) hold_back(proposer);

@@ -96,8 +96,8 @@ void World::make_partition() {
 
 // A node that stands still or is dead for that long is cut off, too.
 void World::make_long_cut() {
-  const auto node = static_cast<NodeIndex>(fault_random_.below(joined_));
-  if (may_lose(node) && !conditions_.grows && fault_random_.percent(50)) {
+  const auto node = static_cast<NodeIndex>(fault_random_.below(node_count()));
+  if (may_lose(node) && fault_random_.percent(50)) {
     if (fault_random_.percent(50)) {
       probe<"fault: process dead for long">();
       return restart_after(node, conditions_.long_cut_us);

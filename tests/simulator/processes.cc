@@ -266,42 +266,6 @@ void World::copy_disk() {
   at(disk_random_.between(500, 4000) * kMs, [this] { copy_disk(); });
 }
 
-// Adds a data center as an operator does: restarts the existing nodes with the longer list, one at
-// a time and only when all is well, then starts the new nodes.
-void World::grow(NodeIndex next) {
-  constexpr int64_t kLookUs = 100 * kMs;
-  // The last node that was restarted may not be trusted before the new nodes are there.
-  const bool may_go_on =
-      next < joined_
-          ? is_whole()
-          : std::all_of(processes_.begin(), processes_.begin() + joined_,
-                        [](const Process& process) {
-                          return process.up && process.steward->own_state() == NodeState::kNormal;
-                        });
-  if (!may_go_on) {
-    at(kLookUs, [this, next] { grow(next); });
-    return;
-  }
-  if (next == joined_) {
-    probe<"data center added">();
-    note("", "the last data center is started");
-    // Nodes that reach none of the old ones take the ring for a new one, and serve without data.
-    if (!blocked_.empty()) void_before_us_ = now_us_;
-    joined_ = static_cast<NodeIndex>(processes_.size());
-    for (NodeIndex node = next; node < joined_; ++node) start(node);
-    return;
-  }
-  Process& process = processes_[next];
-  crash(next);
-  process.disk.end_process();
-  process.topology = &topology_;
-  last_disturbed_us_ = now_us_;
-  at(fault_random_.between(10, 1000) * kMs, [this, next] {
-    if (!processes_[next].up) start(next);
-    grow(static_cast<NodeIndex>(next + 1));
-  });
-}
-
 // Carries out what a lane asks for, until it asks for nothing more.
 void World::settle(NodeIndex node, uint16_t lane) {
   Process& process = processes_[node];

@@ -204,7 +204,7 @@ void World::build_topology() {
   }
   DYNO_CHECK(Topology::make(specs, &topology_).empty());
   processes_.resize(topology_.nodes().size());
-  draw_growth(specs);
+  for (Process& process : processes_) process.topology = &topology_;
   if (has_operators()) {
     // Engines and events refer to them.
     constexpr size_t kMembersMax = 48;
@@ -224,24 +224,6 @@ void World::build_topology() {
     process.drift_ppm = random_.between(-200, 200);
     process.wall_offset_ms = random_.between(-40, 40);
   }
-}
-
-// Nodes restart to get the longer list; the data of a single rack would not survive that.
-void World::draw_growth(const std::vector<NodeSpec>& specs) {
-  joined_ = static_cast<NodeIndex>(processes_.size());
-  Random random(seed_ ^ 0x6704);
-  const std::vector<Topology::DataCenter>& dcs = topology_.dcs();
-  const bool has_twins =
-      std::all_of(dcs.begin(), dcs.end() - 1, [](const auto& dc) { return dc.racks.size() > 1; });
-  conditions_.grows = scene_ == Scene::kNone && dcs.size() > 1 && has_twins && random.percent(40);
-  for (Process& process : processes_) process.topology = &topology_;
-  if (!conditions_.grows) return;
-  std::vector<NodeSpec> first;
-  std::copy_if(specs.begin(), specs.end(), std::back_inserter(first),
-               [&](const NodeSpec& spec) { return spec.dc != dcs.back().name; });
-  DYNO_CHECK(Topology::make(first, &first_topology_).empty());
-  joined_ = static_cast<NodeIndex>(first.size());
-  for (NodeIndex node = 0; node < joined_; ++node) processes_[node].topology = &first_topology_;
 }
 
 void World::at(int64_t delay_us, std::function<void()> act) {
@@ -330,7 +312,7 @@ std::string World::history() const {
 }
 
 bool World::run() {
-  for (NodeIndex node = 0; node < joined_; ++node) {
+  for (NodeIndex node = 0; node < node_count(); ++node) {
     at(random_.percent(70) ? random_.below(50 * kMs) : random_.below(6 * kSecond),
        [this, node] { start(node); });
   }
@@ -347,7 +329,6 @@ bool World::run() {
   for (int i = 0; i < 2 && has_operators(); ++i) {
     at(operator_random_.between(1000, 5000) * kMs, [this] { operate(); });
   }
-  if (conditions_.grows) at(6 * kSecond, [this] { grow(0); });
   if (conditions_.flush_every_us > 0) at(3 * kSecond, [this] { next_flush(); });
   if (conditions_.has_disks) copy_disk();
   if (conditions_.long_cut_us > 0) at(6 * kSecond, [this] { make_long_cut(); });

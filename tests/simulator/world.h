@@ -204,7 +204,7 @@ class World {
   void draw_churn();
   void draw_long_cut();
   void build_topology();
-  void draw_growth(const std::vector<NodeSpec>& specs);
+  [[nodiscard]] NodeIndex node_count() const { return static_cast<NodeIndex>(processes_.size()); }
   void at(int64_t delay_us, std::function<void()> act);
   void on(NodeIndex node, int64_t delay_us, std::function<void()> act);
   void step();
@@ -219,7 +219,6 @@ class World {
   void pause(NodeIndex node, int64_t for_us);
   void write_disk(NodeIndex node);
   void copy_disk();
-  void grow(NodeIndex next);
   void settle(NodeIndex node, uint16_t lane);
   void arm(NodeIndex node, uint16_t lane);
   void route(NodeIndex node, const Note& note);
@@ -538,8 +537,6 @@ class World {
   std::map<uint32_t, SharedTopology> epochs_;
   size_t applicants_ = 0;
   int64_t drops_racks_from_us_ = 0;
-  Topology first_topology_;  // Without the data center that is added.
-  NodeIndex joined_ = 0;     // How many nodes belong to the ring so far.
   std::vector<std::unique_ptr<NodeEngine>> graveyard_;
   std::vector<Process> processes_;
   std::vector<std::pair<Family, std::string>> keys_;
