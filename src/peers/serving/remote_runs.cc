@@ -81,7 +81,14 @@ void RemoteRuns::refuse(const Outbox::Run& run, std::string_view text) {
   lane_.ran(ring_now(), run.run, {std::move(replies)});
 }
 
+// A new leader does not know when its predecessor has written.
+void RemoteRuns::note_elections() {
+  const uint64_t elections = elections_of(lane_.replicas().view().leaders);
+  if (std::exchange(elections_, elections) != elections) node_.locks.note_atomic_write({});
+}
+
 void RemoteRuns::end_turn() {
+  note_elections();
   reply_bytes_ = 0;
   spent_us_ = 0;
   windows_.end_turn();
@@ -344,9 +351,7 @@ Quiet RemoteRuns::quiet_of(const Job& job, AtomicWrite own) {
   if (job.order && job.order->order().verb != LockOrder::Verb::kLock) return {};
   const std::shared_ptr<const Leaders>& leaders = lane_.replicas().view().leaders;
   if (run.tenures == nullptr || leaders == nullptr || leaders->has_older_nodes) return {};
-  // It does not know when its predecessor has written.
-  if (elections_ != leaders->elections) node_.locks.note_atomic_write({});
-  elections_ = leaders->elections;
+  note_elections();
   return {node_.locks.atomic_writes().quiet_us(monotonic_us(), run.keys, own)};
 }
 

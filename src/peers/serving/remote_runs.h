@@ -172,6 +172,7 @@ class RemoteRuns {
   [[nodiscard]] OrderRun::Place order_place();
   // The node owns what that layout says, and has the writes of the former owners.
   [[nodiscard]] bool serves_layout(uint32_t switched) const;
+  void note_elections();
   [[nodiscard]] Quiet quiet_of(const Job& job, AtomicWrite own = {});
   // Tells the lane the result. False: the job keeps the commands that have not run, and must wait.
   [[nodiscard]] bool conclude(Job& job, Attempt attempt, std::unique_ptr<Client>& session);
@@ -207,7 +208,7 @@ class RemoteRuns {
   int64_t spent_us_ = 0;    // Likewise.
   int64_t began_us_ = 0;    // When current_ began to run.
   size_t away_count_ = 0;
-  uint64_t elections_ = 0;  // As of the last run in a tenure.
+  uint64_t elections_ = 0;
   bool is_behind_ = false;
   std::unique_ptr<Client> session_;
   struct Blocked {
