@@ -202,9 +202,12 @@ def a_ring_does_without_ring_retired(old, new):
         same(ring.call(ring.nodes[0], "SET", "kept", "v"), b"OK")
         spare = ring.add(ring.newcomer("--ring-tokens=none"))
         ring.await_stable()
-        ring.options, ring.retired = [], []
+        ring.options = []
         for node in ring.nodes:
             ring.upgrade(node)
+        ring.empty(ring.nodes[1])
+        ring.start(ring.nodes[1])
+        ring.await_normal(ring.nodes)
         for node in ring.nodes:
             same(ring.call(node, "GET", "kept"), b"v")
         require(b"gone" not in ring.call(spare, "RING", "STATUS"), "the data center is back")
