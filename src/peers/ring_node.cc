@@ -151,15 +151,11 @@ RingNode::RingNode(RingContext context, RingMembership membership, int lanes)
   replica_.set_sink(&sink_);
   context_.executor.set_key_locks(&locks_);
   logs_.set_locks(&locks_.table());
-  const auto refusal = [this](uint16_t needed, std::string_view things) {
-    const SharedView now = view();
-    return version_.refusal(needed, things, *now->epoch, *now);
-  };
-  replica_.type_refusal = [refusal](Type type) {
-    return refusal(data_type(type).peer_version, data_type(type).title);
+  replica_.type_refusal = [this](Type type) {
+    return refusal_by_version(data_type(type).peer_version, data_type(type).title);
   };
   context_.executor.guard_further_databases(
-      [refusal] { return refusal(kPeerVersion2, "databases beyond 15"); });
+      [this] { return refusal_by_version(kPeerVersion2, "databases beyond 15"); });
   static_assert(kNodesMax <= 1 << ElementCursor::kNodeBits);
   ElementCursor::sign_as(self(), identity_.claim.draw);
   replica_.set_conflict_log([this](std::string_view key, Type type, Stamp lost) {
@@ -424,6 +420,11 @@ void RingNode::note_superseded(const Superseded& note) {
 SharedView RingNode::view() const {
   std::lock_guard lock(mutex_);
   return view_;
+}
+
+std::string RingNode::refusal_by_version(uint16_t needed, std::string_view things) const {
+  const SharedView now = view();
+  return version_.refusal(needed, things, *now->epoch, *now);
 }
 
 bool RingNode::has_versions() const {

@@ -84,6 +84,8 @@ class RingNode final : public RingListener, public NewsHost {
   [[nodiscard]] const OwnKeys& own_keys() const { return own_keys_; }
   // Any thread. Whether WATCH goes by the versions of keys, and not by held watches.
   [[nodiscard]] bool has_versions() const;
+  // Any thread. See RingVersion::refusal().
+  [[nodiscard]] std::string refusal_by_version(uint16_t needed, std::string_view things) const;
   [[nodiscard]] HeldWatches& held_watches() { return held_watches_; }
   // Null unless ring.scope is "ring".
   [[nodiscard]] CatalogKeeper* catalog() const { return catalog_.get(); }

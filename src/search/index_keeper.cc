@@ -127,18 +127,8 @@ void IndexKeeper::adopt_anyway(search::Declarations declarations) {
   worker_.wake(indexes_.adopt(std::move(declarations)));
 }
 
-// The releases with leaders are those with search.
 std::string IndexKeeper::refusal_by_ring() const {
-  const RingNode* ring = parts_.ring;
-  if (ring == nullptr) return "";
-  const SharedView view = ring->view();
-  for (NodeIndex node = 0; node < view->epoch->nodes().size(); ++node) {
-    const View::NodeView& seen = view->nodes[node];
-    if (!seen.lacks_logs || !seen.is_awaited || view->epoch->is_gone(node)) continue;
-    return "ERR indexes need a release that knows them on all nodes of the ring: upgrade " +
-           view->epoch->node(node).address.text();
-  }
-  return "";
+  return parts_.ring == nullptr ? "" : parts_.ring->refusal_by_version(kPeerVersion2, "indexes");
 }
 
 void IndexKeeper::share(std::function<void(Catalog&)> edit) {
