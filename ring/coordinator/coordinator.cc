@@ -253,6 +253,8 @@ void Coordinator::run(Operation& op) {
   run.write = op.request.write;
   run.tenures = op.receipt.tenures();
   run.ticket = op.request.ticket.id;
+  // The sender of a repeated write would take a refusal for an unknown outcome.
+  run.may_go_back = run.tenures != nullptr && !op.request.ticket.is_repeated;
   run.runs_all_keys =
       !rule.has_leader() || replicas_.sole_runner(op.request.level) == replicas_.self();
   if (!op.requester.is_client) run.begins_by_us = op.request.deadline_us;
@@ -272,6 +274,12 @@ void Coordinator::blocked(Now now, uint64_t run) {
   Operation& op = *operations_.find(run);
   op.is_blocked = true;
   if (op.receipt.tenures() != nullptr) op.receipt.note_read(op.tokens, now.mono_us);
+}
+
+void Coordinator::hand_back(Now now, uint64_t run) {
+  Operation* op = operations_.find(run);
+  DYNO_CHECK(op != nullptr && op->phase() == Operation::Phase::kRunning);
+  proceed(now, *op, op->conclude(Outcome::kNotApplied, std::string(kMovedError)));
 }
 
 void Coordinator::ran(Now now, uint64_t run, Ran result) {

@@ -109,6 +109,9 @@ class Coordinator {
   // of its own.
   void blocked(Now now, uint64_t run);
   void ran(Now now, uint64_t run, Ran result);
+  // In the place of ran(): nothing of it has run, and the node of its clients plans its commands
+  // again. REQUIRES: Run::may_go_back.
+  void hand_back(Now now, uint64_t run);
 
   // Answers of other nodes.
   void handle_reply(Now now, NodeIndex from, uint64_t id, const ForwardReply& reply);

@@ -39,6 +39,7 @@ struct Outbox {
     std::shared_ptr<const Tenures> tenures;
     uint64_t ticket = 0;        // For Receipt::begin().
     bool runs_all_keys = true;  // Otherwise some keys that this node holds have another leader.
+    bool may_go_back = false;   // See Coordinator::hand_back().
     // By then the node that has sent it gives up. A command that has to wait must not begin later:
     // it would undo what its client has written since.
     int64_t begins_by_us = kNever;

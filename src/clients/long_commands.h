@@ -17,12 +17,15 @@ class Executor;
 
 class LongCommands {
  public:
+  [[nodiscard]] static bool exist() { return any.load(std::memory_order_relaxed); }
+  static void set_exist(bool exist) { any.store(exist, std::memory_order_relaxed); }
   // Commands that may take long are to be held back.
   [[nodiscard]] static bool are_crowded() { return crowded.load(std::memory_order_relaxed); }
   // Returns what was true before.
   static bool set_crowded(bool are_crowded) { return crowded.exchange(are_crowded); }
 
  private:
+  static inline std::atomic<bool> any{false};
   static inline std::atomic<bool> crowded{false};
 };
 

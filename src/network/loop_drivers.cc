@@ -109,6 +109,7 @@ void LoopDrivers::watch() {
       seen[i] = turn;
     }
     const size_t long_commands = count_long_commands();
+    LongCommands::set_exist(long_commands != 0);
     look_at_crowd(long_commands >= kSparesMax);
     if (BusySignal* signal = loops_.front()->busy_signal()) {
       signal->look(monotonic_us(), long_commands != 0);

@@ -3,6 +3,7 @@
 
 #include <algorithm>
 #include <map>
+#include <tuple>
 #include <utility>
 
 #include "protocol/check.h"
@@ -61,6 +62,7 @@ struct MovedRequests::Job {
 
   RoutedRequest whole;
   InFlightRequests::AllThen then;
+  bool was_shared = false;
   std::vector<Command> commands = {};
   std::vector<std::string> replies = {};  // Of the commands that have begun.
   size_t missing = 0;                     // Requests.
@@ -68,7 +70,8 @@ struct MovedRequests::Job {
 
 void MovedRequests::reroute(RoutedRequest request, std::span<const uint64_t> clients,
                             InFlightRequests::AllThen then) {
-  const auto job = std::make_shared<Job>(Job{std::move(request), std::move(then)});
+  const bool was_shared = std::exchange(request.facts.is_shared, false);
+  const auto job = std::make_shared<Job>(Job{std::move(request), std::move(then), was_shared});
   for_each_request(job->whole.command, [&](Args args) {
     const uint64_t client = clients[std::min(job->commands.size(), clients.size() - 1)];
     Command& command = job->commands.emplace_back(
@@ -94,12 +97,14 @@ void MovedRequests::go_on(const SharedJob& job) {
 }
 
 void MovedRequests::begin_simple(const SharedJob& job) {
-  std::map<std::pair<uint64_t, Token>, std::vector<size_t>> shares;
+  std::map<std::tuple<uint64_t, uint32_t, Token>, std::vector<size_t>> shares;
   for (size_t i = job->replies.size(); i < job->commands.size(); ++i) {
     const Command& command = job->commands[i];
     if (!command.is_simple()) break;
     DYNO_CHECK(!command.tokens.empty());
-    shares[{command.client, command.tokens.front()}].push_back(i);
+    const Token token = command.tokens.front();
+    const uint32_t companions = job->was_shared ? planner_.companions(token, job->whole.level) : 0;
+    shares[{command.client, companions, companions == 0 ? token : 0}].push_back(i);
     job->replies.emplace_back();
   }
   job->missing = shares.size();
@@ -107,7 +112,8 @@ void MovedRequests::begin_simple(const SharedJob& job) {
     const std::vector<size_t>& share = each.second;
     RoutedRequest request = job->blank();
     for (const size_t i : share) job->commands[i].add_to(&request);
-    in_flight_.ask(each.first.first, std::move(request), [this, job, share](std::string answer) {
+    const uint64_t client = job->commands[share.front()].client;
+    in_flight_.ask(client, std::move(request), [this, job, share](std::string answer) {
       // A single error of the ring is for all of them.
       const bool is_for_all = reply_size(answer) == answer.size();
       std::string_view rest = answer;

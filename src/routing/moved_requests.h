@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Requests whose keys had one owner when they began, and have since moved apart. Nothing of them
-// has run. Their commands are planned again, so that those on one key keep their order. The clients
-// notice nothing, since their places for the replies stay pending. Network thread only.
+// Requests whose keys had one owner when they began, and have since moved apart, and groups that a
+// leader has handed back. Nothing of them has run. Their commands are planned again, each client's
+// by themselves, so that those on one key keep their order. The clients notice nothing, since their
+// places for the replies stay pending. Network thread only.
 #pragma once
 
 #include <cstddef>

@@ -39,6 +39,8 @@ constexpr int64_t kRunMs = 5;
 constexpr int64_t kTurnUs = 50 * kMicrosPerMs;
 // More long commands at once would only take the processors from each other, and from the loop.
 constexpr size_t kAwayMax = 4;
+// Transactions hold their locks for less, unless they are slow.
+constexpr int64_t kSharedWaitUs = 20 * kMicrosPerMs;
 constexpr std::string_view kTooManyReplies =
     "TRYAGAIN too many large replies at once: ask for less";
 constexpr std::string_view kTooLate = "TRYAGAIN the request has waited too long";
@@ -151,6 +153,9 @@ void RemoteRuns::start(Outbox::Run& run) {
     return park_for_link(std::move(current_));
   }
   if (has_too_many_replies()) return refuse(std::exchange(current_->run, {}), kTooManyReplies);
+  if (delays_bystanders(*current_)) [[unlikely]] {
+    return lane_.hand_back(ring_now(), std::exchange(current_->run, {}).run);
+  }
   if (!parked_.empty() || is_full() || is_out_of_time() || LongCommands::are_crowded()) {
     note_needs(*current_);
     if (has_to_wait(*current_)) return park(std::move(current_));
@@ -174,6 +179,7 @@ void RemoteRuns::retry(std::unique_ptr<Job> job) {
     lane_.publish(std::move(job->progress.frames));
     return refuse(job->run, kTooManyReplies);
   }
+  if (!is_late && delays_bystanders(*job)) return lane_.hand_back(ring_now(), job->run.run);
   job->progress.lock_epoch = 0;
   AwaitedValue& awaited = job->progress.awaited;
   if (awaited.request != 0 && !node_.context.disks.spill()->is_reading(awaited)) awaited = {};
@@ -220,6 +226,21 @@ bool RemoteRuns::lacks_thread(const Job& job) const {
   return needs_one;
 }
 
+bool RemoteRuns::delays_bystanders(Job& job) {
+  const Progress& made = job.progress;
+  const bool meets_long_ones = store_.clock.hold_count() != 0 || LongCommands::exist();
+  if (!meets_long_ones && made.lock_epoch == 0) return false;
+  if (!job.run.may_go_back || !is_shared(job.run.context)) return false;
+  if (!made.replies.empty() || !made.frames.empty()) return false;
+  if (made.lock_epoch != 0) {
+    return meets_long_ones || monotonic_us() - made.parked_us > kSharedWaitUs;
+  }
+  note_needs(job);
+  return std::ranges::any_of(job.slots, [this](SlotIndex slot) {
+    return parked_slots_.contains(slot) || node_.context.keyspace.slot(slot).lock.is_locked();
+  });
+}
+
 bool RemoteRuns::awaits_link(const Job& job) {
   // Its replies would only take memory for longer, and values that it has fetched leave again.
   const bool has_begun = !job.progress.replies.empty() || job.progress.attempts.disk_turn != 0;
@@ -245,7 +266,8 @@ bool RemoteRuns::has_to_wait(const Job& job) const {
 
 void RemoteRuns::park(std::unique_ptr<Job> job) {
   if (!job->away && job->progress.overtaken_us == kNever) {
-    job->progress.overtaken_us = ring_now().mono_us + kLastPopsUs;
+    job->progress.parked_us = ring_now().mono_us;
+    job->progress.overtaken_us = job->progress.parked_us + kLastPopsUs;
   }
   for (SlotIndex slot : job->slots) ++parked_slots_[slot];
   const Job& parked = *parked_.emplace_back(std::move(job));
@@ -360,6 +382,7 @@ bool RemoteRuns::conclude(Job& job, Attempt attempt, std::unique_ptr<Client>& se
   reply_bytes_ += made.replies.size();
   if (job.run.link != 0) windows_.note_reply(job.run.link, made.replies.size());
   Progress earlier = std::exchange(job.progress, {});
+  made.parked_us = earlier.parked_us;
   made.overtaken_us = earlier.overtaken_us;
   if (!earlier.replies.empty() || !earlier.frames.empty()) {
     made.replies = std::move(earlier.replies.append(made.replies));

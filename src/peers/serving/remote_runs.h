@@ -25,7 +25,8 @@
 // node after another.
 //
 // While one command takes long, another thread takes over the loop (network/loop_drivers.h). The
-// run is then away: it counts as parked until its thread hands in the result.
+// run is then away: it counts as parked until its thread hands in the result. A run of several
+// clients does not wait for a long command: it is handed back, and comes again client by client.
 //
 // A blocking command keeps its session until it is served or times out. For the thread that drives
 // the loop only.
@@ -118,6 +119,7 @@ class RemoteRuns {
     Attempts attempts;       // Of the command that waits.
     AwaitedValue awaited;
     uint64_t lock_epoch = 0;  // See Session::awaits_lock.
+    int64_t parked_us = 0;    // For the first time.
     // From then on it does not begin if it is withdrawn, since pushes may have overtaken it.
     int64_t overtaken_us = kNever;
   };
@@ -159,6 +161,8 @@ class RemoteRuns {
   [[nodiscard]] bool has_too_many_replies(size_t earlier_bytes = 0) const;
   [[nodiscard]] bool is_out_of_time() const;
   [[nodiscard]] bool lacks_thread(const Job& job) const;
+  // It is of several clients and has not begun, and one of them needs the keys of a slow command.
+  [[nodiscard]] bool delays_bystanders(Job& job);
   [[nodiscard]] bool awaits_link(const Job& job);
   // It does not hold its slots meanwhile.
   void park_for_link(std::unique_ptr<Job> job);

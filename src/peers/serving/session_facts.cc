@@ -7,7 +7,8 @@
 namespace dyno {
 namespace {
 
-constexpr uint8_t kVersion = 1;
+constexpr char kOfOneClient = 1;
+constexpr char kShared = 4;
 constexpr uint8_t kNoTouch = 1;
 constexpr uint8_t kTransaction = 2;
 constexpr uint8_t kOnlyNode = 4;
@@ -57,7 +58,7 @@ std::string encode(const SessionFacts& facts) {
               (facts.scripts_reach_keys ? kReachesKeys : 0) | (facts.is_reported ? kReported : 0) |
               (facts.switched ? kOfLayout : 0) |
               (facts.wait.id != 0 || !facts.part_of.empty() || facts.writer != 0 ? kExtended : 0);
-  std::string out(1, kVersion);
+  std::string out(1, facts.is_shared ? kShared : kOfOneClient);
   append_database(facts.db, &out);
   put(&out, facts.protocol);
   put(&out, static_cast<uint8_t>(flags));
@@ -79,13 +80,18 @@ std::string encode(const SessionFacts& facts) {
   return out;
 }
 
+bool is_shared(std::string_view encoded_facts) {
+  return encoded_facts.starts_with(kShared);
+}
+
 std::optional<SessionFacts> decode_session_facts(std::string_view bytes) {
   SessionFacts facts;
-  uint8_t version = 0;
+  facts.is_shared = is_shared(bytes);
+  char kind = 0;
   uint8_t flags = 0;
-  bool good = get(&bytes, &version) && version == kVersion && get_database(&bytes, &facts.db) &&
-              get(&bytes, &facts.protocol) && (facts.protocol == 2 || facts.protocol == 3) &&
-              get(&bytes, &flags);
+  bool good = get(&bytes, &kind) && (kind == kOfOneClient || kind == kShared) &&
+              get_database(&bytes, &facts.db) && get(&bytes, &facts.protocol) &&
+              (facts.protocol == 2 || facts.protocol == 3) && get(&bytes, &flags);
   if (good && (flags & kOnlyNode) != 0) good = get(&bytes, &facts.only_node);
   if (good && (flags & kLimited) != 0) good = get_text(&bytes, &facts.user);
   if (good && (flags & kOfLayout) != 0) good = get(&bytes, &facts.switched.emplace());

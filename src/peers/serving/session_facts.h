@@ -3,7 +3,8 @@
 // What a node that runs a forwarded command must know of the client's session. It is sent in the
 // request's context (docs/internals/peer-protocol.md, Forward).
 //
-//   facts := version:u8 = 1  database  protocol:u8  flags:u8  watched*       protocol/database.h
+//   facts := kind:u8  database  protocol:u8  flags:u8  watched*              protocol/database.h
+//            kind: 1, or 4 if the commands are of several clients. Never 4 to a node of 65b616d2
 //            flags: 1 CLIENT NO-TOUCH
 //                   2 the command is a transaction: MULTI, its commands and EXEC, of which the
 //                     last reply is the answer
@@ -58,6 +59,7 @@ struct SessionFacts {
   bool is_transaction = false;
   bool scripts_reach_keys = false;
   bool is_reported = false;
+  bool is_shared = false;         // By several clients.
   NodeIndex only_node = kNoNode;  // kNoNode: any owner may run it.
   std::string user;               // Empty: everything is allowed.
   std::vector<WatchedVersion> watched;
@@ -69,6 +71,7 @@ struct SessionFacts {
 };
 
 [[nodiscard]] std::string encode(const SessionFacts& facts);
+[[nodiscard]] bool is_shared(std::string_view encoded_facts);
 // Nothing if the bytes are malformed.
 [[nodiscard]] std::optional<SessionFacts> decode_session_facts(std::string_view bytes);
 

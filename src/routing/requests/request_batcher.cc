@@ -103,6 +103,9 @@ void RequestBatcher::join(Client& client, const Member& member, bool follows) {
     request.level = member.level;
   }
   request.write |= member.write;
+  if (!request.facts.is_shared && !group->owed.empty() && group->owed.back().client != client.id) {
+    request.facts.is_shared = !planner_.may_have_older_nodes();
+  }
   const bool has_key =
       member.chain == 0 && !request.keys.empty() &&
       request.keys.back().token == member.tokens.front() &&

@@ -3,7 +3,8 @@
 // Groups requests that go to the same nodes. Requests of a turn's clients on single keys with the
 // same owners everywhere become one request on several keys. It is forwarded and
 // answered once; these steps cost several times as much as the commands themselves. Clients
-// notice the grouping only when the request fails: all of them get the error.
+// notice the grouping only when the request fails: all of them get the error. If one of them needs
+// the keys of a slow command, the leader hands the group back (moved_requests.h).
 //
 // The commands of a group run in their order. So a write may follow its client's earlier write of
 // the same key or hash tag in one group, instead of waiting for its reply.

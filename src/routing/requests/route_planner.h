@@ -101,6 +101,10 @@ class RoutePlanner {
   // The lane's plan, which at DC_ONE stays in this rack.
   [[nodiscard]] Plan plan_of(std::span<const Token> tokens, bool write, bool may_split,
                              Level level) const;
+  // See ReplicaSelector.
+  [[nodiscard]] uint32_t companions(Token token, Level level) const {
+    return replicas_.companions(token, level);
+  }
   // The lane's plan as it is.
   [[nodiscard]] Plan plan_in_any_rack(std::span<const Token> tokens, bool write, bool may_split,
                                       Level level) const {

@@ -7,6 +7,7 @@ a given time, so that "meanwhile" needs no stopwatch.
 """
 
 import contextlib
+import itertools
 import time
 import unittest
 
@@ -74,6 +75,30 @@ class TakeoverTest(unittest.TestCase):
                     kill_scripts(ring, leader)
                     self.assertIn(b"killed", slow.read_reply())
                     self.assertIsNone(reader.read_reply())
+                ring.await_true("it ends", lambda: not ring.figure(leader, "ring_long_commands"))
+
+    def test_nor_does_it_delay_those_whose_requests_are_forwarded_together_with_theirs(self):
+        undeclared = "redis.call('GET', 'ta' .. 'ken') " + ENDLESS
+        with Ring(options=OPTIONS, base=[]) as ring:
+            leader, near, far = ring.nodes
+            ring.await_leader(leader, "taken")
+            scripts = (ENDLESS, 1, "taken"), (undeclared, 1, "own")
+            for entry, script in itertools.product((leader, near), scripts):
+                ring.call(leader, "DEL", "taken", "free")
+                slow, needy, other = map(ring.client, (entry, far, far))
+                with slow, needy, other:
+                    self.assertEqual((needy.call("PING"), other.call("PING")), (b"PONG", b"PONG"))
+                    slow.send("EVAL", *script)
+                    await_long_ones(ring, leader, 1)
+                    # So that it reads both requests in one turn.
+                    ring.pause(far)
+                    needy.send("INCR", "taken")
+                    other.send("INCR", "free")
+                    ring.resume(far)
+                    self.assertEqual(other.read_reply(), 1)
+                    kill_scripts(ring, leader)
+                    self.assertIn(b"killed", slow.read_reply())
+                    self.assertEqual(needy.read_reply(), 1)
                 ring.await_true("it ends", lambda: not ring.figure(leader, "ring_long_commands"))
 
     def test_a_script_that_its_client_has_given_up_comes_before_later_writes(self):
