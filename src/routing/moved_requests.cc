@@ -3,7 +3,6 @@
 
 #include <algorithm>
 #include <map>
-#include <tuple>
 #include <utility>
 
 #include "protocol/check.h"
@@ -68,12 +67,11 @@ struct MovedRequests::Job {
   size_t missing = 0;                     // Requests.
 };
 
-void MovedRequests::reroute(RoutedRequest request, std::span<const uint64_t> clients,
+void MovedRequests::reroute(RoutedRequest request, uint64_t client,
                             InFlightRequests::AllThen then) {
   const bool was_shared = std::exchange(request.facts.is_shared, false);
   const auto job = std::make_shared<Job>(Job{std::move(request), std::move(then), was_shared});
   for_each_request(job->whole.command, [&](Args args) {
-    const uint64_t client = clients[std::min(job->commands.size(), clients.size() - 1)];
     Command& command = job->commands.emplace_back(
         Command{client, commands_.find(args), {args.begin(), args.end()}});
     DYNO_CHECK(command.spec != nullptr);
@@ -97,14 +95,14 @@ void MovedRequests::go_on(const SharedJob& job) {
 }
 
 void MovedRequests::begin_simple(const SharedJob& job) {
-  std::map<std::tuple<uint64_t, uint32_t, Token>, std::vector<size_t>> shares;
+  std::map<std::pair<uint32_t, Token>, std::vector<size_t>> shares;
   for (size_t i = job->replies.size(); i < job->commands.size(); ++i) {
     const Command& command = job->commands[i];
     if (!command.is_simple()) break;
     DYNO_CHECK(!command.tokens.empty());
     const Token token = command.tokens.front();
     const uint32_t companions = job->was_shared ? planner_.companions(token, job->whole.level) : 0;
-    shares[{command.client, companions, companions == 0 ? token : 0}].push_back(i);
+    shares[{companions, companions == 0 ? token : 0}].push_back(i);
     job->replies.emplace_back();
   }
   job->missing = shares.size();

@@ -8,7 +8,6 @@
 
 #include <cstddef>
 #include <memory>
-#include <span>
 #include <string>
 #include <vector>
 
@@ -26,8 +25,7 @@ class MovedRequests final : public InFlightRequests::Rerouter {
                 InFlightRequests& in_flight, CrossOwner* cross)
       : home_(home), commands_(commands), planner_(planner), in_flight_(in_flight), cross_(cross) {}
 
-  void reroute(RoutedRequest request, std::span<const uint64_t> clients,
-               InFlightRequests::AllThen then) override;
+  void reroute(RoutedRequest request, uint64_t client, InFlightRequests::AllThen then) override;
 
  private:
   struct Command;

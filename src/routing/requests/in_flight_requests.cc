@@ -2,6 +2,7 @@
 #include "src/routing/requests/in_flight_requests.h"
 
 #include <algorithm>
+#include <map>
 #include <memory>
 #include <string_view>
 #include <utility>
@@ -192,20 +193,35 @@ void InFlightRequests::reroute(Unanswered unanswered, Request request) {
                       .kind = unanswered.kind};
   if (const auto* step = std::get_if<Step>(&unanswered.receiver)) {
     again.only_reads = step->only_reads;
-    return rerouter_->reroute(std::move(again), {&step->client, 1},
+    return rerouter_->reroute(std::move(again), step->client,
                               [then = step->then](const std::vector<std::string>& replies) {
                                 std::string all;
                                 for (const std::string& reply : replies) all += reply;
                                 then(std::move(all));
                               });
   }
-  const auto* one = std::get_if<OwedReply>(&unanswered.receiver);
-  const std::vector<OwedReply> group =
-      one != nullptr ? std::vector{*one} : std::get<std::vector<OwedReply>>(unanswered.receiver);
-  again.only_reads = std::ranges::all_of(group, &OwedReply::only_reads);
-  std::vector<uint64_t> clients;
-  for (const OwedReply& owed : group) clients.push_back(owed.client);
-  rerouter_->reroute(std::move(again), clients, [this, group](const auto& replies) {
+  if (const auto* one = std::get_if<OwedReply>(&unanswered.receiver)) {
+    return reroute({*one}, std::move(again));
+  }
+  const auto& group = std::get<std::vector<OwedReply>>(unanswered.receiver);
+  // No client waits for the commands of another.
+  std::map<uint64_t, std::pair<std::vector<OwedReply>, std::string>> shares;
+  size_t next = 0;
+  for_each_request(std::exchange(again.command, {}), [&](Args args) {
+    const OwedReply& owed = group.at(next++);
+    auto& [places, commands] = shares[owed.client];
+    places.push_back(owed);
+    append_request(&commands, {args.begin(), args.end()});
+  });
+  for (auto& [client, share] : shares) {
+    again.command = std::move(share.second);
+    reroute(share.first, again);
+  }
+}
+
+void InFlightRequests::reroute(const std::vector<OwedReply>& group, RoutedRequest request) {
+  request.only_reads = std::ranges::all_of(group, &OwedReply::only_reads);
+  rerouter_->reroute(std::move(request), group.front().client, [this, group](const auto& replies) {
     for (size_t i = 0; i < group.size(); ++i) {
       replies_.settle(group[i].client, group[i].place, reply_for(group[i].only_reads, replies[i]));
     }

@@ -36,10 +36,8 @@ class InFlightRequests {
   // Takes the requests whose keys have moved apart, but for pops and those of send().
   class Rerouter {
    public:
-    // `clients` are those of its commands, or one for all. `then` gets a reply for each command;
-    // for a transaction, only the last.
-    virtual void reroute(RoutedRequest request, std::span<const uint64_t> clients,
-                         AllThen then) = 0;
+    // `then` gets a reply for each command; for a transaction, only the last.
+    virtual void reroute(RoutedRequest request, uint64_t client, AllThen then) = 0;
 
    protected:
     ~Rerouter() = default;
@@ -107,6 +105,8 @@ class InFlightRequests {
   void deliver(const std::vector<OwedReply>& group, NodeIndex writer, const Outbox::Answer& answer);
   void deliver(const Step& step, NodeIndex writer, Outbox::Answer& answer);
   void reroute(Unanswered unanswered, Request request);
+  // REQUIRES: they are of one client.
+  void reroute(const std::vector<OwedReply>& group, RoutedRequest request);
   // Tells the clients' speculative reads of the last atomic write that the request may have seen.
   void note_seen(const Receiver& receiver, int64_t written_us);
   void note_writer(uint64_t client, NodeIndex writer);
