@@ -56,10 +56,12 @@ struct Append {
   std::vector<EntryPiece> pieces;
   // The leader and all who have elected it have lost keys, so the receiver may have the last copy.
   bool is_bereft = false;
+  int64_t reads_until_us =
+      0;  // The end of the receiver's read lease, on its clock; 0: it has none.
 
   void visit(auto& codec) {
     codec(term, sent_us, serial, before, before_term, commit, seal, last, unix_ms);
-    codec(settled, history, pieces, is_bereft);
+    codec(settled, history, pieces, is_bereft, reads_until_us);
   }
 };
 
@@ -74,9 +76,11 @@ struct Appended {
   uint64_t applied = 0;
   bool is_whole = false;
   uint16_t rank = 0;
+  int64_t reads_asked_us = 0;  // Not 0: it asks for a read lease, at this time on its clock.
 
   void visit(auto& codec) {
     codec(term, sent_us, serial, is_accepted, stored, history, applied, is_whole, rank);
+    codec(reads_asked_us);
   }
 };
 

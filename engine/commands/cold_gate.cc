@@ -10,6 +10,7 @@
 #include "engine/execution/blocking.h"
 #include "engine/execution/command.h"
 #include "engine/execution/executor.h"
+#include "engine/execution/key_locks.h"
 #include "engine/keyspace/access_clock.h"
 #include "engine/paging/pager.h"
 #include "engine/paging/stored_size.h"
@@ -65,8 +66,14 @@ void keep_values(Context& context, int db) {
 
 void refuse(Context& context, std::string_view error) {
   if (context.failed) return;
-  context.session.awaits_disk = false;
-  context.error(error);
+  Session& session = context.session;
+  // The leader's disk may do better.
+  session.awaits_disk = session.read_permit != nullptr;
+  if (session.awaits_disk) {
+    session.awaits_lock = ReadPermit::kRefused;
+  } else {
+    context.error(error);
+  }
 }
 
 }  // namespace

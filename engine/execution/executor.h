@@ -214,7 +214,7 @@ class Executor {
   // The same for the commands of a transaction.
   [[nodiscard]] bool queue_lacks_values(Context& exec, const LockSet& locks);
   // Under the slots' locks: true when the command, or the session's transaction, has to wait for a
-  // lock on one of its keys.
+  // lock on one of its keys, or its ReadPermit is refused.
   [[nodiscard]] bool is_locked_out(Context& context);
   void note_atomic_write(const Context& context, const LockSet& locks) const;
   [[nodiscard]] bool defers(const Waiter& waiter, int db, const std::string& key);

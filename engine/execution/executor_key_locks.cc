@@ -10,9 +10,29 @@
 #include "engine/keyspace/slot_side.h"
 
 namespace dyno {
+namespace {
+
+bool is_permitted(const Context& context, const ReadPermit& permit) {
+  const std::optional<int64_t> horizon_ms = permit.horizon_ms(context.now_ms);
+  if (!horizon_ms) return false;
+  static thread_local std::vector<int> indexes;
+  indexes.clear();
+  return CommandTable::key_indexes(*context.spec, context.args, &indexes) &&
+         std::ranges::none_of(indexes, [&](int at) {
+           const std::string_view key = context.args[static_cast<size_t>(at)];
+           return context.keyspace.may_expire_by(context.hash(key), context.db, key, *horizon_ms);
+         });
+}
+
+}  // namespace
 
 bool Executor::is_locked_out(Context& context) {
   Session& session = context.session;
+  if (session.read_permit != nullptr && !is_permitted(context, *session.read_permit)) {
+    session.awaits_disk = true;
+    session.awaits_lock = ReadPermit::kRefused;
+    return true;
+  }
   if (session.owns_locks || !key_locks_->has_any()) [[likely]]
     return false;
   const uint64_t epoch = key_locks_->epoch();

@@ -5,6 +5,7 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <span>
 
 #include "engine/execution/session.h"
@@ -30,6 +31,20 @@ class KeyLocks {
   [[nodiscard]] virtual bool is_locked(Token token) const = 0;
   // A command writes several keys in these slots, or in any if there are none.
   virtual AtomicWrite note_atomic_write(std::span<const SlotIndex> slots) = 0;
+};
+
+// Says whether a replica may answer a read that would otherwise go to another node.
+class ReadPermit {
+ public:
+  // As Session::awaits_lock: the command has not run, and is to come again at once.
+  static constexpr uint64_t kRefused = UINT64_MAX;
+
+  // Asked while the slots are locked. Nothing: no. Otherwise yes, unless one of the keys, or a
+  // part of it, expires by the time that is returned.
+  [[nodiscard]] virtual std::optional<int64_t> horizon_ms(int64_t now_ms) const = 0;
+
+ protected:
+  ~ReadPermit() = default;
 };
 
 // Runs the commands of a script that holds no slot.

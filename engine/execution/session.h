@@ -24,6 +24,7 @@ struct KeyWalk;
 struct Waiter;
 class Draws;
 class Permissions;
+class ReadPermit;
 class RemoteCalls;
 class ScriptTrace;
 using Args = std::span<const std::string_view>;
@@ -115,8 +116,9 @@ struct Session {
   // Not the disk but a lock on one of its keys holds it up, as of this KeyLocks::epoch(); else 0.
   uint64_t awaits_lock = 0;
   bool owns_locks = false;  // Its commands are those of the transaction that has locked their keys.
-  RemoteCalls* remote_calls = nullptr;  // If set, its scripts run their commands through this.
-  ScriptTrace* script_trace = nullptr;  // If set, its script is recorded, or replayed.
+  const ReadPermit* read_permit = nullptr;  // If set, its command runs only with this.
+  RemoteCalls* remote_calls = nullptr;      // If set, its scripts run their commands through this.
+  ScriptTrace* script_trace = nullptr;      // If set, its script is recorded, or replayed.
   // Those wait for scripts that may yet come to any key, and have begun before the locks.
   bool takes_turn = false;
   AtomicWrite last_atomic_write;  // On a ring.

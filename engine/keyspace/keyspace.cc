@@ -306,6 +306,19 @@ uint64_t* Keyspace::insert(Slot& slot, uint32_t position, Entry* entry) {
   return word;
 }
 
+bool Keyspace::may_expire_by(KeyHash hash, int physical_db, std::string_view name,
+                             int64_t unix_ms) const {
+  const uint64_t* word = find_word(hash, physical_db, name);
+  if (word == nullptr || (EntryTable::flags(*word) & kWordHasDeadline) == 0) return false;
+  const Entry* entry = EntryTable::node(*word);
+  if (entry->is_expired(unix_ms)) return true;
+  const auto next_deadline = value_ops(entry->type()).next_deadline;
+  if (next_deadline == nullptr) return false;
+  if ((EntryTable::flags(*word) & kWordCold) != 0) return true;
+  const int64_t soonest_ms = next_deadline(entry);
+  return soonest_ms >= 0 && soonest_ms <= unix_ms;
+}
+
 // Has a hash swept that arrives with deadlines of fields, for example by COPY.
 void Keyspace::note_field_deadline(Slot& slot, uint64_t* word) {
   const Entry* entry = EntryTable::node(*word);

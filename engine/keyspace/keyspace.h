@@ -203,6 +203,9 @@ class Keyspace {
     const Slot& slot = slots_[hash.slot()];
     return slot.table.find(position_in_slot(hash.inner, physical_db), {name, physical_db});
   }
+  // Whether the key, or an element of it, may have a deadline up to then. Its slot is locked.
+  [[nodiscard]] bool may_expire_by(KeyHash hash, int physical_db, std::string_view name,
+                                   int64_t unix_ms) const;
   // The key's entry if its value is on disk or paged, else null. Its slot is locked.
   [[nodiscard]] Entry* find_cold(KeyHash hash, int physical_db, std::string_view name) const;
   // The same if it is paged.

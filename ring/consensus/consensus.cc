@@ -369,6 +369,7 @@ std::vector<Consensus::Committed> Consensus::advance(Now now, const Facts& facts
     }
   }
   GroupMember::Facts own{.is_filled = facts.is_filled, .is_idle = facts.is_idle && !has_news_};
+  own.may_read = may_read_;
   for (const Group& group : former_) {
     if (const GroupMember* member = find(group.id)) own.former[group.id] = member->status();
   }
@@ -494,10 +495,17 @@ bool Consensus::decide(View* view, uint16_t own_rank) {
     leaders->by_group[i].elections = count;
     if (group.dc != dc) continue;
     assess(group, &leaders->by_group[i]);
+    if (const GroupMember* member = find(group.id)) {
+      leaders->by_group[i].read_lease = member->read_lease();
+    }
     leaders->has_older_nodes |= std::ranges::any_of(group.members, [this](NodeIndex node) {
       return links_.peers[node].is_old && !links_.peers[node].is_given_up;
     });
   }
+  // Only the leader is sure to have what other data centers, or older nodes, have acknowledged.
+  may_read_ =
+      !leaders->has_older_nodes &&
+      std::ranges::all_of(groups_->all(), [dc](const Group& each) { return each.dc == dc; });
   leaders->has_been_sound = has_been_sound_ = has_been_sound_ || is_sound();
   view->leaders = std::move(leaders);
   has_news_ = false;

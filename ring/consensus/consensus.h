@@ -119,6 +119,7 @@ class Consensus {
   SharedTenures ending_;
   int64_t expiry_limit_ms_ = INT64_MAX;
   bool has_been_sound_ = false;
+  bool may_read_ = false;
   bool has_orphans_ = false;  // Perhaps.
   bool has_news_ = false;
   bool is_due_ = true;

@@ -54,6 +54,11 @@ void Election::step_down(Now now) {
   has_waited_ = false;
 }
 
+void Election::promise(int64_t until_us) {
+  promised_us_ = std::max(promised_us_, until_us);
+  due_us_ = std::max(due_us_, promised_us_);
+}
+
 // Any majority that has counted on this member has one of those that have answered.
 void Election::handle_status(Now now, NodeIndex from, const LogStatus& status) {
   if (knows_term_) return;

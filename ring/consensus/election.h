@@ -61,6 +61,8 @@ class Election {
   void handle_vote(Now now, NodeIndex from, const Vote& vote);
   void handle_take_over(Now now, const TakeOver& order);
   void step_down(Now now);
+  // It neither votes nor stands before then. REQUIRES: it does not lead.
+  void promise(int64_t until_us);
 
   // `is_ready`: it could serve at once, and so stands sooner than one that cannot.
   void handle_timeout(Now now, bool is_ready);

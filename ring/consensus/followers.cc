@@ -4,6 +4,9 @@
 #include <algorithm>
 #include <functional>
 #include <limits>
+#include <utility>
+
+#include "ring/core/planted_fault.h"
 
 namespace dyno {
 namespace {
@@ -38,7 +41,9 @@ void Followers::link_up(NodeIndex node) {
             .answered_serial = each.serial,
             .next = log_.last() + 1,
             .serial = each.serial,
-            .rewound_serial = each.serial};
+            .rewound_serial = each.serial,
+            .reads = each.reads};
+    each.reads.revoke();
   }
 }
 
@@ -56,9 +61,15 @@ void Followers::handle_appended(Now now, NodeIndex from, const Appended& answer)
   follower.answered_us = std::clamp(answer.sent_us, follower.answered_us, now.mono_us);
   follower.answered_serial = std::max(follower.answered_serial, answer.serial);
   follower.rank = answer.rank;
+  follower.reads.note_answered(answer.serial);
   if (answer.serial <= follower.rewound_serial) return;
   follower.is_matched = answer.is_accepted;
   follower.is_whole = answer.is_accepted && answer.is_whole;
+  const bool may_read = allows_reads_ && follower.is_whole && !links_.topology.is_gone(from);
+  if (may_read ? follower.reads.grant(now, answer.reads_asked_us, lease_us())
+               : follower.reads.revoke()) {
+    follower.due_us = std::min(follower.due_us, now.mono_us);
+  }
   if (answer.is_accepted) {
     follower.stored = std::min(answer.stored, log_.last());
     follower.applied = std::min(answer.applied, log_.last());
@@ -132,6 +143,7 @@ void Followers::send(Now now, uint64_t commit, const std::vector<uint64_t>& sett
       message.before_term = log_.term_at(message.before);
       if (!begins_anew && has_room(each, commit)) add_pieces(each, &message);
       message.serial = ++each.serial;
+      each.reads.tell(&message);
       (void)links_.send(each.node, MessageKind::kAppend, group_.id, message);
       each.told_commit = commit;
       each.sent_us = now.mono_us;
@@ -141,7 +153,7 @@ void Followers::send(Now now, uint64_t commit, const std::vector<uint64_t>& sett
 }
 
 int64_t Followers::next_timeout() const {
-  int64_t next = kNever;
+  int64_t next = look_again_us_;
   for (const Follower& each : followers_) {
     if (links_.peers[each.node].may_be_asked()) next = std::min(next, each.due_us);
   }
@@ -167,6 +179,33 @@ Value Followers::by_majority(Value own, Value Follower::*field) const {
 
 uint64_t Followers::stored_by_majority(uint64_t own) const {
   return by_majority(own, &Follower::stored);
+}
+
+uint64_t Followers::stored_by_readers(Now now, uint64_t stored) {
+  uint64_t least = stored;
+  look_again_us_ = kNever;
+  for (Follower& each : followers_) {
+    if (each.reads.look_at_lag(now, each.stored, stored)) each.due_us = 0;
+    const int64_t until_us = each.reads.binds_until_us();
+    if (each.stored >= stored || now.mono_us >= until_us) continue;
+    if (!is_planted(PlantedFault::kCommitsPastReaders)) least = std::min(least, each.stored);
+    look_again_us_ = std::min({look_again_us_, until_us, now.mono_us + LeaseGrant::kLagUs});
+  }
+  return least;
+}
+
+void Followers::allow_reads(bool allows) {
+  if (!std::exchange(allows_reads_, allows) || allows) return;
+  for (Follower& each : followers_) {
+    if (each.reads.revoke()) each.due_us = 0;
+  }
+}
+
+int64_t Followers::reads_until_us() const {
+  int64_t until_us = INT64_MIN;
+  for (const Follower& each : followers_)
+    until_us = std::max(until_us, each.reads.binds_until_us());
+  return until_us;
 }
 
 int64_t Followers::lease_us() const {

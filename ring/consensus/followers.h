@@ -13,6 +13,7 @@
 
 #include "protocol/log_messages.h"
 #include "ring/consensus/entry_log.h"
+#include "ring/consensus/lease_grant.h"
 #include "ring/consensus/log_links.h"
 #include "ring/core/machine.h"
 
@@ -44,6 +45,7 @@ class Followers {
     uint64_t told_commit = 0;
     int64_t sent_us = 0;
     int64_t due_us = 0;
+    LeaseGrant reads = {};
   };
 
   Followers(Now now, const Group& group, const LogLinks& links, const EntryLog& log, uint64_t term);
@@ -58,8 +60,16 @@ class Followers {
             bool is_bereft = false);
   [[nodiscard]] int64_t next_timeout() const;
 
+  // Whether they may have read leases. At first they may not.
+  void allow_reads(bool allows);
+  // All read leases have ended by then.
+  [[nodiscard]] int64_t reads_until_us() const;
+
   // The last index that a majority has stored, if this member has stored up to `own`.
   [[nodiscard]] uint64_t stored_by_majority(uint64_t own) const;
+  // The last up to `stored`, which is that, that all with a read lease have too. Revokes the leases
+  // of those that lag.
+  [[nodiscard]] uint64_t stored_by_readers(Now now, uint64_t stored);
   [[nodiscard]] int64_t lease_us() const;
   // When a majority was last heard from.
   [[nodiscard]] int64_t heard_us() const;
@@ -77,6 +87,8 @@ class Followers {
   const EntryLog& log_;
   const uint64_t term_;
   std::vector<Follower> followers_;
+  bool allows_reads_ = false;
+  int64_t look_again_us_ = kNever;  // At the read leases that hold up a commit.
 };
 
 }  // namespace dyno

@@ -114,6 +114,8 @@ void GroupMember::handle_append(Now now, LinkId link, NodeIndex from, const Appe
   const uint64_t applied = applier_.applied();
   const uint64_t commit = commit_;
   LogReceiver::Changes changes = receiver_.receive(message, applied, &commit_);
+  reads_.handle_append(message, commit_);
+  if (changes.reset_at || !changes.removed.empty()) reads_.drop();
   if (changes.reset_at) {
     const uint64_t kept = std::min(applied, *changes.reset_at);
     records_.truncate(kept);
@@ -153,7 +155,10 @@ void GroupMember::drop(std::vector<SharedEntry> removed, uint64_t applied, bool 
 void GroupMember::handle_appended(Now now, NodeIndex from, const Appended& answer) {
   election_.observe(now, answer.term);
   take_part(now);
-  if (followers_ && answer.term == election_.term()) followers_->handle_appended(now, from, answer);
+  if (!followers_ || answer.term != election_.term()) return;
+  followers_->handle_appended(now, from, answer);
+  const bool has_readers = now.mono_us < followers_->reads_until_us();
+  if (tenure_->has_readers() != has_readers) tenure_->set_readers(has_readers);
 }
 
 void GroupMember::handle_ballot(Now now, LinkId link, NodeIndex from, const Ballot& ballot) {
@@ -187,10 +192,22 @@ void GroupMember::handle_answer(Now now, const TransactionAnswer& answer) {
   applier_.doubt_own();
 }
 
+void GroupMember::lose_keys() {
+  reads_.drop();
+  catch_up_.lack(nullptr, applier_.applied(), /*has_lost=*/true);
+}
+
+void GroupMember::lose_keys(const SlotSet& slots) {
+  reads_.drop();
+  catch_up_.lack_undone(slots, applier_.applied());
+}
+
 // --- Tenures ------------------------------------------------------------------------------------
 
 void GroupMember::take_part(Now now) {
   if (followers_ && !(election_.leads() && tenure_->term() == election_.term())) {
+    // Its own vote was part of the majority behind the read leases.
+    election_.promise(followers_->reads_until_us());
     followers_.reset();
     resolver_.reset();
     handover_.reset();
@@ -306,7 +323,8 @@ void GroupMember::hand_over(Now now, const Facts& facts) {
   if (now.mono_us >= handover_->until_us || !links_.peers[to->node].is_linked) {
     handover_.reset();
     stays_until_us_ = now.mono_us + kStaysUs;
-  } else if (served_ == nullptr && std::min(to->stored, commit_) == tenure_->last()) {
+  } else if (served_ == nullptr && std::min(to->stored, commit_) == tenure_->last() &&
+             now.mono_us >= followers_->reads_until_us()) {
     TakeOver order{election_.term()};
     const NodeIndex node = to->node;
     election_.step_down(now);
@@ -351,6 +369,7 @@ void GroupMember::lead(Now now, const Facts& facts) {
                    catch_up_.has_lost() && term_with_keys_ != tenure_->term());
   hand_over(now, facts);
   serving_ = is_ready && followers_ && !handover_ ? tenure_ : nullptr;
+  if (followers_) followers_->allow_reads(serving_ != nullptr);
   if (serving_ == nullptr) return;
   if (!std::exchange(has_inherited_, true)) serving_->inherit(applier_.outcomes());
   served_ = serving_;
@@ -374,7 +393,8 @@ void GroupMember::advance(Now now, const Facts& facts, std::vector<SharedEntry>*
   save(now);
   cleanup_.undo();
   if (followers_) {
-    const uint64_t stored = followers_->stored_by_majority(records_.stored());
+    const uint64_t stored =
+        followers_->stored_by_readers(now, followers_->stored_by_majority(records_.stored()));
     if (stored >= tenure_->first()) commit_ = std::max(commit_, stored);
   }
   for (const SharedEntry& entry : applier_.undo(now)) {
@@ -392,11 +412,23 @@ void GroupMember::advance(Now now, const Facts& facts, std::vector<SharedEntry>*
   }
   cleanup_.close();
   resolve(now);
+  keep_read_lease(now, facts);
   followers_ ? lead(now, facts) : answer_leader(now);
   save(now);
   send_votes();
   log_.trim(std::max(log_.base(), trimmed()));
   owed_.settle(std::min(settled_by_all(), applier_.applied()));
+}
+
+void GroupMember::keep_read_lease(Now now, const Facts& facts) {
+  const bool has_led = served_ != nullptr || !tenures_.empty() || applier_.has_rejected() ||
+                       cleanup_.is_undoing() || cleanup_.has_deposed();
+  const bool is_sound = facts.may_read && facts.is_filled && !facts.has_ended && !has_led &&
+                        catch_up_.is_whole() && log_.last_term() == election_.term() &&
+                        links_.peers[links_.self].rank != LogLinks::kNoRank;
+  const int64_t clock_ms = std::max(now.unix_ms, stamp_ms(context_.clock.clock()));
+  reads_.advance(now, {is_sound, election_.term(), applier_.applied(),
+                       has_led ? clock_ms : std::min(expiry_limit_ms(now), clock_ms)});
 }
 
 void GroupMember::save(Now now) {
@@ -432,6 +464,7 @@ void GroupMember::answer_leader(Now now) {
   if (!answer || answer->term != election_.term()) return;
   answer->is_whole = catch_up_.is_whole();
   answer->rank = links_.peers[links_.self].rank;
+  answer->reads_asked_us = reads_.ask(now);
   answered_us_ = now.mono_us;
   links_.answer(leader_link_, MessageKind::kAppended, group_.id, *answer);
 }
@@ -523,6 +556,7 @@ std::string GroupMember::describe() const {
           " to " + std::to_string(log_.last()) + ", committed " + std::to_string(commit_) +
           ", applied " + std::to_string(applier_.applied());
   if (serving_ != nullptr) text += ", serves";
+  if (read_lease()->is_held()) text += ", reads";
   if (!open_.all().empty()) text += ", " + std::to_string(open_.all().size()) + " transactions";
   if (applier_.seal() != 0) text += ", sealed";
   if (election_.kept().has_forgotten) text += ", has forgotten";

@@ -9,6 +9,7 @@
 //   LogRecords    what the disk has
 //   LogApplier    what the keys have
 //   KeyCatchUp    what they lack
+//   LeaseHolder   as a follower: whether reads are answered from them
 //   OpenTransactions, TransactionResolver, DraftCleanup    transactions over several groups
 //
 // A leader serves once it is whole, and has applied the first entry of its term. It hands over to a
@@ -25,6 +26,7 @@
 #include "ring/consensus/draft_cleanup.h"
 #include "ring/consensus/election.h"
 #include "ring/consensus/followers.h"
+#include "ring/consensus/lease_holder.h"
 #include "ring/consensus/log_applier.h"
 #include "ring/consensus/log_receiver.h"
 #include "ring/consensus/log_records.h"
@@ -57,6 +59,7 @@ class GroupMember {
     bool is_idle = false;       // No command runs in a tenure that has stopped serving.
     bool has_ended = false;     // The group has,
     uint32_t seal = 0;          // and if this is not 0, its commands have.
+    bool may_read = false;      // Under a read lease.
     std::map<GroupId, LogStatus> former = {};
   };
 
@@ -84,9 +87,9 @@ class GroupMember {
   // One of its tenures has new entries.
   void collect(const SharedTenure& tenure);
   // The node has dropped its data.
-  void lose_keys() { catch_up_.lack(nullptr, applier_.applied(), /*has_lost=*/true); }
+  void lose_keys();
   // It is about to forget some keys of these slots.
-  void lose_keys(const SlotSet& slots) { catch_up_.lack_undone(slots, applier_.applied()); }
+  void lose_keys(const SlotSet& slots);
   [[nodiscard]] KeyCatchUp& catch_up() { return catch_up_; }
   // The group has ended for all its members.
   void dissolve(Now now);
@@ -108,6 +111,7 @@ class GroupMember {
   [[nodiscard]] const SharedTenure& serving() const { return serving_; }
   // The last in which it has, until the commands that it has begun there have ended.
   [[nodiscard]] const SharedTenure& served() const { return served_; }
+  [[nodiscard]] const SharedReadLease& read_lease() const { return reads_.lease(); }
   // REQUIRES: it serves.
   [[nodiscard]] Lead lead() const;
   // It leads, and another member could.
@@ -145,6 +149,7 @@ class GroupMember {
   void lead(Now now, const Facts& facts);
   [[nodiscard]] const Followers::Follower* find_heir(Now now) const;
   void hand_over(Now now, const Facts& facts);
+  void keep_read_lease(Now now, const Facts& facts);
   void save(Now now);
   void send_votes();
   void answer_leader(Now now);
@@ -162,6 +167,7 @@ class GroupMember {
   LogApplier applier_;
   OwedWrites owed_;
   OpenTransactions open_{log_};
+  LeaseHolder reads_{log_, open_, context_.store};
   DraftCleanup cleanup_;
   std::optional<TransactionResolver> resolver_;
   TransactionResolver::Messages messages_;

@@ -5,6 +5,7 @@
 // fails, it is dropped. Thread-safe.
 #pragma once
 
+#include <algorithm>
 #include <atomic>
 #include <deque>
 #include <functional>
@@ -44,6 +45,11 @@ class HeldPublications {
   };
 
   [[nodiscard]] static bool is_holding() { return current != nullptr; }
+  // It is, and until the commit other nodes may answer reads without the command's writes.
+  [[nodiscard]] static bool has_readers() {
+    return is_holding() &&
+           std::ranges::any_of(current->receipt_->tenures()->all, &Tenure::has_readers);
+  }
   // At once, unless is_holding(). `send` must not publish anything else.
   static void send(Send send) {
     is_holding() ? current->sends_.push_back(std::move(send)) : send();

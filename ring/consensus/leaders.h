@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "ring/consensus/groups.h"
+#include "ring/consensus/read_lease.h"
 #include "ring/consensus/tenure.h"
 
 namespace dyno {
@@ -24,7 +25,8 @@ struct Leaders {
     bool has_majority = true;  // Of members that are up.
     // Too few of them keep logs: this older one runs its commands in its own way.
     NodeIndex older = kNoNode;
-    bool is_in_service = false;  // It has a majority, and has had a leader a moment ago.
+    bool is_in_service = false;            // It has a majority, and has had a leader a moment ago.
+    SharedReadLease read_lease = nullptr;  // This node's, held or not, if it is a member.
   };
 
   // kNoNode: there is none, or the group has one member and no log.

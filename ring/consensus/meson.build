@@ -11,6 +11,8 @@ ring_sources += files(
   'groups.cc',
   'held_exports.cc',
   'held_publications.cc',
+  'lease_grant.cc',
+  'lease_holder.cc',
   'log_applier.cc',
   'log_receiver.cc',
   'log_records.cc',

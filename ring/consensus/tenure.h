@@ -78,6 +78,8 @@ class Tenure {
   // No other leader can have been elected until then.
   [[nodiscard]] bool has_lease_at(int64_t mono_us) const { return mono_us < lease_us_.load(); }
   [[nodiscard]] int64_t lease_us() const { return lease_us_.load(); }
+  // Some follower may have a read lease, and so answer with what an uncommitted write has replaced.
+  [[nodiscard]] bool has_readers() const { return has_readers_.load(); }
   // False: the node has stepped down, and its lease will not grow.
   [[nodiscard]] bool is_leading() const { return is_leading_.load(); }
   [[nodiscard]] bool is_full() const { return uncommitted_bytes_.load() > kUncommittedBytesMax; }
@@ -103,6 +105,7 @@ class Tenure {
   void set_uncommitted_bytes(uint64_t bytes) { uncommitted_bytes_.store(bytes); }
   void lose_from(uint64_t index, bool is_doubtful);
   void extend_lease(int64_t until_us) { lease_us_.store(std::max(lease_us_.load(), until_us)); }
+  void set_readers(bool has_readers) { has_readers_.store(has_readers); }
   void step_down(int64_t now_us);
 
  private:
@@ -122,6 +125,7 @@ class Tenure {
   std::atomic<uint64_t> lost_from_{kNoIndex};
   std::atomic<int64_t> lease_us_{INT64_MIN};
   std::atomic<bool> is_leading_{true};
+  std::atomic<bool> has_readers_{false};
   std::atomic<bool> is_doubtful_{false};
   std::atomic<uint64_t> uncommitted_bytes_{0};
   std::atomic<uint64_t> mark_of_all_{0};

@@ -10,8 +10,10 @@ namespace {
 
 using RecordKind = TransactionRecord::Kind;
 
-// Ends at one that cannot be read.
-void for_each_record(std::string_view records, const auto& use) {
+}  // namespace
+
+void for_each_record(std::string_view records,
+                     const std::function<void(const TransactionRecord&)>& use) {
   BodyReader reader(records);
   for (TransactionRecord record; reader.has_more();) {
     record.visit(reader);
@@ -19,8 +21,6 @@ void for_each_record(std::string_view records, const auto& use) {
     if (reader.is_good()) use(record);
   }
 }
-
-}  // namespace
 
 void TransactionRecord::append_to(std::string* records) {
   BodyWriter writer(records);

@@ -10,6 +10,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <set>
 #include <span>
@@ -48,6 +49,9 @@ struct TransactionRecord {
   std::vector<TenureName> others = {};  // The decider for kPrepared, the participants for kDecided.
 };
 
+// Of LogEntry::records. Ends at one that cannot be read.
+void for_each_record(std::string_view records,
+                     const std::function<void(const TransactionRecord&)>& use);
 // The frames that the own entries among these have written for transactions, and not committed.
 [[nodiscard]] std::string withheld_frames(std::span<const SharedEntry> entries);
 

@@ -152,6 +152,20 @@ ReplicaSelector::Runner ReplicaSelector::leader_of(Token token) const {
   return {};
 }
 
+const SharedReadLease* ReplicaSelector::read_lease(std::span<const Token> tokens,
+                                                   Level level) const {
+  if (!rule(level).has_leader() || rule(level).awaits_other_dcs) return nullptr;
+  if (view_->leaders == nullptr) return nullptr;
+  const Leaders& leaders = *view_->leaders;
+  const size_t group = leaders.groups->find(dc_, tokens.front());
+  if (group == Groups::kNone) return nullptr;
+  const SharedReadLease& lease = leaders.by_group[group].read_lease;
+  const auto is_covered = [&](Token token) { return leaders.groups->all()[group].covers(token); };
+  if (lease == nullptr || !std::ranges::all_of(tokens.subspan(1), is_covered)) return nullptr;
+  lease->note_reader();
+  return lease->may_cover(tokens) ? &lease : nullptr;
+}
+
 NodeIndex ReplicaSelector::far_runner(uint16_t dc, Token token) const {
   const std::vector<RackNumber>& racks = topology_.dcs()[dc].racks;
   if (racks.empty() || view_->leaders == nullptr) return kNoNode;

@@ -128,6 +128,9 @@ class ReplicaSelector {
   }
   // In which this node runs commands as a leader.
   [[nodiscard]] const SharedTenures& tenures() const { return view_->leaders->serving; }
+  // The lease under which a read of these tokens can probably run here, or null. Valid until the
+  // view changes. The node then tries to hold that lease.
+  [[nodiscard]] const SharedReadLease* read_lease(std::span<const Token> tokens, Level level) const;
   // The leader in another data center, or its only owner; kNoNode: it has none that is linked.
   [[nodiscard]] NodeIndex far_runner(uint16_t dc, Token token) const;
   [[nodiscard]] uint16_t dc() const { return dc_; }

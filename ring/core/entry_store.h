@@ -4,7 +4,6 @@
 // whose frames have one token each, or are flushes.
 #pragma once
 
-#include <algorithm>
 #include <cstdint>
 #include <string_view>
 #include <vector>
@@ -31,16 +30,16 @@ class EntryStore {
                                                   size_t bytes_max) = 0;
   // As frames for streams.
   [[nodiscard]] virtual std::vector<Frame> split(std::string_view frames, Stamp stamp) = 0;
+  // Appends those of their keys. False if they have a flush.
+  [[nodiscard]] virtual bool list_tokens(std::string_view frames, std::vector<Token>* tokens) = 0;
   [[nodiscard]] std::vector<Token> tokens_in(std::string_view frames) {
     std::vector<Token> tokens;
-    for (const Frame& frame : split(frames, 0)) {
-      tokens.insert(tokens.end(), frame.tokens.begin(), frame.tokens.end());
-    }
+    (void)list_tokens(frames, &tokens);
     return tokens;
   }
   [[nodiscard]] bool has_flush(std::string_view frames) {
-    return std::ranges::any_of(split(frames, 0),
-                               [](const Frame& each) { return each.tokens.empty(); });
+    std::vector<Token> tokens;
+    return !list_tokens(frames, &tokens);
   }
   // All, if they have a flush.
   [[nodiscard]] SlotSet slots_in(std::string_view frames) {

@@ -92,6 +92,9 @@ enum class PlantedFault : uint8_t {
   kTrimsOpen,            // A log is trimmed beyond the records of an open transaction.
   kTrustsOldLocks,       // A transaction does not check that its leaders still lead.
   kRestartKeepsDrafts,   // A restarted leader keeps what undecided transactions have written.
+  kCommitsPastReaders,   // A leader commits without a follower that has a read lease.
+  kReadsUnmerged,        // A follower answers reads although it has yet to merge a write.
+  kReadsUndecided,       // Or although a transaction has written the key.
 };
 
 #ifdef DYNO_PLANTED_FAULTS

@@ -95,6 +95,7 @@ constexpr FieldMetric kFieldMetrics[] = {
     {"ring_groups_without_leader", "ring_groups_without_leader",
      "Groups of this datacenter whose requests fail for lack of a leader."},
     {"ring_elections_won", "ring_elections_won_total", "Elections that this node has won."},
+    {"ring_read_leases", "ring_read_leases", "Groups whose reads this node answers as a follower."},
     {"ring_log_bytes", "ring_log_bytes", "The memory of the logs of this node's groups."},
     {"ring_log_entries_undone", "ring_log_entries_undone_total",
      "Entries that this node wrote as a leader, and that were not committed."},

@@ -1,17 +1,25 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// A client's command that runs inline on this node as the leader of its keys, from its routing to
-// its end (src/routing/requests/held_replies.h).
+// A client's command that runs inline on this node, as the leader of its keys or under a read lease,
+// from its routing to its end (src/routing/requests/held_replies.h).
 #pragma once
 
+#include <optional>
 #include <vector>
 
+#include "engine/base/system_clock.h"
+#include "engine/execution/key_locks.h"
 #include "ring/consensus/held_publications.h"
+#include "ring/consensus/read_lease.h"
 #include "ring/core/request.h"
 
 namespace dyno {
 
-struct LedCommand {
+struct LedCommand final : ReadPermit {
+  [[nodiscard]] std::optional<int64_t> horizon_ms(int64_t now_ms) const override {
+    if (!lease->covers(tokens, monotonic_us())) return std::nullopt;
+    return lease->horizon_ms(now_ms);
+  }
   [[nodiscard]] Receipt* receipt_if_on() { return is_on ? &receipt : nullptr; }
 
   bool is_on = false;  // The rest is for the client's present command.
@@ -20,6 +28,7 @@ struct LedCommand {
   Level level = Level::kDcQuorum;
   std::vector<Token> tokens;  // None: it may use any key.
   Receipt receipt;
+  SharedReadLease lease;  // Of a read at a follower, which has this as its Session::read_permit.
   HeldPublications* messages = nullptr;
 };
 

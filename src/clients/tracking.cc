@@ -8,6 +8,7 @@
 #include "engine/execution/command.h"
 #include "engine/execution/executor.h"
 #include "protocol/words.h"
+#include "ring/consensus/held_publications.h"
 #include "src/clients/client.h"
 #include "src/clients/client_home.h"
 #include "src/clients/client_registry.h"
@@ -320,6 +321,16 @@ void Tracking::note_change(std::string_view key, uint64_t by) {
   const bool is_by_command = broadcast_batch.depth != 0;
   if (Relay* relay = relay_.load()) relay->note_change(key, is_by_command, by);
   note_change_here(key, !is_by_command && is_fully_fed_.load() ? Tracker::kByFed : by);
+  if (!must_repeat()) return;
+  HeldPublications::send([this, key = std::string(key), by] {
+    if (Relay* relay = relay_.load()) relay->note_change(key, /*is_by_command=*/true, by);
+    note_broadcast(key, by);
+  });
+}
+
+// Who listens with BCAST may read the key again by another connection, under a follower's lease.
+bool Tracking::must_repeat() const {
+  return HeldPublications::has_readers() && (relay_.load() != nullptr || prefix_count_.load() != 0);
 }
 
 void Tracking::note_changes_elsewhere(std::span<const std::string_view> keys,
@@ -331,13 +342,16 @@ void Tracking::note_changes_elsewhere(std::span<const std::string_view> keys,
 }
 
 void Tracking::note_change_here(std::string_view key, uint64_t by) {
-  if (prefix_count_.load(std::memory_order_relaxed) != 0) {
-    BroadcastBatch& batch = broadcast_batch;
-    batch.bytes += key.size() + sizeof(batch.changes[0]);
-    batch.changes.emplace_back(key, by);
-    if (batch.depth == 0 || batch.bytes > BroadcastBatch::kBytesMax) tell_broadcasts();
-  }
+  note_broadcast(key, by);
   tell_readers(key, by);
+}
+
+void Tracking::note_broadcast(std::string_view key, uint64_t by) {
+  if (prefix_count_.load(std::memory_order_relaxed) == 0) return;
+  BroadcastBatch& batch = broadcast_batch;
+  batch.bytes += key.size() + sizeof(batch.changes[0]);
+  batch.changes.emplace_back(key, by);
+  if (batch.depth == 0 || batch.bytes > BroadcastBatch::kBytesMax) tell_broadcasts();
 }
 
 void Tracking::tell_readers(std::string_view key, uint64_t by) {
@@ -393,8 +407,12 @@ void Tracking::tell_broadcasts() {
 }
 
 void Tracking::note_change_of_all() {
-  if (Relay* relay = relay_.load()) relay->note_change_of_all();
-  note_loss();
+  const auto tell_everybody = [this] {
+    if (Relay* relay = relay_.load()) relay->note_change_of_all();
+    note_loss();
+  };
+  tell_everybody();
+  if (must_repeat()) HeldPublications::send(tell_everybody);
 }
 
 void Tracking::note_loss() {

@@ -200,6 +200,9 @@ class Tracking final : public KeyTracker {
   // Tells of the changes in this thread's batch, and empties it.
   void tell_broadcasts();
   void note_change_here(std::string_view key, uint64_t by);
+  void note_broadcast(std::string_view key, uint64_t by);
+  // Whether a change has to be told again when it is committed.
+  [[nodiscard]] bool must_repeat() const;
   void tell_readers(std::string_view key, uint64_t by);
   // Tells the client that its copies of the keys are invalid; tell_all(): all its copies.
   void tell(const std::shared_ptr<Tracker>& tracker, std::vector<std::string> keys);

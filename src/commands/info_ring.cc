@@ -70,6 +70,9 @@ void add_group_fields(const RingNode& ring, const View& view, Section* s) {
   s->add("ring_groups_led", std::ranges::count(groups, ring.self(), &GroupReport::leader));
   s->add("ring_groups_without_leader", std::ranges::count_if(groups, &GroupReport::is_stalled));
   s->add("ring_elections_won", view.leaders->elections);
+  s->add("ring_read_leases", std::ranges::count_if(view.leaders->by_group, [](const auto& group) {
+           return group.read_lease != nullptr && group.read_lease->is_held();
+         }));
   s->add("ring_log_bytes", view.leaders->log_bytes);
   s->add("ring_log_entries_undone", view.leaders->undone);
   s->add("ring_open_transactions", view.leaders->open_transactions);

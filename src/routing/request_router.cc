@@ -32,6 +32,14 @@ bool has_to_queue(const Tenures& tenures, std::string_view request) {
          std::ranges::any_of(tenures.all, &Tenure::has_backlog);
 }
 
+// Cursors, the order of a hash's fields, and the times of accesses are each replica's own.
+bool is_alike_at_replicas(const CommandSpec& spec) {
+  constexpr uint32_t kOthers = kWrite | kBlocking | kRunsScript | kLocksAll | kLocksItself;
+  if ((spec.flags & (kReadonly | kOthers)) != kReadonly) return false;
+  return (spec.flags & kFast) != 0 || !(spec.name.ends_with("SCAN") || spec.name == "HKEYS" ||
+                                        spec.name == "HVALS" || spec.name.starts_with("OBJECT"));
+}
+
 }  // namespace
 
 Take RequestRouter::take(Client& client, const KeyedCommand& command) {
@@ -142,6 +150,9 @@ Take RequestRouter::dispatch(Client& client, const KeyedCommand& command, bool m
   planner_.note_streams(client, spec, tokens);
   const Route route = planner_.route_of(client, spec, tokens);
   const LevelRule& rule = planner_.rule(route.level);
+  if (!route.write && !may_use_any && reads_under_lease(client, command, route.level)) {
+    return Take::kHere;
+  }
   // A read that cannot go where writes run gains nothing by locks.
   const bool needs_locks =
       tokens.size() > 1 && uses_locks() && !stays_unlocked(command, route) &&
@@ -201,6 +212,23 @@ Take RequestRouter::dispatch(Client& client, const KeyedCommand& command, bool m
     begin_alone(client, command, tokens, std::move(request));
   }
   return Take::kTaken;
+}
+
+bool RequestRouter::reads_under_lease(Client& client, const KeyedCommand& command, Level level) {
+  // It may depend on what only the leader has: unlogged writes, watches, and whom to invalidate.
+  if (command.is_for_leader || client.has_unlogged_writes || client.tracks_keys ||
+      !client.watched.empty() || !client.remote_watches.empty() ||
+      !planner_.rule_of(client, /*write=*/true).has_leader() ||
+      !is_alike_at_replicas(command.spec)) {
+    return false;
+  }
+  const SharedReadLease* lease = planner_.read_lease(tokens_, level);
+  // An earlier request may show a write that is still on its way here.
+  if (lease == nullptr || !client.pending.empty()) return false;
+  (void)run_here(planner_, client, level, tokens_, /*only_reads=*/true);
+  if (client.led.lease != *lease) client.led.lease = *lease;
+  client.read_permit = &client.led;
+  return true;
 }
 
 Take RequestRouter::take_without_owner(Client& client, const KeyedCommand& command,

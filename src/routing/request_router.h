@@ -30,6 +30,7 @@ struct KeyedCommand {
   const std::vector<int>& indexes;  // Of its keys among `args`.
   std::string_view bytes;           // The request as it was sent, or empty.
   const KeyHash* hash;              // Of args[1], or null.
+  bool is_for_leader = false;       // Its ReadPermit has just been refused.
 };
 
 // Network thread only.
@@ -61,6 +62,8 @@ class RequestRouter {
   [[nodiscard]] Take dispatch(Client& client, const KeyedCommand& command, bool may_use_any);
   // For a read that was just dispatched, while earlier requests are pending.
   void speculate(Client& client, const KeyedCommand& command, Take taken, int64_t now_us);
+  // True if the read is to run here, at a follower.
+  [[nodiscard]] bool reads_under_lease(Client& client, const KeyedCommand& command, Level level);
   // No one node can run the command, for the reason that `refusal` gives.
   [[nodiscard]] Take take_without_owner(Client& client, const KeyedCommand& command,
                                         std::span<const Token> tokens, Route route,

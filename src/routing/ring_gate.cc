@@ -54,6 +54,8 @@ Take RingGate::take(Client& client, Args args, std::string_view bytes, const Key
   // The last command has had to wait, and comes again.
   if (client.led.is_on && client.led.is_speculative) client.pending.speculative.drop_last();
   client.led.is_on = false;
+  const bool is_for_leader = std::exchange(client.read_permit, nullptr) != nullptr &&
+                             client.awaits_lock == ReadPermit::kRefused;
   if (is_closed_ || client.pending.speculative.are_stale()) [[unlikely]]
     return park(client);
   const CommandSpec* spec = executor_.commands().find(args);
@@ -106,7 +108,7 @@ Take RingGate::take(Client& client, Args args, std::string_view bytes, const Key
   if (special == Special::kElementScan && wide_.scanning_node(client, args) == kNoNode) {
     special = Special::kNone;
   }
-  const KeyedCommand command{*spec, args, indexes_, bytes, hash};
+  const KeyedCommand command{*spec, args, indexes_, bytes, hash, is_for_leader};
   if (special == Special::kNone && !indexes_.empty()) return router_.take(client, command);
   const bool may_follow_held = special == Special::kExec || spec->name == "MULTI";
   if (may_follow_held ? client.pending.has_requests() : !client.pending.empty())

@@ -114,6 +114,7 @@ foreach name : [
   'ring_sparse',
   'ring_strangers',
   'ring_streams',
+  'ring_read_leases',
   'ring_takeover',
   'ring_tls',
   'ring_tracking',

@@ -162,6 +162,10 @@ void World::check_linearizable() {
   if (void_before_us_ >= 0 || late_from_ != 0) return probe<"history with too many faults">();
   judged::History history;
   std::set<std::string> unmodelled;
+  std::map<std::string, std::set<int64_t>> leased_us;
+  for (const auto& [id, op] : ledger_.ops) {
+    if (op.is_leased && op.done) leased_us[op.keys.front()].insert(op.ended_us);
+  }
   for (const auto& [id, op] : ledger_.ops) {
     if (!is_linearizable(op)) continue;
     judged::Operation each{.key = op.keys.front()};
@@ -185,6 +189,10 @@ void World::check_linearizable() {
     }
     each.begin = (op.blocks() ? moments.back() : moments.front()).first;
     each.end = moments.back().first;
+    // A follower's read may come before it until it is committed.
+    const std::set<int64_t>& reads_us = leased_us[each.key];
+    const auto later = reads_us.upper_bound(op.done ? op.ended_us : each.end + kSecond);
+    if (later != reads_us.begin()) each.end = std::max(each.end, *std::prev(later));
     each.reply = op.reply;
     each.outcome = op.done ? judged::Outcome::kDone : judged::Outcome::kUnknown;
     history.push_back(std::move(each));

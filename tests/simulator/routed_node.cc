@@ -151,6 +151,8 @@ class RoutedNode::Thread final : public LaneHost {
     if (take != Take::kHere) return take == Take::kTaken;
     client.reply_begun = client.out.size();
     engine_.run(client, args, client.reply, client.led.receipt_if_on());
+    if (client.awaits_lock == ReadPermit::kRefused) return run_next(client);
+    if (client.read_permit != nullptr) world_.probe<"routed: read at a follower">();
     if (client.awaits_disk) {
       world_.probe<"routed: a client waited for a lock">();
       return false;

@@ -50,6 +50,16 @@ bool is_timed_counter(const std::string& key) {
   return key.back() == 'n';
 }
 
+bool may_read_as_follower(const Lane& lane, Executor& executor, const Op& op,
+                          std::span<const Token> tokens, Now now) {
+  const SharedReadLease* lease = lane.replicas().read_lease(tokens, op.level);
+  if (lease == nullptr || !(*lease)->covers(tokens, now.mono_us)) return false;
+  const Keyspace& keyspace = executor.keyspace();
+  return std::ranges::none_of(op.keys, [&](const std::string& key) {
+    return keyspace.may_expire_by(keyspace.hash(key), 0, key, (*lease)->horizon_ms(now.unix_ms));
+  });
+}
+
 // Draws a command of the request's family.
 class Speaker {
  public:
@@ -446,6 +456,12 @@ void World::route(uint64_t id, uint16_t lane_number) {
   const int64_t patience_us = conditions_.patience_us + op_random_.below(1900 * kMs);
   trace(10, op.id);
   NodeIndex node = op.node;
+  op.is_leased =
+      !op.write && may_read_as_follower(lane, process.engine->executor(), op, tokens, now);
+  if (op.is_leased) {
+    probe<"read at a follower">();
+    plan.kind = Plan::Kind::kLocal;
+  }
   if (plan.kind == Plan::Kind::kRefuse) {
     answered(op.id, Outcome::kNotApplied, plan.refusal);
   } else if (plan.kind == Plan::Kind::kLocal && !(has_leader && op.blocks())) {

@@ -88,6 +88,10 @@ class RegisterStore : public StoreClock,
     }
     return each;
   }
+  bool list_tokens(std::string_view frames, std::vector<Token>* tokens) override {
+    for (const Frame& frame : split(frames, 0)) tokens->push_back(frame.tokens.front());
+    return true;
+  }
   bool undo(std::string_view frames, bool /*keeps_actor*/) override {
     for (const Frame& frame : split(frames, 0))
       registers.erase(frame.bytes.substr(0, frame.bytes.find('=')));

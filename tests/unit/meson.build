@@ -126,6 +126,7 @@ unit_names = [
   'ring/consensus/groups',
   'ring/consensus/held_exports',
   'ring/consensus/log_records',
+  'ring/consensus/read_lease',
   'ring/consensus/tenure',
   'ring/coordinator/ack_tracker',
   'ring/coordinator/compare_responder',

@@ -242,6 +242,8 @@ void RequestRunner::refuse(const ParsedRequest& request, std::string_view error)
   Client& client = *request.client;
   client.reply_begun = client.out.size();
   client.led.is_on = false;
+  // An earlier request may have waited here, and then gone to another node.
+  client.awaits_disk = false;
   client.multi_failed |= client.in_multi;
   count_error(error);
   client.reply.error(error);

@@ -38,22 +38,36 @@ EntryStore::Committed EntryMerger::apply_committed(std::string_view frames, Stam
   return done;
 }
 
+std::optional<Token> EntryMerger::token_of_frame(std::string_view frame) const {
+  std::string_view rest = frame;
+  const std::string_view key = take_first_key(&rest);
+  std::vector<Delta> deltas;
+  const bool may_be_flush = read_flush_key(key) && read_frame(frame, &deltas).empty();
+  if (may_be_flush && std::ranges::any_of(deltas, is_flush)) return std::nullopt;
+  return replica_.keyspace().hash(key).token;
+}
+
 std::vector<Frame> EntryMerger::split(std::string_view frames, Stamp stamp) {
   JoinedFrames joined;
-  std::vector<Delta> deltas;
   while (!frames.empty()) {
-    std::string_view rest = take_frame(&frames);
-    const std::string_view frame = rest;
-    const std::string_view key = take_first_key(&rest);
-    const bool may_be_flush = read_flush_key(key) && read_frame(frame, &deltas).empty();
-    if (may_be_flush && std::ranges::any_of(deltas, is_flush)) {
+    const std::string_view frame = take_frame(&frames);
+    if (const std::optional<Token> token = token_of_frame(frame)) {
+      joined.add(context_.topology().owner_set(slot_of(*token)), *token, stamp, frame);
+    } else {
       joined.add_everywhere(stamp, frame);
-      continue;
     }
-    const Token token = replica_.keyspace().hash(key).token;
-    joined.add(context_.topology().owner_set(slot_of(token)), token, stamp, frame);
   }
   return joined.take();
+}
+
+bool EntryMerger::list_tokens(std::string_view frames, std::vector<Token>* tokens) {
+  bool has_no_flush = true;
+  while (!frames.empty()) {
+    const std::optional<Token> token = token_of_frame(take_frame(&frames));
+    if (token) tokens->push_back(*token);
+    has_no_flush &= token.has_value();
+  }
+  return has_no_flush;
 }
 
 bool EntryMerger::undo_flushes(std::string_view frames) {

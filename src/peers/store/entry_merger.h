@@ -6,6 +6,7 @@
 
 #include <cstdint>
 #include <map>
+#include <optional>
 #include <string_view>
 #include <vector>
 
@@ -31,10 +32,13 @@ class EntryMerger : public EntryStore {
   [[nodiscard]] Committed apply_committed(std::string_view frames, Stamp stamp,
                                           size_t bytes_max) override;
   [[nodiscard]] std::vector<Frame> split(std::string_view frames, Stamp stamp) override;
+  [[nodiscard]] bool list_tokens(std::string_view frames, std::vector<Token>* tokens) override;
   [[nodiscard]] bool undo(std::string_view frames, bool keeps_actor) override;
   void limit_expiry(int64_t unix_ms) override { replica_.keyspace().limit_expiry(unix_ms); }
 
  private:
+  // Nothing for a flush.
+  [[nodiscard]] std::optional<Token> token_of_frame(std::string_view frame) const;
   [[nodiscard]] bool undo_flushes(std::string_view frames);
 
   Replica& replica_;

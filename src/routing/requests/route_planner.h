@@ -102,6 +102,10 @@ class RoutePlanner {
   [[nodiscard]] Plan plan_of(std::span<const Token> tokens, bool write, bool may_split,
                              Level level) const;
   // See ReplicaSelector.
+  [[nodiscard]] const SharedReadLease* read_lease(std::span<const Token> tokens,
+                                                  Level level) const {
+    return replicas_.read_lease(tokens, level);
+  }
   [[nodiscard]] uint32_t companions(Token token, Level level) const {
     return replicas_.companions(token, level);
   }

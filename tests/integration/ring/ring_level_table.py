@@ -92,7 +92,10 @@ class ThreeRacksTest(unittest.TestCase):
         for level in [None, "dc_one", "dc_primary", *QUORUM_LEVELS]:
             for words in ("GET", "k"), ("GETSET", "k", "v"):
                 expected = follower if level == "dc_one" else self.leader
-                self.assertEqual(ring.runners(follower, level, *words), [expected], (level, words))
+                allowed = [[expected]]
+                if words[0] == "GET" and level in (None, "dc_quorum", "dc_safe_quorum"):
+                    allowed.append([follower])  # Once it has a read lease.
+                self.assertIn(ring.runners(follower, level, *words), allowed, (level, words))
 
     def test_quorum_levels_wait_for_one_follower_and_the_others_for_none(self):
         with self.ring.far_away(self.followers[0]):
