@@ -118,10 +118,6 @@ std::optional<CommandTemplate> CommandTemplate::compile(std::string_view command
 std::optional<CommandTemplate> CommandTemplate::compile(const std::vector<std::string>& words,
                                                         const TemplateSettings& settings,
                                                         std::string& why) {
-  if (words.empty()) {
-    why = "an empty command";
-    return std::nullopt;
-  }
   CommandTemplate result;
   result.value_size_ = settings.value_size;
   result.random_data_ = settings.random_data;
@@ -129,17 +125,29 @@ std::optional<CommandTemplate> CommandTemplate::compile(const std::vector<std::s
   result.ttl_low_s_ = settings.ttl_low_s;
   result.ttl_high_s_ = settings.ttl_high_s;
   result.segments_.push_back({});
-  result.frame_ = "*" + std::to_string(words.size()) + "\r\n";
-  for (const std::string& word : words) {
-    if (!result.add_argument(word, settings, why)) return std::nullopt;
-  }
-  result.close_segment(Tail::kNone, 0);
+  if (!result.add_command(words, settings, why)) return std::nullopt;
   return result;
+}
+
+bool CommandTemplate::add_command(const std::vector<std::string>& words,
+                                  const TemplateSettings& settings, std::string& why) {
+  if (words.empty()) {
+    why = "an empty command";
+    return false;
+  }
+  frame_ += "*" + std::to_string(words.size()) + "\r\n";
+  for (const std::string& word : words) {
+    if (!add_argument(word, settings, why)) return false;
+  }
+  close_segment(Tail::kNone, 0);
+  ++commands_;
+  return true;
 }
 
 CommandTemplate CommandTemplate::inline_line(std::string_view line) {
   CommandTemplate result;
   result.frame_ = std::string(line) + "\r\n";
+  result.commands_ = 1;
   result.segments_.push_back({});
   result.close_segment(Tail::kNone, 0);
   return result;

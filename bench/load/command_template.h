@@ -59,6 +59,11 @@ class CommandTemplate {
   /// A line sent as it is (PING\r\n), without placeholders.
   static CommandTemplate inline_line(std::string_view line);
 
+  /// A further command, which is sent together with those so far.
+  bool add_command(const std::vector<std::string>& words, const TemplateSettings& settings,
+                   std::string& why);
+  uint32_t commands() const { return commands_; }
+
   /// Appends one command about key number `key`.
   void render(OutBuffer& out, uint64_t key, RenderSource& source) const;
   bool uses_key() const { return uses_key_; }
@@ -98,6 +103,7 @@ class CommandTemplate {
   bool random_data_ = false;
   bool uses_key_ = false;
   bool first_key_taken_ = false;
+  uint32_t commands_ = 0;
   uint64_t group_ = 1;
   uint32_t ttl_low_s_ = 0;
   uint32_t ttl_high_s_ = 0;

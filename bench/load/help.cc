@@ -69,6 +69,7 @@ constexpr std::string_view kWorkload = R"(Workload: one of
       --ratio SET:GET     1:9, the default
   -t, --test NAMES        named tests, one after the other (--help tests)
       --ycsb LETTER       a … f on hashes of ten fields (zipf keys; d: latest)
+      --then "CMD"        sent together with the --command before it, as one request
       --command "CMD"     arbitrary, repeatable, each with --weight W behind it. Placeholders:
         __key__  prefix and 12 digits, each drawn anew     __data__  a value
         __id__ the digits of the first key                 __number__ 1000000000 + it

@@ -223,6 +223,12 @@ std::vector<Row> workload_rows() {
          options.workload.commands.emplace_back(text, 1.0);
          return true;
        }},
+      {"--then", "", true,
+       [](Options& options, std::string_view text, std::string& why) {
+         if (options.workload.commands.empty()) return expected(why, "a --command before it");
+         options.workload.thens.emplace(options.workload.commands.size() - 1, text);
+         return true;
+       }},
       {"--weight", "", true,
        [](Options& options, std::string_view text, std::string& why) {
          if (options.workload.commands.empty()) return expected(why, "a --command before it");

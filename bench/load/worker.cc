@@ -291,6 +291,7 @@ void Worker::render(Connection& client, Pending& pending) {
     for (uint32_t i = 0; i < pending.replies_left; ++i) {
       operation.command.render(client.out, (pending.key + i), source);
     }
+    pending.replies_left *= operation.command.commands();
   }
   client.pending.push(pending);
   ++open_requests_;

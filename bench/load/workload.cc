@@ -141,6 +141,10 @@ std::optional<Workload> build_workload(const WorkloadSpec& spec, std::string& wh
       good =
           good && add(workload.operations, name, command, weight, kExpectAny, spec.settings, why);
     }
+    for (const auto& [index, command] : spec.thens) {
+      const auto words = good ? CommandTemplate::split(command, why) : std::nullopt;
+      good = words && workload.operations[index].command.add_command(*words, spec.settings, why);
+    }
     const std::string set = set_command(spec.settings);
     if (good && spec.load_commands.empty()) {
       good = add(workload.load, "load", set, 1, kExpectStatus, spec.settings, why);

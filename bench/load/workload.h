@@ -7,6 +7,7 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -62,6 +63,7 @@ struct WorkloadSpec {
   double ratio_set = 1;
   double ratio_get = 9;
   std::vector<std::pair<std::string, double>> commands;  // arbitrary ones with weights
+  std::multimap<size_t, std::string> thens;              // sent with the command of that index
   std::vector<std::string> load_commands;
   uint64_t keyspace = 1'000'000;
   uint64_t records = 0;  // numbers to load; 0: the keyspace

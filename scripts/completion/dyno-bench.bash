@@ -7,11 +7,11 @@ _dyno_bench() {
   local options="--host --port --socket --endpoint --user --pass --db --resp3 --tls --cacert --cert
     --key --sni --insecure --read-level --write-level --no-failover --timeout --clients --pipeline
     --threads --rate --arrivals --staircase --step --knee-p99 --requests --duration --warmup
-    --on-error --seed --at --test --ratio --ycsb --command --weight --size --random-data --expire
-    --deadline --keyspace --key-prefix --group --dist --load --load-only --load-command --records
-    --prepare --verify --verify-types --verify-deletes --verify-settle --allow-stale --allow-down
-    --server-pid --no-info --progress --quiet --json --csv --hgrm --report --histograms --version
-    --help"
+    --on-error --seed --at --test --ratio --ycsb --command --then --weight --size --random-data
+    --expire --deadline --keyspace --key-prefix --group --dist --load --load-only --load-command
+    --records --prepare --verify --verify-types --verify-deletes --verify-settle --allow-stale
+    --allow-down --server-pid --no-info --progress --quiet --json --csv --hgrm --report --histograms
+    --version --help"
   local tests="ping_inline ping_mbulk ping set get incr lpush rpush lpop rpop sadd hset spop zadd
     zpopmin lrange_100 lrange_300 lrange_500 lrange_600 mset mget setex setnx getset append strlen
     getrange setrange incrby decr incrbyfloat exists del expire ttl type hset_many hget hmget hgetall
