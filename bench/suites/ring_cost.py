@@ -15,7 +15,9 @@ from cpu_meter import CpuMeter
 from peer_servers import Infos
 
 CPU, RATE, P99, P999 = "CPU/request", "requests/s", "p99", "p99.9"
+RESIDENT = "resident"
 FORMS = {CPU: "{:.3f} us", RATE: "{:,.0f}", P99: "{:.2f} ms", P999: "{:.2f} ms"}
+FORMS[RESIDENT] = "{:.1f} MB"
 # The share of the fixed rate that was answered, and how much must be.
 ANSWERED, ANSWERED_MIN = "answered", 0.95
 VALUE_BYTES = 3
@@ -50,6 +52,9 @@ class RingCost:
         self.keys = max(self.arguments.keys // 10, 1)
         self.requests: int = self.arguments.requests or 5 * self.keys
 
+    def requests_at(self, pipeline: int) -> int:
+        return self.requests if pipeline > 1 else max(self.requests // 5, 1)
+
     def shape(self, pipeline: int) -> list[str]:
         """Flags that mean the same to dyno-bench and to the peer's benchmark."""
         return ["-P", str(pipeline), "-r", str(self.keys), "-d", str(VALUE_BYTES)]
@@ -70,8 +75,7 @@ class RingCost:
         if load.needs_keys:
             self.run(port, [*flags, "--load", "-n", "1"])
             meter.await_rest()
-        requests = self.requests if load.pipeline > 1 else max(self.requests // 5, 1)
-        count = ["-n", str(requests), "--warmup", "0s"]
+        count = ["-n", str(self.requests_at(load.pipeline)), "--warmup", "0s"]
         cpu_us, full = meter.measure(lambda: self.run(port, flags + count))
         flags += ["--rate", str(self.arguments.rate), "--duration", self.arguments.ring_duration]
         paced = self.run(port, [*flags, "--seed", "2"])
@@ -97,17 +101,26 @@ class RingCost:
             for name, _, _ in rows:
                 self.comparison.fail(name, str(error))
             return
-        for row in rows:
-            self.report(row, (measured[base], measured[row[1]]), names)
+        for name, side, goal in rows:
+            self.report(name, goal, (measured[base], measured[side]), names)
 
-    def report(self, row: Row, both: Sequence[list[Figures]], names: Sequence[str] | None) -> None:
-        name, _, cpu_goal = row
-        for what in [what for what in FORMS if what in both[0][0]]:
+    def report(
+        self,
+        name: str,
+        cpu_goal: float | None,
+        both: Sequence[list[Figures]],
+        names: Sequence[str] | None = None,
+    ) -> float:
+        """Returns the ratio of CPU."""
+        medians = {}
+        for what in [what for what in FORMS if all(what in rounds[0] for rounds in both)]:
             figures = [[each[what] for each in rounds] for rounds in both]
             shown = [FORMS[what].format(statistics.median(each)) for each in figures]
             ratios = [ours / theirs for theirs, ours in zip(*figures)]
             ratio, spread = statistics.median(ratios), (min(ratios), max(ratios))
+            medians[what] = ratio
             goal = cpu_goal if what == CPU else None
             self.comparison.report(name, what, *shown, ratio, goal, what == RATE, names, spread)
         if any(each.get(ANSWERED, 1) < ANSWERED_MIN for rounds in both for each in rounds):
             self.comparison.judge(f"both sides sustain --rate {self.arguments.rate}", False)
+        return medians.get(CPU, 0)

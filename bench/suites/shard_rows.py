@@ -31,7 +31,7 @@ class ShardRows:
         self.cost.compare(partial(self.at_one_node, 1), [row], ("1 to a rack", "4 to a rack"))
         rows = [
             (f"shards, cluster {level.upper()}", partial(self.ring_cluster, level), CLUSTER_GOAL)
-            for level in ("dc_one", "dc_primary")
+            for level in ("dc_quorum", "dc_one", "dc_primary")
         ]
         self.cost.compare(self.peer_cluster, rows)
 

@@ -94,6 +94,17 @@ def documents_beside_strings():
         require(rows[name][1]["met"], rows[name][1])
 
 
+def features_have_a_mean():
+    rows = table("^feature racks, (MULTI of 3|PUBLISH) P=1 follower")
+    mean, *worst = rows.pop("feature racks P=1 follower")
+    same(list(cpu_goals(rows).values()), [1.8, 1.8])
+    for figures in rows.values():
+        same([each["what"] for each in figures], [*FIGURES[:3], "resident"])
+    first, second = sorted((figures[0]["ratio"] for figures in rows.values()), reverse=True)
+    same([each["ratio"] for each in worst], [first, second])
+    require(abs(mean["ratio"] ** 2 / (first * second) - 1) < 0.001, mean)
+
+
 def older_build_gets_no_newer_settings():
     older = os.path.join(bench_tool.FOLDER, "older")
     with open(older, "w", encoding="utf-8") as file:
@@ -120,6 +131,7 @@ def main():
         four_nodes_to_a_rack,
         memory_of_a_counter_of_both_racks,
         documents_beside_strings,
+        features_have_a_mean,
         older_build_gets_no_newer_settings,
         another_program_is_no_peer,
     ):
