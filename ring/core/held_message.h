@@ -82,10 +82,9 @@ class HeldMessages {
   }
 
   // The same for these held ones. Questions of repair may wait for the slot of a long command, and
-  // no request depends on them.
+  // no other message depends on them.
   [[nodiscard]] bool is_passed_by(MessageKind kind) const {
-    const bool is_request = kind == MessageKind::kForward || kind == MessageKind::kWithdraw;
-    return passes(kind) || (is_request && questions_ == messages_.size());
+    return passes(kind) || (!is_question(kind) && questions_ == messages_.size());
   }
   [[nodiscard]] bool empty() const { return messages_.empty(); }
   [[nodiscard]] bool is_full() const {

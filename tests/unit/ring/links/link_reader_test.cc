@@ -57,6 +57,15 @@ TEST_CASE_FIXTURE(Example, "a held message keeps writes behind it, and lets hear
   CHECK((arrived == 3 && reader.held().empty()));
 }
 
+TEST_CASE_FIXTURE(Example, "a held question of repair keeps only further questions behind it") {
+  (void)read(message_of(MessageKind::kRanges, 1) + message_of(MessageKind::kBatch, 2) +
+                 message_of(MessageKind::kPull, 3) + message_of(MessageKind::kForward, 4),
+             Delivery::kAwaitsDisk);
+  CHECK(handled == std::vector<uint64_t>{1, 2, 4});
+  (void)read("", Delivery::kDone);
+  CHECK(handled == std::vector<uint64_t>{1, 3});
+}
+
 TEST_CASE_FIXTURE(Example, "waiting for the next turn is no wait for the disk") {
   const LinkReader::Result result = read(three, Delivery::kAwaitsTurn);
   CHECK((!result.awaits_disk && result.newly_held == 0 && !reader.held().empty()));
