@@ -30,6 +30,13 @@ add_project_arguments(
   cpp.get_supported_arguments('-Wno-missing-field-initializers', '-Wno-restrict', '-Wshadow', '-Wconversion-null'),
   language: 'cpp',
 )
+# Code that scripts/optimize has not reached is compiled as without a profile.
+if get_option('b_pgo') == 'use'
+  add_project_arguments(
+    cpp.get_supported_arguments('-fprofile-partial-training', '-Wno-missing-profile'),
+    language: 'cpp',
+  )
+endif
 # With link-time optimisation it also sees strings of 2^63 bytes there.
 add_project_link_arguments(
   cpp.get_supported_link_arguments('-Wno-stringop-overflow'),

@@ -59,6 +59,20 @@ SUBSCRIBERS, WORST = 4, 3
 Measured = dict[Case, Figures]
 
 
+@contextlib.contextmanager
+def start_setup(
+    arguments: argparse.Namespace, root: str, setup: Setup, flags: list[str]
+) -> Iterator[Contestant]:
+    flags = flags + (["--storage-mode=durable"] if setup.is_durable else [])
+    with tempfile.TemporaryDirectory() as folder:
+        if setup.nodes:
+            servers = start_ring(arguments, root, nodes=setup.nodes, flags=flags)
+        else:
+            servers = start_node(arguments, "--storage-path=" + folder, *flags)
+        with servers:
+            yield servers
+
+
 def flags_of(load: Load, keys: int) -> list[str]:
     flags = ["-d", str(load.size), "--group", str(load.group)]
     flags += ["-r", str(max(keys // load.weight, 1))]
@@ -68,9 +82,35 @@ def flags_of(load: Load, keys: int) -> list[str]:
     return flags + (["--tls", "--insecure"] if load.is_tls else [])
 
 
+def filling_of(load: Load) -> list[str]:
+    flags = [word for each in load.fill for word in ("--load-command", each)]
+    flags += [word for each in load.prepare for word in ("--prepare", each)]
+    return [*flags, "--load"] if load.fill else []
+
+
 def drain(link: socket.socket) -> None:
     while link.recv(1 << 20):
         pass
+
+
+@contextlib.contextmanager
+def beside(arguments: argparse.Namespace, port: int, command: str) -> Iterator[None]:
+    with contextlib.ExitStack() as stack:
+        if command.startswith("SUBSCRIBE"):
+            for _ in range(SUBSCRIBERS):
+                link = stack.enter_context(socket.create_connection(("127.0.0.1", port)))
+                link.sendall(command.encode() + b"\r\n")
+                link.recv(1024)
+                thread = threading.Thread(target=drain, args=(link,))
+                thread.start()
+                stack.callback(thread.join)
+                stack.callback(link.shutdown, socket.SHUT_RDWR)
+        elif command:
+            words = [arguments.bench, "-q", "--no-info", "-p", str(port)]
+            words += ["--command", command, "--duration", "1h"]
+            workers = stack.enter_context(subprocess.Popen(words, stdout=subprocess.DEVNULL))
+            stack.callback(workers.kill)
+        yield
 
 
 def tls_port_of(port: int) -> int:
@@ -163,41 +203,16 @@ class FeatureRows:
             return self.measure(peer, {LEADER: tls_port if tls else peer.ports[0]}, load, cases)
 
     def dyno(self, setup: Setup, load: Load, cases: list[Case]) -> Measured:
-        flags = ["--storage-mode=durable"] if setup.is_durable else []
+        flags = []
         if load.is_tls:
             cert, key = self.certificate()
             flags += ["--client-tls-listen=127.0.0.1:0", "--client-tls-auth-clients=no"]
             flags += ["--client-tls-cert-file=" + cert, "--client-tls-key-file=" + key]
-        with contextlib.ExitStack() as stack:
-            if setup.nodes:
-                servers = start_ring(self.arguments, self.root, nodes=setup.nodes, flags=flags)
-            else:
-                folder = stack.enter_context(tempfile.TemporaryDirectory())
-                servers = start_node(self.arguments, "--storage-path=" + folder, *flags)
-            stack.enter_context(servers)
+        with start_setup(self.arguments, self.root, setup, flags) as servers:
             ports = {LEADER: servers.ports[0], FOLLOWER: servers.ports[-1]}
             if load.is_tls:
                 ports = {entry: tls_port_of(port) for entry, port in ports.items()}
             return self.measure(servers, ports, load, cases)
-
-    @contextlib.contextmanager
-    def beside(self, port: int, command: str) -> Iterator[None]:
-        with contextlib.ExitStack() as stack:
-            if command.startswith("SUBSCRIBE"):
-                for _ in range(SUBSCRIBERS):
-                    link = stack.enter_context(socket.create_connection(("127.0.0.1", port)))
-                    link.sendall(command.encode() + b"\r\n")
-                    link.recv(1024)
-                    thread = threading.Thread(target=drain, args=(link,))
-                    thread.start()
-                    stack.callback(thread.join)
-                    stack.callback(link.shutdown, socket.SHUT_RDWR)
-            elif command:
-                words = [self.arguments.bench, "-q", "--no-info", "-p", str(port)]
-                words += ["--command", command, "--duration", "1h"]
-                workers = stack.enter_context(subprocess.Popen(words, stdout=subprocess.DEVNULL))
-                stack.callback(workers.kill)
-            yield
 
     def measure(
         self, servers: Contestant, ports: dict[str, int], load: Load, cases: list[Case]
@@ -206,9 +221,7 @@ class FeatureRows:
         meter = CpuMeter(servers)
         empty_mb = resident_mb(servers.ports[0])
         if load.fill:
-            filling = [word for each in load.fill for word in ("--load-command", each)]
-            filling += [word for each in load.prepare for word in ("--prepare", each)]
-            self.cost.run(ports[LEADER], [*flags, *filling, "--load", "-n", "1"])
+            self.cost.run(ports[LEADER], [*flags, *filling_of(load), "-n", "1"])
             meter.await_rest()
         measured: Measured = {}
         for seed, case in enumerate(cases):
@@ -216,7 +229,7 @@ class FeatureRows:
             requests = self.cost.requests_at(case.pipeline) // load.weight + 1
             words = [*flags, "--seed", str(seed + 1), "--warmup", "0s"]
             count = ["-P", str(case.pipeline), "-n", str(requests)]
-            with self.beside(port, load.beside):
+            with beside(self.arguments, port, load.beside):
                 cpu_us, run = meter.measure(partial(self.cost.run, port, words + count))
                 figures = {CPU: cpu_us / run["requests"], RATE: run["throughput"]}
                 if case.pipeline == 1:
