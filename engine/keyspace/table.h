@@ -157,6 +157,7 @@ class Table {
     if (hits == 0) return;
     const char* node =
         static_cast<const char*>(TableSegment::pointer(group[__builtin_ctzll(hits) >> 3]));
+    if (node == nullptr) return;
     // A small node often straddles two lines, and its value lies in the second.
     __builtin_prefetch(node);
     __builtin_prefetch(node + kPrefetchedBytes);
