@@ -79,6 +79,9 @@ endif
 # runs its handlers.
 if get_option('b_sanitize') == 'thread'
   add_project_arguments('-DBOOST_ASIO_DISABLE_FENCED_BLOCK', language: 'cpp')
+  if cpp.get_id() == 'clang'
+    add_project_arguments('-D__SANITIZE_THREAD__', language: 'cpp')
+  endif
 endif
 # Every object of a fuzzing build reports its coverage.
 if get_option('fuzz')

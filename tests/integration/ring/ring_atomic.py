@@ -278,7 +278,8 @@ class Undone(unittest.TestCase):
             (a, new), (b,) = ring.keys_of(ring.nodes[0], 2), ring.keys_of(ring.nodes[1], 1)
             entry, other = ring.nodes[-1], ring.nodes[-2]
             large = b"x" * (20 << 20)
-            ring.call(other, "MSET", a, large, b, large)
+            for key in a, b:
+                self.assertEqual(ring.call(other, "SET", key, large), b"OK")
             before = ring.figure(entry, "ring_cross_owner_round_trips")
             with ring.client(entry) as client:
                 client.send("EVAL", script, 3, a, b, new)

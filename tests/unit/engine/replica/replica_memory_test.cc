@@ -25,6 +25,13 @@ constexpr int kKeysPerStep = 50;
 constexpr int kMsPerStep = 100;
 constexpr uint32_t kIncarnation = kIncarnationMax / 2;  // As large as those of real processes.
 
+// A sanitizer's build has none, and counts other sizes.
+bool has_spans() {
+  const auto node = std::make_unique<ReplicaNode>(uint8_t{1});
+  DYNO_CHECK(node->run({"SET", "k", "v"})[0] == '+');
+  return memory::span_bytes() != 0;
+}
+
 // Runs the commands for each key, all keys' first ones first; of `commands` the word KEY is the
 // key, and COLLECT drops all tombstones. Returns the bytes that a key takes.
 double bytes_per_key(ReplicaNode& node, int keys, const std::vector<std::string>& commands) {
@@ -119,6 +126,7 @@ TEST_CASE("a key that is made anew after its eviction takes some dozen bytes mor
 }
 
 TEST_CASE("counters of one writer take a few bytes more than strings") {
+  if (!has_spans()) return;
   CHECK(cost_per_key(kKeys, {"INCR KEY"}) <= 16);
   CHECK(cost_per_key(kKeys, {"INCR KEY", "INCRBY KEY 100"}) <= 16);
   CHECK(cost_per_key(kKeys, {"SET KEY 100", "INCR KEY"}) <= 16);
@@ -130,6 +138,7 @@ TEST_CASE("counters of one writer take a few bytes more than strings") {
 // The lower bounds see to it that the records are brief: a full one, or a map, comes from the
 // process allocator, whose bytes are not counted here.
 TEST_CASE("a few fields and scores that were incremented take their names and some bytes more") {
+  if (!has_spans()) return;
   const auto check_cost = [](std::vector<std::string> commands, int least, int most) {
     CAPTURE(commands.back());
     commands.emplace_back("COLLECT");
@@ -242,6 +251,7 @@ TEST_CASE("so do the jobs of a queue") {
 }
 
 TEST_CASE("elements that were written one by one take nine bytes each at most") {
+  if (!has_spans()) return;
   for (const char* command : {"SADD KEY member#", "RPUSH KEY member#"}) {
     for (int count : {2, 3, 4, 5, 6, 7, 8, 9, 10}) {
       CAPTURE(std::string(command));

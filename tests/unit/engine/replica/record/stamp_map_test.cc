@@ -10,6 +10,8 @@
 #include <random>
 #include <utility>
 
+#include "engine/memory/memory.h"
+
 namespace dyno::stamp_map_test {
 namespace {
 
@@ -77,7 +79,8 @@ TEST_CASE("stamps of one day take about ten bytes each") {
                                    random() % 100, 1 + random() % 3));
     }
     CHECK(map.memory_bytes() / count >= 9);
-    CHECK(map.memory_bytes() / count <= 13);
+    // A sanitizer's build has no spans, and counts other sizes.
+    if (memory::span_bytes() != 0) CHECK(map.memory_bytes() / count <= 13);
   }
 }
 
