@@ -225,8 +225,9 @@ void add_request_rows(std::vector<ConfigRow>& rows, Config& config) {
         .number = bind_level(ring.levels.read),
         .is_reapplied = true,
         .doc = "Where reads run: at any replica (dc_one), at the primary (dc_primary), or at the "
-               "elected leader. At dc_each_safe_quorum they first ask the other datacenters. A "
-               "change at run time applies to all nodes, including those that start later."},
+               "elected leader or under its read lease. At dc_each_safe_quorum they first ask the "
+               "other datacenters. A change at run time applies to all nodes, including those that "
+               "start later."},
        {.name = "ring.write_consistency",
         .alias = "write-consistency",
         .shape = one_of(kLevelNames),
