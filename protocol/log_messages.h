@@ -101,7 +101,7 @@ struct Vote {
   uint64_t term = 0;  // The voter's.
   bool is_granted = false;
   bool has_forgotten = false;
-  bool has_lost = false;  // As in LogStatus.
+  bool has_lost = false;  // As in LogStatus, or its keys lack entries that it has skipped.
 
   void visit(auto& codec) {
     codec(ballot_term, is_trial, term, is_granted, has_forgotten, has_lost);

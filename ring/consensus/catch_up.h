@@ -42,6 +42,8 @@ class KeyCatchUp {
 
   [[nodiscard]] bool is_whole() const { return slots_.empty(); }
   [[nodiscard]] bool has_lost() const { return has_lost_; }
+  // That, or its log has skipped entries whose writes it has yet to pull.
+  [[nodiscard]] bool lacks_committed() const { return has_lost_ || (!is_whole() && needed_ != 0); }
   [[nodiscard]] uint64_t losses() const { return losses_; }
   // The slots may lack something of the entries up to `index`. Null: all of the group.
   void lack(const SlotSet* slots, uint64_t index, bool has_lost);

@@ -164,7 +164,7 @@ void GroupMember::handle_appended(Now now, NodeIndex from, const Appended& answe
 void GroupMember::handle_ballot(Now now, LinkId link, NodeIndex from, const Ballot& ballot) {
   constexpr size_t kHeldVotesMax = 64;
   Vote vote = election_.handle_ballot(now, from, ballot);
-  vote.has_lost = catch_up_.has_lost();
+  vote.has_lost = catch_up_.lacks_committed();
   if (vote.is_trial || !vote.is_granted) {
     links_.answer(link, MessageKind::kVote, group_.id, vote);
   } else if (votes_.size() < kHeldVotesMax) {
@@ -350,7 +350,7 @@ void GroupMember::lead(Now now, const Facts& facts) {
     election_.step_down(now);
     return take_part(now);
   }
-  if (!catch_up_.has_lost()) term_with_keys_ = tenure_->term();
+  if (!catch_up_.lacks_committed()) term_with_keys_ = tenure_->term();
   // Locks that were granted in an earlier tenure have not kept out the other leaders.
   const bool is_ready = catch_up_.may_serve() && applier_.applied() >= tenure_->first() &&
                         facts.is_filled && !facts.has_ended &&
@@ -366,7 +366,7 @@ void GroupMember::lead(Now now, const Facts& facts) {
   tenure_->set_uncommitted_bytes(log_.bytes_between(commit_, log_.last()));
   const int64_t clock_ms = std::max(now.unix_ms, stamp_ms(context_.clock.clock()));
   followers_->send({now.mono_us, clock_ms}, commit_, settled_, applier_.seal(),
-                   catch_up_.has_lost() && term_with_keys_ != tenure_->term());
+                   catch_up_.lacks_committed() && term_with_keys_ != tenure_->term());
   hand_over(now, facts);
   serving_ = is_ready && followers_ && !handover_ ? tenure_ : nullptr;
   if (followers_) followers_->allow_reads(serving_ != nullptr);

@@ -187,7 +187,8 @@ void World::check_linearizable() {
       if (op.done) fail("request " + std::to_string(id) + " has the reply of no run");
       continue;
     }
-    each.begin = (op.blocks() ? moments.back() : moments.front()).first;
+    // A write runs again only if the log has no trace of it.
+    each.begin = (op.blocks() || (op.write && op.done) ? moments.back() : moments.front()).first;
     each.end = moments.back().first;
     // A follower's read may come before it until it is committed.
     const std::set<int64_t>& reads_us = leased_us[each.key];

@@ -97,6 +97,8 @@ foreach name, args : {
   'last_copy': ['--seeds', '2453'],
   # A late command built on a key whose draft had just been undone, and was committed.
   'undone_draft': ['--scene', 'routed', '--seeds', '10'],
+  # A deposed leader dropped the last whole copy of a key, as its successor had skipped entries.
+  'skipped_entries': ['--seeds', '8665'],
 }
   test('simulator_' + name, simulator, args: args, suite: ['unit', 'ring'], timeout: hung_s)
 endforeach
