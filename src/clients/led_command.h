@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// A client's command that runs inline on this node, as the leader of its keys or under a read lease,
-// from its routing to its end (src/routing/requests/held_replies.h).
+// A client's command that runs inline on this node, as the leader of its keys or under a read
+// lease, from its routing to its end (src/routing/requests/held_replies.h).
 #pragma once
 
 #include <optional>

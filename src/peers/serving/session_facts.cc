@@ -8,7 +8,7 @@ namespace dyno {
 namespace {
 
 constexpr char kOfOneClient = 1;
-constexpr char kShared = 4;
+constexpr char kOfSeveral = 4;
 constexpr uint8_t kNoTouch = 1;
 constexpr uint8_t kTransaction = 2;
 constexpr uint8_t kOnlyNode = 4;
@@ -58,7 +58,7 @@ std::string encode(const SessionFacts& facts) {
               (facts.scripts_reach_keys ? kReachesKeys : 0) | (facts.is_reported ? kReported : 0) |
               (facts.switched ? kOfLayout : 0) |
               (facts.wait.id != 0 || !facts.part_of.empty() || facts.writer != 0 ? kExtended : 0);
-  std::string out(1, facts.is_shared ? kShared : kOfOneClient);
+  std::string out(1, facts.is_shared ? kOfSeveral : kOfOneClient);
   append_database(facts.db, &out);
   put(&out, facts.protocol);
   put(&out, static_cast<uint8_t>(flags));
@@ -81,7 +81,7 @@ std::string encode(const SessionFacts& facts) {
 }
 
 bool is_shared(std::string_view encoded_facts) {
-  return encoded_facts.starts_with(kShared);
+  return encoded_facts.starts_with(kOfSeveral);
 }
 
 std::optional<SessionFacts> decode_session_facts(std::string_view bytes) {
@@ -89,7 +89,7 @@ std::optional<SessionFacts> decode_session_facts(std::string_view bytes) {
   facts.is_shared = is_shared(bytes);
   char kind = 0;
   uint8_t flags = 0;
-  bool good = get(&bytes, &kind) && (kind == kOfOneClient || kind == kShared) &&
+  bool good = get(&bytes, &kind) && (kind == kOfOneClient || kind == kOfSeveral) &&
               get_database(&bytes, &facts.db) && get(&bytes, &facts.protocol) &&
               (facts.protocol == 2 || facts.protocol == 3) && get(&bytes, &flags);
   if (good && (flags & kOnlyNode) != 0) good = get(&bytes, &facts.only_node);

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Both ends of a read lease.
+// Both ends of a read lease: which keys a follower may read, and how long the leader waits for it.
 #include "ring/consensus/read_lease.h"
 
 #include <doctest/doctest.h>
