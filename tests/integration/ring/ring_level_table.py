@@ -93,7 +93,7 @@ class ThreeRacksTest(unittest.TestCase):
             for words in ("GET", "k"), ("GETSET", "k", "v"):
                 expected = follower if level == "dc_one" else self.leader
                 allowed = [[expected]]
-                if words[0] == "GET" and level in (None, "dc_quorum", "dc_safe_quorum"):
+                if words[0] == "GET" and level in (None, *QUORUM_LEVELS):
                     allowed.append([follower])  # Once it has a read lease.
                 self.assertIn(ring.runners(follower, level, *words), allowed, (level, words))
 
