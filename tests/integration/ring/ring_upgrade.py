@@ -11,6 +11,7 @@ import collections
 import functools
 import os
 import random
+import shutil
 import signal
 import subprocess
 import sys
@@ -205,7 +206,8 @@ def a_ring_does_without_ring_retired(old, new):
         ring.options = []
         for node in ring.nodes:
             ring.upgrade(node)
-        ring.empty(ring.nodes[1])
+        ring.kill(ring.nodes[1])
+        shutil.rmtree(ring.path(ring.nodes[1]))
         ring.start(ring.nodes[1])
         ring.await_normal(ring.nodes)
         for node in ring.nodes:
