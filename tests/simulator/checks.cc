@@ -65,7 +65,7 @@ bool World::came_back_late(const std::string& key, const HeldKey& held, const Wr
   return std::all_of(held.cells.begin(), held.cells.end(), [&](const auto& entry) {
     const auto& [place, cell] = entry;
     const bool is_its = write.kind == FactKind::kClear || place == write.place;
-    return !cell.alive || !is_its || cell.rank >= write.rank || cell.stamp > late_from_;
+    return !cell.alive || !is_its || cell.rank >= write.rank || cell.stamp >= late_from_;
   });
 }
 
@@ -81,7 +81,7 @@ bool World::total_came_back_late(const HeldKey& held, const Write& observed) con
   const Total& back = total->second;
   const bool had_removed =
       !is_later(back, observed.total) || back.generation == observed.total.generation;
-  return had_removed && back.stamp > late_from_ && is_unseen(back) && is_unseen(observed.total);
+  return had_removed && back.stamp >= late_from_ && is_unseen(back) && is_unseen(observed.total);
 }
 
 // Describes a due write that is unknown to a node about to run the request; empty when there is

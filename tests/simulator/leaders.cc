@@ -161,6 +161,7 @@ void World::check_linearizable() {
   namespace judged = linearizability;
   if (void_before_us_ >= 0 || late_from_ != 0) return probe<"history with too many faults">();
   judged::History history;
+  judged::History last_runs;
   std::set<std::string> unmodelled;
   std::map<std::string, std::set<int64_t>> leased_us;
   for (const auto& [id, op] : ledger_.ops) {
@@ -187,8 +188,7 @@ void World::check_linearizable() {
       if (op.done) fail("request " + std::to_string(id) + " has the reply of no run");
       continue;
     }
-    // A write runs again only if the log has no trace of it.
-    each.begin = (op.blocks() || (op.write && op.done) ? moments.back() : moments.front()).first;
+    each.begin = (op.blocks() ? moments.back() : moments.front()).first;
     each.end = moments.back().first;
     // A follower's read may come before it until it is committed.
     const std::set<int64_t>& reads_us = leased_us[each.key];
@@ -196,10 +196,15 @@ void World::check_linearizable() {
     if (later != reads_us.begin()) each.end = std::max(each.end, *std::prev(later));
     each.reply = op.reply;
     each.outcome = op.done ? judged::Outcome::kDone : judged::Outcome::kUnknown;
-    history.push_back(std::move(each));
+    last_runs.push_back(history.emplace_back(std::move(each)));
+    if (op.write && op.done) last_runs.back().begin = moments.back().first;
   }
-  std::erase_if(history, [&](const auto& each) { return unmodelled.contains(each.key); });
+  const auto is_unmodelled = [&](const auto& each) { return unmodelled.contains(each.key); };
+  std::erase_if(history, is_unmodelled);
+  std::erase_if(last_runs, is_unmodelled);
   probe<"operation judged for linearizability">(history.size());
+  // Mostly the last run of a write is the one that counts, which leaves far less to search.
+  if (judged::judge(last_runs).kind == judged::Verdict::Kind::kLinearizable) return;
   const judged::Verdict verdict = judged::judge(history);
   if (verdict.kind != judged::Verdict::Kind::kLinearizable) {
     fail("not shown to be linearizable: " + verdict.explanation);

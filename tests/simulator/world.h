@@ -560,8 +560,8 @@ class World {
   std::set<std::pair<NodeIndex, uint32_t>> drained_;   // Processes, by node and incarnation.
   std::set<std::pair<NodeIndex, uint32_t>> given_up_;  // Processes, by node and incarnation.
   std::set<NodeIndex> may_be_stale_;  // Nodes that were given up, or lost some of their disk.
-  // Set when a process was given up while alive: removed data with later stamps may come back with
-  // it. 0: there was none.
+  // Set when a process was given up while alive: removed data from this stamp on may come back
+  // with it. 0: there was none.
   Stamp late_from_ = 0;
   uint64_t upsets_ = 1;
   int64_t upset_us_ = 0;
