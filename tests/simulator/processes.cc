@@ -16,7 +16,8 @@ namespace dyno::simulator {
 
 // A restarted node may get another address. The first node keeps its own, so that all find a peer.
 void World::move(NodeIndex node) {
-  if (node == 0 || !is_member(0) || processes_[node].incarnation == 0) return;
+  if (node == 0 || processes_[node].incarnation == 0) return;
+  if (!is_member(0) || !topology_.is_listed(0)) return;
   if (!move_random_.percent(conditions_.move_percent)) return;
   probe<"process came back elsewhere">();
   processes_[node].address.port += 1000;
