@@ -397,7 +397,7 @@ void GroupMember::advance(Now now, const Facts& facts, std::vector<SharedEntry>*
         followers_->stored_by_readers(now, followers_->stored_by_majority(records_.stored()));
     if (stored >= tenure_->first()) commit_ = std::max(commit_, stored);
   }
-  for (const SharedEntry& entry : applier_.undo(now)) {
+  for (const SharedEntry& entry : applier_.undo(now, committed)) {
     records_.erase(*entry);
     undone_ += entry->frames.empty() ? 0 : 1;
   }

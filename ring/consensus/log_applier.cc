@@ -82,7 +82,7 @@ void LogApplier::salvage(SharedEntry entry) {
   due_us_ = 0;
 }
 
-std::vector<SharedEntry> LogApplier::undo(Now now) {
+std::vector<SharedEntry> LogApplier::undo(Now now, std::vector<SharedEntry>* committed) {
   std::vector<SharedEntry> undone;
   // Each new actor puts the process a tenth of a second ahead of the next one's first.
   bool has_new_actor = false;
@@ -90,6 +90,7 @@ std::vector<SharedEntry> LogApplier::undo(Now now) {
     auto& [entry, frames, is_salvaged] = rejected_.front();
     if (size_t bytes_left = kTurnBytes; is_salvaged) {
       if (!merge(now, *entry, &bytes_left)) break;
+      if (entry->is_own && !entry->frames.empty()) committed->push_back(entry);
     } else if (!frames.empty() && !is_planted(PlantedFault::kKeepsRejected) &&
                !store_.undo(frames, std::exchange(has_new_actor, true))) {
       due_us_ = now.mono_us + kMergeAgainUs;

@@ -44,8 +44,9 @@ class LogApplier {
   // It has left the log too, but may have been committed, and is merged.
   void salvage(SharedEntry entry);
   [[nodiscard]] bool has_rejected() const { return !rejected_.empty(); }
-  // Returns the entries that are undone, or salvaged.
-  [[nodiscard]] std::vector<SharedEntry> undo(Now now);
+  // Returns the entries that are undone, or salvaged. Those of its own that are salvaged count as
+  // committed.
+  [[nodiscard]] std::vector<SharedEntry> undo(Now now, std::vector<SharedEntry>* committed);
 
   [[nodiscard]] int64_t next_timeout() const { return due_us_; }
 

@@ -196,8 +196,13 @@ void World::check_linearizable() {
     if (later != reads_us.begin()) each.end = std::max(each.end, *std::prev(later));
     each.reply = op.reply;
     each.outcome = op.done ? judged::Outcome::kDone : judged::Outcome::kUnknown;
-    last_runs.push_back(history.emplace_back(std::move(each)));
-    if (op.write && op.done) last_runs.back().begin = moments.back().first;
+    judged::Operation& last = last_runs.emplace_back(history.emplace_back(std::move(each)));
+    if (op.write && op.done) last.begin = moments.back().first;
+    // After a pause, hundreds run in one microsecond.
+    constexpr int64_t kSteps = 1 << 20;
+    const bool is_instant = last.begin == last.end && !op.blocks();
+    last.begin = last.begin * kSteps + (is_instant ? op.last_run % kSteps : 0);
+    last.end = is_instant ? last.begin : (last.end + 1) * kSteps - 1;
   }
   const auto is_unmodelled = [&](const auto& each) { return unmodelled.contains(each.key); };
   std::erase_if(history, is_unmodelled);

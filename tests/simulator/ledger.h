@@ -138,6 +138,7 @@ struct Op {
   // In the scene `leaders`: its answer, and when it ran or was served, with which reply.
   std::string reply;
   std::vector<std::pair<int64_t, std::string>> moments;
+  int64_t last_run = 0;    // Its place among all runs.
   bool is_leased = false;  // A follower has answered it.
   int runs = 0;
   bool may_run_again = false;  // Its last run was in a log, and may have been undone.

@@ -99,6 +99,8 @@ foreach name, args : {
   'undone_draft': ['--scene', 'routed', '--seeds', '10'],
   # A deposed leader dropped the last whole copy of a key, as its successor had skipped entries.
   'skipped_entries': ['--seeds', '8665'],
+  # A write that a deposed leader had salvaged was not sent to the other data center.
+  'unsent_salvage': ['--seeds', '14415'],
 }
   test('simulator_' + name, simulator, args: args, suite: ['unit', 'ring'], timeout: hung_s)
 endforeach

@@ -440,6 +440,7 @@ std::optional<std::string> World::run_op(NodeIndex node, uint64_t id, const std:
   note(op.keys.front(),
        "node " + std::to_string(node) + " runs request " + std::to_string(id) + ": " + *reply);
   if (scene_ == Scene::kLeaders) op.moments.emplace_back(now_us_, *reply);
+  op.last_run = ++runs_;
   if (op.write && ++op.runs > 1 && !op.may_run_again) {
     fail("request " + std::to_string(id) + " has run twice", op.keys.front());
   }

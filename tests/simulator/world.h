@@ -563,6 +563,7 @@ class World {
   // Set when a process was given up while alive: removed data from this stamp on may come back
   // with it. 0: there was none.
   Stamp late_from_ = 0;
+  int64_t runs_ = 0;
   uint64_t upsets_ = 1;
   int64_t upset_us_ = 0;
   uint64_t healthy_ = 0;             // The value of upsets_ at which the ring was found healthy.

@@ -149,7 +149,9 @@ TEST_CASE_FIXTURE(Keys, "the keys of a rejected entry are forgotten before anyth
   CHECK((!catch_up.is_whole() && catch_up.has_lost() && !repair.damage().undone.empty()));
   (void)applier.apply(now, 1);
   CHECK(applier.applied() == 0);
-  CHECK(applier.undo(now).size() == 1);
+  std::vector<SharedEntry> committed;
+  CHECK(applier.undo(now, &committed).size() == 1);
+  CHECK(committed.empty());
   (void)applier.apply(now, 1);
   CHECK((store.registers.size() == 1 && store.registers["a"].value == "kept"));
 }
