@@ -66,10 +66,14 @@ std::optional<ChainMark> ChainMark::of(std::string_view line) {
                    parse_int64(words[4]).value_or(0)};
 }
 
-std::string Chain::new_name(int64_t unix_ms) {
-  std::string name = utc_text(unix_ms / 1000);
+std::string Chain::name_prefix(int64_t second) {
+  std::string name = utc_text(second);
   std::erase_if(name, [](char ch) { return ch == '-' || ch == ':'; });
-  return name + "-" + draw_feed_id().substr(0, 8);
+  return name;
+}
+
+std::string Chain::new_name(int64_t unix_ms) {
+  return name_prefix(unix_ms / 1000) + "-" + draw_feed_id().substr(0, 8);
 }
 
 std::string ChainMark::file() const {

@@ -86,6 +86,8 @@ struct Chain {
   static constexpr char kIndexFile[] = "index";
   static constexpr char kTailFile[] = "tail";
 
+  // Of the chains that were begun in that second.
+  [[nodiscard]] static std::string name_prefix(int64_t second);
   [[nodiscard]] static std::string new_name(int64_t unix_ms);
   // The folders with such names, oldest first. Nothing, with `error` set, if there is no listing.
   [[nodiscard]] static std::vector<std::filesystem::path> folders_in(

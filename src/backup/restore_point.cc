@@ -87,12 +87,11 @@ uint64_t RestorePoint::size() const {
 std::string RestorePoint::read(const Wanted& wanted, ChangeFold& fold, Extras* extras,
                                const ChangeFold::Progress& progress) const {
   std::string error = damage_;
-  const std::filesystem::path& folder = parts_.back().folder;
   if (error.empty() && users_) {
-    error = check_marked(folder / users_->file(), *users_, &extras->users);
+    error = check_marked(folder() / users_->file(), *users_, &extras->users);
   }
   if (error.empty() && indexes_) {
-    error = check_marked(folder / indexes_->file(), *indexes_, &extras->indexes);
+    error = check_marked(folder() / indexes_->file(), *indexes_, &extras->indexes);
   }
   uint64_t done = 0;
   const auto shows = [&](uint64_t bytes) { return progress(done + bytes); };
@@ -226,7 +225,19 @@ std::optional<RestorePoint> BackupListing::before_last_flush() const {
   return last;
 }
 
+bool BackupListing::may_hide_later(const RestorePoint& point, int64_t second) const {
+  const std::string last = Chain::name_prefix(second);
+  const std::string first = point.folder().filename().string().substr(0, last.size());
+  const bool has_all = point.until_ms() / 1000 > second;
+  return !has_all && std::ranges::any_of(chains_, [&](const Chain& chain) {
+    const std::string begun = chain.folder.filename().string().substr(0, last.size());
+    return !chain.damage.empty() && begun >= first && begun <= last;
+  });
+}
+
 std::optional<RestorePoint> BackupListing::find(std::string_view time, std::string* error) const {
+  constexpr int64_t kEndOfYear9999 = 253'402'300'799;
+  const std::optional<int64_t> second = parse_restore_time(time);
   std::optional<RestorePoint> point;
   if (time == "before-flush") {
     point = before_last_flush();
@@ -234,13 +245,15 @@ std::optional<RestorePoint> BackupListing::find(std::string_view time, std::stri
   } else if (time == "latest") {
     point = end_of(last_second_begun(*std::ranges::max_element(chains_, {}, last_second_begun)));
     if (!point) *error = "the backups have no whole second yet";
-  } else if (const std::optional<int64_t> second = parse_restore_time(time)) {
+  } else if (second) {
     point = end_of(*second);
     if (!point) *error = utc_text(*second) + " is not covered";
   } else {
     *error = "expected a time such as 2026-03-31T14:05:00Z, Unix seconds, latest or before-flush";
   }
-  return point;
+  if (!point || !may_hide_later(*point, second.value_or(kEndOfYear9999))) return point;
+  *error = "the backups are damaged after " + point->text() + ": name a second that they cover";
+  return std::nullopt;
 }
 
 }  // namespace dyno

@@ -30,6 +30,8 @@ class RestorePoint {
 
   // For people.
   [[nodiscard]] std::string text() const;
+  [[nodiscard]] const std::filesystem::path& folder() const { return parts_.back().folder; }
+  [[nodiscard]] int64_t until_ms() const { return until_ms_; }
   [[nodiscard]] uint64_t size() const;
   // Reads and checks all its files. Returns the error.
   [[nodiscard]] std::string read(const Wanted& wanted, ChangeFold& fold, Extras* extras,
@@ -73,6 +75,8 @@ class BackupListing {
   // Or else the last instant that a chain has of it.
   [[nodiscard]] std::optional<RestorePoint> end_of(int64_t second) const;
   [[nodiscard]] std::optional<RestorePoint> before_last_flush() const;
+  // Whether damage may hide a later instant than `point`, up to the end of that second.
+  [[nodiscard]] bool may_hide_later(const RestorePoint& point, int64_t second) const;
 
   std::vector<Chain> chains_;  // Oldest first.
 };

@@ -408,7 +408,8 @@ class SequelTest(FolderTest):
         with Dyno() as target:
             for path in sequels:
                 flip_byte(path, 200)
-            self.assertIn("sequel: it is damaged", restore(self.backups, second, target).stderr)
+            for when in second, "latest":
+                self.assertIn("sequel: it is damaged", restore(self.backups, when, target).stderr)
             for path in sequels:
                 flip_byte(path, 200)
             must_restore(self.backups, "latest", target)
