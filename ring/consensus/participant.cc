@@ -98,6 +98,12 @@ void Participant::prepare(const TenureName& decider, int64_t now_us, Receipt* re
   }
 }
 
+bool Participant::is_decider(const TenureName& decider) const {
+  const std::lock_guard lock(mutex_);
+  return !joined_.empty() && joined_.front().tenure->group().id == decider.group &&
+         joined_.front().tenure->term() == decider.term;
+}
+
 SharedDraft Participant::decide(Draft::Commit commit, Receipt* receipt) {
   const Joined first = joined().front();
   receipt->note_read(*first.tenure, 0, commit.now_us);

@@ -66,8 +66,10 @@ class Participant {
   // Prepares its drafts in all groups but the decider's. `receipt` is confirmed when those are
   // safe, and all its locks have lasted until now.
   void prepare(const TenureName& decider, int64_t now_us, Receipt* receipt);
+  // Whether that is the first tenure that it has joined.
+  [[nodiscard]] bool is_decider(const TenureName& decider) const;
   // Commits the draft of its first group, and with it the transaction. Null if there was nothing to
-  // commit. REQUIRES: it has joined one.
+  // commit. REQUIRES: it is the decider.
   SharedDraft decide(Draft::Commit commit, Receipt* receipt);
 
  private:

@@ -33,17 +33,17 @@ void AtomicCommit::run(Then then) {
                                               : writes(member) || !member.is_leased;
     if (!is_asked) continue;
     ++missing_;
-    send(member, LockOrder::Verb::kPrepare, {decider_name_},
+    send(member, LockOrder::Verb::kPrepare,
          [this, &member](LockReply reply) { prepared(member, std::move(reply)); });
   }
   missing_ == 0 ? decide() : void(++host_.counts().round_trips);
 }
 
-void AtomicCommit::send(Member& member, LockOrder::Verb verb, std::vector<TenureName> tenures,
-                        std::function<void(LockReply)> then) {
+void AtomicCommit::send(Member& member, LockOrder::Verb verb, std::function<void(LockReply)> then) {
   LockOrder order = order_;
   order.verb = verb;
-  order.tenures = std::move(tenures);
+  order.decider = decider_name_;
+  if (verb == LockOrder::Verb::kDecide) order.participants = participants_;
   Request request = request_to({member.node, member.keys.front()}, order);
   if (member.has_commands) request.keys = member.keys;
   request.write = true;
@@ -74,7 +74,7 @@ void AtomicCommit::decide() {
   if (decider_ == nullptr) return end({LockVerdict::kDone});
   is_deciding_ = true;
   ++host_.counts().round_trips;
-  send(*decider_, LockOrder::Verb::kDecide, participants_, [this](LockReply reply) {
+  send(*decider_, LockOrder::Verb::kDecide, [this](LockReply reply) {
     if (reply.verdict != LockVerdict::kDone) return end(std::move(reply));
     if (std::exchange(decider_->has_commands, false)) decider_->reply = std::move(reply.bytes);
     decider_->is_released = true;
@@ -86,7 +86,7 @@ void AtomicCommit::finish() {
   const bool waits = host_.awaits_other_dcs(order_.level) && !unfinished_.empty();
   missing_ = unfinished_.size();
   for (Member* member : unfinished_) {
-    send(*member, LockOrder::Verb::kFinish, {}, [this](const LockReply& reply) {
+    send(*member, LockOrder::Verb::kFinish, [this](const LockReply& reply) {
       const bool is_done = reply.verdict == LockVerdict::kDone;
       if (!is_done || --missing_ == 0) end({is_done ? LockVerdict::kDone : LockVerdict::kUnknown});
     });

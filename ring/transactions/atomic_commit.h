@@ -50,8 +50,7 @@ class AtomicCommit : public std::enable_shared_from_this<AtomicCommit> {
 
  private:
   [[nodiscard]] Member* choose_decider();
-  void send(Member& member, LockOrder::Verb verb, std::vector<TenureName> tenures,
-            std::function<void(LockReply)> then);
+  void send(Member& member, LockOrder::Verb verb, std::function<void(LockReply)> then);
   void prepared(Member& member, LockReply reply);
   void decide();
   void finish();

@@ -33,7 +33,9 @@ struct OrderBody {
     codec(verb, order.id.process, order.id.number, order.is_exclusive, order.is_whole,
           order.is_patient, order.prepares, order.extends, level, order.age, order.timeout_us,
           others);
-    if (is_extended) codec(order.is_atomic, order.may_end, order.patience_us, order.tenures);
+    if (is_extended) {
+      codec(order.is_atomic, order.may_end, order.patience_us, order.decider, order.participants);
+    }
     const auto last = order.is_atomic ? LockOrder::Verb::kFinish : LockOrder::Verb::kResolve;
     codec.require(verb <= static_cast<uint8_t>(last) && is_level(level) && order.timeout_us > 0 &&
                   order.timeout_us <= kLockTimeoutMaxUs && order.patience_us >= 0 &&

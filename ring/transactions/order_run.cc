@@ -44,8 +44,9 @@ bool OrderRun::take_part(const Place& place, const Outbox::Run& run) {
   // Only a flush comes with tenures.
   if (order_.is_whole) return run.tenures == nullptr || participant_->join_all(*run.tenures);
   if (run.tenures == nullptr) return false;
-  if (order_.verb == Verb::kPrepare) return order_.tenures.size() == 1;
-  if (order_.verb == Verb::kDecide) return !participant_->standing(0, 0).groups.empty();
+  if (order_.verb == Verb::kPrepare) return true;
+  // One whose outcome is in doubt goes to the next leader, which may take part in other groups.
+  if (order_.verb == Verb::kDecide) return participant_->is_decider(order_.decider);
   return participant_->join(*run.tenures, run.keys);
 }
 
@@ -55,13 +56,12 @@ std::vector<SharedDraft> OrderRun::end(const Place& place, const Outbox::Run& ru
   bool releases = order_.verb == LockOrder::Verb::kDecide;
   if (releases) {
     const Draft::Commit decision{
-        .participants = order_.tenures, .ticket = run.ticket, .now_us = place.now_us};
+        .participants = order_.participants, .ticket = run.ticket, .now_us = place.now_us};
     if (SharedDraft draft = participant_->decide(decision, receipt)) committed = {std::move(draft)};
   } else if (order_.verb == LockOrder::Verb::kPrepare) {
-    const TenureName& decider = order_.tenures.front();
-    participant_->prepare(decider, place.now_us, receipt);
+    participant_->prepare(order_.decider, place.now_us, receipt);
     releases = std::ranges::none_of(participant_->standing(0, 0).groups, [&](const auto& each) {
-      return each.tenure.group == decider.group;
+      return each.tenure.group == order_.decider.group;
     });
   } else if (order_.verb == LockOrder::Verb::kFinish && run.tenures != nullptr) {
     for (SharedDraft& draft : place.logs.drafts().of(order_.id)) {

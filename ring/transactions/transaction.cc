@@ -330,8 +330,11 @@ void Transaction::answered(const std::shared_ptr<Round>& round, Part* part, cons
   }
   if (reply.verdict == LockVerdict::kDone) {
     Asked& asked = asked_.try_emplace(reply.node, Asked{part->keys.front()}).first->second;
+    // The ring may have routed its first request elsewhere.
+    if (is_atomic_ ? asked.standing.groups.empty() : asked.sure_until_us == kNever) {
+      asked.key = part->keys.front();
+    }
     asked.sure_until_us = asked_us + lock_us_;
-    if (is_atomic_ && asked.standing.groups.empty()) asked.key = part->keys.front();
     note_standing(reply.node, asked_us, std::move(reply.standing));
     part->reply = std::move(reply.bytes);
   }

@@ -154,12 +154,7 @@ Appends::Appends(World& world, LockHosts& hosts, uint64_t seed)
       random_(seed ^ 0xa99e),
       history_(world, random_.between(4, 24), /*has_counters=*/true),
       every_us_(random_.between(15, 60) * kMs) {
-  hosts_.has_run = [this](NodeIndex node, const LockOrder& order, const Outbox::Run& run) {
-    if (order.verb != LockOrder::Verb::kRenew) {
-      world_.note("", "node " + std::to_string(node) + " runs order " +
-                          std::to_string(static_cast<int>(order.verb)) + " of " +
-                          std::to_string(order.id.number) + " on " + run.keys.front().name);
-    }
+  hosts_.has_run = [this](NodeIndex node, const LockOrder& order, const Outbox::Run&) {
     disturb(node, order);
   };
 }

@@ -181,6 +181,13 @@ void LockHosts::run(NodeIndex node, uint16_t lane, Outbox::Run wanted,
   }
   if (order) {
     ran.reply = order->conclude(place, wanted, ran.reply, &ran.receipt, &ran.frames);
+    if (order->order().verb != LockOrder::Verb::kRenew) {
+      world_.note("", "node " + std::to_string(node) + " runs order " +
+                          std::to_string(static_cast<int>(order->order().verb)) + " of " +
+                          std::to_string(order->order().id.number) + " from node " +
+                          std::to_string(order->order().id.process) + " on " +
+                          wanted.keys.front().name);
+    }
     if (has_run) has_run(node, order->order(), wanted);
   }
   process.lanes[lane]->ran(now, wanted.run, std::move(ran));

@@ -101,6 +101,10 @@ foreach name, args : {
   'skipped_entries': ['--seeds', '8665'],
   # A write that a deposed leader had salvaged was not sent to the other data center.
   'unsent_salvage': ['--seeds', '14415'],
+  # A decision in doubt went to the next leader, which had only been read, and answered that it was made.
+  'other_decider': ['--seeds', '19436'],
+  # A lock was routed to the primary, and the node that had been asked for it granted the next like it.
+  'rerouted_lock': ['--seeds', '18161'],
 }
   test('simulator_' + name, simulator, args: args, suite: ['unit', 'ring'], timeout: hung_s)
 endforeach
