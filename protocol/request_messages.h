@@ -73,6 +73,12 @@ struct Ticket {
   bool is_repeated = false;
   void visit(auto& codec) { codec(id, group, term, after, is_repeated); }
 };
+// Extension of a read that a follower may answer under its read lease.
+inline constexpr uint8_t kLeasedTag = 133;
+struct Leased {
+  bool may_use_lease = false;
+  void visit(auto& codec) { codec(may_use_lease); }
+};
 enum class Outcome : uint8_t {
   kDone = 0,        // The reply is the command's own.
   kNotApplied = 1,  // Refused: it was not applied and will not be.

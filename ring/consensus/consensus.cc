@@ -503,7 +503,7 @@ bool Consensus::decide(View* view, uint16_t own_rank) {
     });
   }
   // Only the leader is sure to have what other data centers, or older nodes, have acknowledged.
-  may_read_ =
+  may_read_ = leaders->has_read_leases =
       !leaders->has_older_nodes &&
       std::ranges::all_of(groups_->all(), [dc](const Group& each) { return each.dc == dc; });
   leaders->has_been_sound = has_been_sound_ = has_been_sound_ || is_sound();

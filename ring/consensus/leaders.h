@@ -46,6 +46,7 @@ struct Leaders {
   uint64_t log_bytes = 0;
   uint64_t open_transactions = 0;  // In its logs.
   bool has_older_nodes = false;  // In this data center, without logs; not those that are given up.
+  bool has_read_leases = false;  // Its followers may get them.
   bool has_been_sound = false;   // See Consensus::is_sound().
   bool has_heirs = false;        // Some group that this node leads could be led by another.
 };

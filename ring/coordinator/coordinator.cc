@@ -18,6 +18,8 @@ namespace {
 
 // How long a command that had no deadline, or ran past it, may wait for other nodes.
 constexpr int64_t kAfterRunUs = 1000 * kMicrosPerMs;
+// How long a read waits for a follower before it goes to the leader, too.
+constexpr int64_t kFollowerPatienceUs = 50 * kMicrosPerMs;
 
 // A flush cannot be undone where the node holds keys that it does not lead. With so much of its
 // lease left, no later leader's clock is behind it.
@@ -117,6 +119,9 @@ NextStep Coordinator::route(Now now, Operation& op) {
     op.request.only_node = kNoNode;
     op.request.is_under_locks = false;
   }
+  if (op.request.may_use_lease) {
+    if (const std::optional<NextStep> step = route_to_lease(now, op)) return *step;
+  }
   if (has_one_runner(op)) return route_to_runner(now, op);
   if (op.forward.is_in_doubt()) return op.conclude_unknown();
   if (op.requester.is_client) {
@@ -130,6 +135,22 @@ NextStep Coordinator::route(Now now, Operation& op) {
   const NodeIndex node = replicas_.next_node(op.request, op.tokens, op.forward.tried);
   if (node == kNoNode) return op.conclude(Outcome::kNotApplied, replicas_.refusal_for(op.tokens));
   return dispatch(now, op, node);
+}
+
+std::optional<NextStep> Coordinator::route_to_lease(Now now, Operation& op) {
+  const Level level = op.request.level;
+  if (op.requester.is_client) {
+    const NodeIndex node = replicas_.follower_in_rack(op.tokens, level);
+    op.request.may_use_lease = node != kNoNode;
+    if (node == kNoNode) return std::nullopt;
+    operations_.wake_at(op, op.hedge_us = now.mono_us + kFollowerPatienceUs);
+    return dispatch(now, op, node);
+  }
+  const SharedReadLease* lease = replicas_.read_lease(op.tokens, level);
+  if (lease == nullptr) return std::nullopt;
+  op.lease = *lease;
+  op.epoch = replicas_.topology().epoch();
+  return NextStep::kRun;
 }
 
 NextStep Coordinator::route_to_runner(Now now, Operation& op) {
@@ -147,6 +168,12 @@ NextStep Coordinator::route_to_runner(Now now, Operation& op) {
 NextStep Coordinator::try_elsewhere(Now now, Operation& op) {
   if (op.is_withdrawn) return op.conclude_withdrawn();
   if (now.mono_us < op.request.deadline_us) {
+    if (std::exchange(op.request.may_use_lease, false)) {
+      op.forward.tried.clear();
+      op.reply.clear();
+      operations_.hedge_later(now, op);
+      return NextStep::kRoute;
+    }
     if (op.reply == kMovedError || has_come_apart(op)) return wait_for_move(now, op);
     if (has_one_runner(op)) {
       throttle_.leave(op);
@@ -252,9 +279,11 @@ void Coordinator::run(Operation& op) {
   run.link = op.requester.link;
   run.write = op.request.write;
   run.tenures = op.receipt.tenures();
+  run.lease = op.lease;
   run.ticket = op.request.ticket.id;
   // The sender of a repeated write would take a refusal for an unknown outcome.
-  run.may_go_back = run.tenures != nullptr && !op.request.ticket.is_repeated;
+  run.may_go_back =
+      run.lease != nullptr || (run.tenures != nullptr && !op.request.ticket.is_repeated);
   run.runs_all_keys =
       !rule.has_leader() || replicas_.sole_runner(op.request.level) == replicas_.self();
   if (!op.requester.is_client) run.begins_by_us = op.request.deadline_us;
@@ -377,7 +406,8 @@ void Coordinator::end_turn(Now now) {
 }
 
 void Coordinator::finish(Operation& op) {
-  if (op.outcome == Outcome::kNotApplied || op.outcome == Outcome::kElsewhere) ++counts_.refused;
+  const bool is_refused = op.outcome == Outcome::kNotApplied || op.outcome == Outcome::kElsewhere;
+  if (is_refused && (op.requester.is_client || !op.request.may_use_lease)) ++counts_.refused;
   if (op.outcome == Outcome::kUnknown) ++counts_.unknown;
   throttle_.leave(op);
   const bool returns =

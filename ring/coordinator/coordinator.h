@@ -169,6 +169,8 @@ class Coordinator {
   // Takes steps until the operation waits, or has ended.
   void proceed(Now now, Operation& op, NextStep step);
   NextStep route(Now now, Operation& op);
+  // Nothing if the read is for the leader.
+  std::optional<NextStep> route_to_lease(Now now, Operation& op);
   NextStep route_to_runner(Now now, Operation& op);
   NextStep try_elsewhere(Now now, Operation& op);
   // This node does not run its keys: not yet, or no longer.

@@ -37,6 +37,8 @@ void Forwarder::send(Now now, Operation& op, NodeIndex node) {
   if (withdrawable.is_withdrawable) append_extension(kWithdrawableTag, withdrawable, &extensions);
   Inquiry inquiry{op.request.is_inquiry};
   if (inquiry.is_inquiry) append_extension(kInquiryTag, inquiry, &extensions);
+  Leased leased{op.request.may_use_lease};
+  if (leased.may_use_lease) append_extension(kLeasedTag, leased, &extensions);
   if (op.request.ticket.id != 0) append_extension(kTicketTag, op.request.ticket, &extensions);
   const std::optional<int64_t> epoch_ms = replicas_.view().nodes[node].epoch_ms;
   if (op.request.write && op.request.deadline_us != kNever && epoch_ms) {
@@ -75,7 +77,8 @@ NextStep Forwarder::handle_reply(Operation& op, NodeIndex from, const ForwardRep
 }
 
 bool Forwarder::may_pass_over(const Operation& op, Outcome outcome) const {
-  return outcome == Outcome::kElsewhere || !replicas_.rule(op.request.level).has_one_runner();
+  return outcome == Outcome::kElsewhere || op.request.may_use_lease ||
+         !replicas_.rule(op.request.level).has_one_runner();
 }
 
 NextStep Forwarder::lose(Now now, Operation& op, NodeIndex node) const {
@@ -118,6 +121,9 @@ Request Forwarder::request_of(Now now, const Forward& forward) const {
   if (!read_extension(forward.extensions, kTicketTag, &request.ticket)) request.ticket = {};
   if (Withdrawable marked; read_extension(forward.extensions, kWithdrawableTag, &marked)) {
     request.is_withdrawable = marked.is_withdrawable;
+  }
+  if (Leased marked; !request.write && read_extension(forward.extensions, kLeasedTag, &marked)) {
+    request.may_use_lease = marked.may_use_lease;
   }
   return request;
 }

@@ -79,6 +79,7 @@ void Operation::reset() {
   (void)std::exchange(static_cast<OperationHead&>(*this), {});
   clear_for_reuse(tokens, frames);
   receipt.begin(nullptr);
+  lease = nullptr;
   fetches = 0;
   has_fetched = false;
   forward.reset();

@@ -20,6 +20,7 @@
 #include <vector>
 
 #include "protocol/peer_message.h"
+#include "ring/consensus/read_lease.h"
 #include "ring/consensus/receipt.h"
 #include "ring/core/frame.h"
 #include "ring/core/key_store.h"
@@ -196,6 +197,7 @@ struct Operation : OperationHead {
   std::vector<Token> tokens;        // Of its keys, in their order.
   std::vector<SharedFrame> frames;  // Those that it has written, and has yet to send.
   Receipt receipt;                  // Has tenures if it runs at a leader.
+  SharedReadLease lease;            // If it runs at a follower.
   size_t fetches = 0;               // The pulls that it waits for.
   bool has_fetched = false;
   ForwardState forward;

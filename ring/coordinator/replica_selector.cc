@@ -152,10 +152,22 @@ ReplicaSelector::Runner ReplicaSelector::leader_of(Token token) const {
   return {};
 }
 
+bool ReplicaSelector::has_read_leases(Level level) const {
+  return rule(level).has_leader() && !rule(level).awaits_other_dcs && view_->leaders != nullptr &&
+         view_->leaders->has_read_leases;
+}
+
+NodeIndex ReplicaSelector::follower_in_rack(std::span<const Token> tokens, Level level) const {
+  if (!has_read_leases(level) || !belong_together(tokens)) return kNoNode;
+  const NodeIndex node = topology_.owner(near_rack_, tokens.front());
+  const NodeIndex leader = leader_of(tokens.front()).node;
+  const bool follows = node != self_ && node != leader && leader != kNoNode && leader != self_;
+  return follows && links_[node].is_up && can_run(node, /*write=*/false) ? node : kNoNode;
+}
+
 const SharedReadLease* ReplicaSelector::read_lease(std::span<const Token> tokens,
                                                    Level level) const {
-  if (!rule(level).has_leader() || rule(level).awaits_other_dcs) return nullptr;
-  if (view_->leaders == nullptr) return nullptr;
+  if (!has_read_leases(level)) return nullptr;
   const Leaders& leaders = *view_->leaders;
   const size_t group = leaders.groups->find(dc_, tokens.front());
   if (group == Groups::kNone) return nullptr;

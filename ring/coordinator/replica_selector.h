@@ -131,6 +131,8 @@ class ReplicaSelector {
   // The lease under which a read of these tokens can probably run here, or null. Valid until the
   // view changes. The node then tries to hold that lease.
   [[nodiscard]] const SharedReadLease* read_lease(std::span<const Token> tokens, Level level) const;
+  // The other node of this rack that follows their leader, and may have a lease; or kNoNode.
+  [[nodiscard]] NodeIndex follower_in_rack(std::span<const Token> tokens, Level level) const;
   // The leader in another data center, or its only owner; kNoNode: it has none that is linked.
   [[nodiscard]] NodeIndex far_runner(uint16_t dc, Token token) const;
   [[nodiscard]] uint16_t dc() const { return dc_; }
@@ -176,6 +178,7 @@ class ReplicaSelector {
   // Prefers racks as the slot of `by` does.
   [[nodiscard]] NodeIndex choose_in(uint16_t dc_index, std::span<const Token> tokens, bool write,
                                     std::span<const NodeIndex> but, Token by) const;
+  [[nodiscard]] bool has_read_leases(Level level) const;
   [[nodiscard]] Runner primary_of(Token token) const;
   [[nodiscard]] Runner leader_of(Token token) const;
   [[nodiscard]] Plan plan_at_runner(std::span<const Token> tokens, bool write, bool may_split,

@@ -27,6 +27,7 @@ namespace dyno {
 // A link that another node dialed. The driver numbers them, uniquely while the process runs.
 using LinkId = uint64_t;
 
+class ReadLease;
 struct Tenures;
 
 struct Outbox {
@@ -37,6 +38,8 @@ struct Outbox {
     bool write = false;
     // Not null: its writes go into the logs of these (ring/consensus/tenure.h).
     std::shared_ptr<const Tenures> tenures;
+    // Not null: each of its commands needs this lease, or else all go back.
+    std::shared_ptr<ReadLease> lease;
     uint64_t ticket = 0;        // For Receipt::begin().
     bool runs_all_keys = true;  // Otherwise some keys that this node holds have another leader.
     bool may_go_back = false;   // See Coordinator::hand_back().

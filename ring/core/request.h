@@ -72,6 +72,8 @@ struct Request {
   // It is for a transaction to which `only_node` has granted locks, and likewise runs there until
   // that node ends.
   bool is_under_locks = false;
+  // A read that goes to the owner in this rack first, which may have a read lease.
+  bool may_use_lease = false;
   Level level = Level::kDcOne;
   uint8_t hops = 0;               // How often it was forwarded so far.
   NodeIndex only_node = kNoNode;  // The only node that may run it; kNoNode: any owner may.

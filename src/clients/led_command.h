@@ -11,6 +11,7 @@
 #include "engine/execution/key_locks.h"
 #include "ring/consensus/held_publications.h"
 #include "ring/consensus/read_lease.h"
+#include "ring/core/outbox.h"
 #include "ring/core/request.h"
 
 namespace dyno {
@@ -19,6 +20,14 @@ struct LedCommand final : ReadPermit {
   [[nodiscard]] std::optional<int64_t> horizon_ms(int64_t now_ms) const override {
     if (!lease->covers(tokens, monotonic_us())) return std::nullopt;
     return lease->horizon_ms(now_ms);
+  }
+  // For a run of the lane. Null if that needs none.
+  [[nodiscard]] const ReadPermit* permit_for(const Outbox::Run& run) {
+    lease = run.lease;
+    if (lease == nullptr) return nullptr;
+    tokens.clear();
+    for (const RequestKey& key : run.keys) tokens.push_back(key.token);
+    return this;
   }
   [[nodiscard]] Receipt* receipt_if_on() { return is_on ? &receipt : nullptr; }
 

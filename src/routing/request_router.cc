@@ -150,9 +150,8 @@ Take RequestRouter::dispatch(Client& client, const KeyedCommand& command, bool m
   planner_.note_streams(client, spec, tokens);
   const Route route = planner_.route_of(client, spec, tokens);
   const LevelRule& rule = planner_.rule(route.level);
-  if (!route.write && !may_use_any && reads_under_lease(client, command, route.level)) {
-    return Take::kHere;
-  }
+  const bool is_for_lease = !route.write && !may_use_any && may_use_lease(client, command);
+  if (is_for_lease && reads_under_lease(client, route.level)) return Take::kHere;
   // A read that cannot go where writes run gains nothing by locks.
   const bool needs_locks =
       tokens.size() > 1 && uses_locks() && !stays_unlocked(command, route) &&
@@ -169,6 +168,11 @@ Take RequestRouter::dispatch(Client& client, const KeyedCommand& command, bool m
   }
   if (client.pending.size() >= kPendingMax) return park(client, kPendingMax / 2);
   RequestBatcher::Member member{0, 0, write, level, &spec, args, indexes, tokens, command.bytes};
+  // A follower cannot tell whether later reads of a pipeline are stale, so none may overtake this.
+  member.may_use_lease = is_for_lease && plan.kind == Plan::Kind::kBegin &&
+                         client.pending.empty() && client.in.size() == command.bytes.size() &&
+                         planner_.has_follower_in_rack(tokens, level);
+  if (member.may_use_lease) hold_pipeline(client);
   if (plan.kind == Plan::Kind::kBegin) batcher_.find_companions(client, &member);
   PendingReplies::Meeting meeting = batcher_.meeting_of(client, member);
   if (meeting == PendingReplies::Meeting::kElsewhere && !write && !rule.awaits_other_dcs) {
@@ -207,21 +211,22 @@ Take RequestRouter::dispatch(Client& client, const KeyedCommand& command, bool m
   } else if (member.companions != 0) {
     batcher_.join(client, member, meeting == PendingReplies::Meeting::kInGroup);
   } else {
-    RoutedRequest request{.level = level, .write = write};
+    RoutedRequest request{.level = level, .write = write, .may_use_lease = member.may_use_lease};
     request.add_keys(spec, args, indexes, tokens, client.db);
     begin_alone(client, command, tokens, std::move(request));
   }
   return Take::kTaken;
 }
 
-bool RequestRouter::reads_under_lease(Client& client, const KeyedCommand& command, Level level) {
+bool RequestRouter::may_use_lease(const Client& client, const KeyedCommand& command) const {
   // It may depend on what only the leader has: unlogged writes, watches, and whom to invalidate.
-  if (command.is_for_leader || client.has_unlogged_writes || client.tracks_keys ||
-      !client.watched.empty() || !client.remote_watches.empty() ||
-      !planner_.rule_of(client, /*write=*/true).has_leader() ||
-      !is_alike_at_replicas(command.spec)) {
-    return false;
-  }
+  return !command.is_for_leader && !client.has_unlogged_writes && !client.tracks_keys &&
+         client.watched.empty() && client.remote_watches.empty() &&
+         planner_.rule_of(client, /*write=*/true).has_leader() &&
+         is_alike_at_replicas(command.spec);
+}
+
+bool RequestRouter::reads_under_lease(Client& client, Level level) {
   const SharedReadLease* lease = planner_.read_lease(tokens_, level);
   // An earlier request may show a write that is still on its way here.
   if (lease == nullptr || !client.pending.empty()) return false;

@@ -62,8 +62,9 @@ class RequestRouter {
   [[nodiscard]] Take dispatch(Client& client, const KeyedCommand& command, bool may_use_any);
   // For a read that was just dispatched, while earlier requests are pending.
   void speculate(Client& client, const KeyedCommand& command, Take taken, int64_t now_us);
+  [[nodiscard]] bool may_use_lease(const Client& client, const KeyedCommand& command) const;
   // True if the read is to run here, at a follower.
-  [[nodiscard]] bool reads_under_lease(Client& client, const KeyedCommand& command, Level level);
+  [[nodiscard]] bool reads_under_lease(Client& client, Level level);
   // No one node can run the command, for the reason that `refusal` gives.
   [[nodiscard]] Take take_without_owner(Client& client, const KeyedCommand& command,
                                         std::span<const Token> tokens, Route route,

@@ -309,8 +309,15 @@ void RoutedNode::run(uint16_t lane, Outbox::Run wanted, std::optional<OrderRun> 
     if (order && order->order().prepares) wanted.command.clear();
     if (order) order->begin(&ran.receipt);
     process.engine->set_time(now.unix_ms);
+    const ShownTime shown(now);
     ran.reply = replies_of(wanted, facts, &ran.receipt);
     ran.frames = process.engine->take_written();
+    if (wanted.lease != nullptr && ran.reply.empty()) {
+      world_.probe<"routed: a follower in the rack hands a read back">();
+      process.lanes[lane]->publish(std::move(ran.frames));
+      return process.lanes[lane]->hand_back(now, wanted.run);
+    }
+    if (wanted.lease != nullptr) world_.probe<"routed: read at a follower in the rack">();
   } else if (!order) {
     const bool is_one = decode_session_facts(wanted.context).value().is_transaction;
     for_each_request(wanted.command, [&](Args) {
@@ -332,10 +339,13 @@ std::string RoutedNode::replies_of(const Outbox::Run& wanted, const SessionFacts
   Executor& executor = engine.executor();
   Session session;
   session.owns_locks = true;  // They have been asked already.
+  LedCommand led;
+  session.read_permit = led.permit_for(wanted);
   ByteBuffer out;
   Reply reply(&out, facts.protocol);
   size_t count = 0;
   for_each_request(wanted.command, [&](Args args) {
+    if (session.awaits_lock == ReadPermit::kRefused) return;
     if (facts.is_transaction) out.clear();
     ++count;
     if (args[0] != "RING") return engine.run(session, args, reply, receipt);
@@ -344,6 +354,7 @@ std::string RoutedNode::replies_of(const Outbox::Run& wanted, const SessionFacts
     const Version version = watches_.watch(context, args[2], elections());
     reply.bulk(std::to_string(version.low) + " " + std::to_string(version.high));
   });
+  if (session.awaits_lock == ReadPermit::kRefused) return "";
   if (count > 1 && !facts.is_transaction) world_.probe<"routed: run in a group">();
   return std::string(out.view());
 }

@@ -407,6 +407,11 @@ bool RemoteRuns::conclude(Job& job, Attempt attempt, std::unique_ptr<Client>& se
                std::move(made.receipt), made.uses_any_key, /*was_served=*/false, quiet});
     return true;
   }
+  if (made.lock_epoch == ReadPermit::kRefused) {
+    lane_.publish(std::move(made.frames));
+    lane_.hand_back(ring_now(), job.run.run);
+    return true;
+  }
   if (attempt.ran == Ran::kBlocked) {
     // Before every command, keys may be evicted.
     lane_.publish(std::move(made.frames));
@@ -467,6 +472,7 @@ void RemoteRuns::prepare(Client& session, const SessionFacts& facts, const Outbo
   session.awaits_disk = false;
   session.is_forwarded = true;
   session.is_reported_elsewhere = facts.is_reported;
+  session.read_permit = session.led.permit_for(run);
   session.takes_only_local = run.tenures != nullptr;
   // The rack may have been divided since the request began.
   const RangeSet& held = lane_.topology().node(node_.ring.self()).held;

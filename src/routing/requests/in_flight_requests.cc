@@ -79,6 +79,7 @@ uint64_t InFlightRequests::begin(Receiver&& receiver, RoutedRequest&& request) {
   sent.is_withdrawable = request.kind == Kind::kPop;
   sent.is_inquiry = request.kind == Kind::kInquiry;
   sent.repeatable = !request.write || request.kind == Kind::kRepeatable || sent.is_inquiry;
+  sent.may_use_lease = request.may_use_lease;
   sent.level = request.level;
   sent.only_node = request.facts.only_node;
   sent.deadline_us = kNever;

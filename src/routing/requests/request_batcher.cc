@@ -57,9 +57,9 @@ RequestBatcher::Group* RequestBatcher::open_group(const Client& client, const Me
     const bool is_alike =
         group.request.write == member.write && group.request.level == member.level;
     if (group.companions == member.companions && group.chain == member.chain &&
-        (is_alike || member.chain != 0) && facts.db == client.db &&
-        facts.protocol == client.protocol && facts.no_touch == client.no_touch &&
-        facts.writer == planner_.writer_of(client)) {
+        (is_alike || member.chain != 0) && group.request.may_use_lease == member.may_use_lease &&
+        facts.db == client.db && facts.protocol == client.protocol &&
+        facts.no_touch == client.no_touch && facts.writer == planner_.writer_of(client)) {
       return &group;
     }
   }
@@ -101,6 +101,7 @@ void RequestBatcher::join(Client& client, const Member& member, bool follows) {
     request.keys.reserve(kMembersMax);
     request.facts = planner_.facts_of(client);
     request.level = member.level;
+    request.may_use_lease = member.may_use_lease;
   }
   request.write |= member.write;
   if (!request.facts.is_shared && !group->owed.empty() && group->owed.back().client != client.id) {

@@ -38,6 +38,7 @@ class RequestBatcher {
     std::span<const int> indexes;   // Of its keys,
     std::span<const Token> tokens;  // and their tokens.
     std::string_view bytes;
+    bool may_use_lease = false;  // See Request.
   };
 
   RequestBatcher(const Lane& lane, const RoutePlanner& planner, ClientReplies& replies,

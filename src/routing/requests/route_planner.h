@@ -106,6 +106,9 @@ class RoutePlanner {
                                                   Level level) const {
     return replicas_.read_lease(tokens, level);
   }
+  [[nodiscard]] bool has_follower_in_rack(std::span<const Token> tokens, Level level) const {
+    return replicas_.follower_in_rack(tokens, level) != kNoNode;
+  }
   [[nodiscard]] uint32_t companions(Token token, Level level) const {
     return replicas_.companions(token, level);
   }

@@ -41,8 +41,9 @@ struct RoutedRequest {
   std::string command;
   SessionFacts facts;
   Level level = Level::kDcOne;
-  bool write = false;       // It goes where a write would run,
-  bool only_reads = false;  // even if it changes nothing there.
+  bool write = false;          // It goes where a write would run,
+  bool only_reads = false;     // even if it changes nothing there.
+  bool may_use_lease = false;  // See Request.
   Kind kind = Kind::kCommand;
   // How long the command may take beyond ring.timeout; kNever: it has no deadline.
   int64_t blocks_us = 0;

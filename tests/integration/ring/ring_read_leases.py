@@ -98,5 +98,46 @@ class ReadLeaseTest(unittest.TestCase):
         self.assertFalse(self.is_read_here("GET", "any"))
 
 
+class DividedRackTest(unittest.TestCase):
+    KEYS = ["key:%d" % n for n in range(24)]
+
+    def setUp(self):
+        self.ring = self.enterContext(Ring(nodes=2, base=[]))
+        self.near, self.mate = self.ring.nodes[2:4]
+        self.writer = self.enterContext(self.ring.client(self.ring.nodes[0]))
+        self.reader = self.enterContext(self.ring.client(self.near))
+        until(self.stays_in_rack, "the rack answers all reads")
+
+    def stays_in_rack(self):
+        before = [lookups_of(self.ring, node) for node in self.ring.nodes]
+        for key in self.KEYS:
+            self.reader.must("GET", key)
+        asked = [node for node, count in zip(self.ring.nodes, before)
+                 if lookups_of(self.ring, node) != count]
+        return asked == [self.near, self.mate]
+
+    def test_it_shows_each_acknowledged_write(self):
+        for number in range(2000):
+            key = self.KEYS[number % len(self.KEYS)]
+            self.writer.must("SET", key, number)
+            self.assertEqual(self.reader.must("GET", key), b"%d" % number)
+        until(self.stays_in_rack, "it has merged the last")
+
+    def test_the_leader_answers_what_is_about_to_expire(self):
+        for key in self.KEYS:
+            self.writer.must("SET", key, "v", "PX", 900)
+            began, before = time.monotonic(), lookups_of(self.ring, self.mate)
+            value = self.reader.must("GET", key)
+            is_in_rack = lookups_of(self.ring, self.mate) != before
+            self.assertTrue((value == b"v" and not is_in_rack) or time.monotonic() - began > 0.8)
+
+    def test_the_leader_answers_for_a_node_that_fails(self):
+        for fail in self.ring.pause, self.ring.kill:
+            fail(self.mate)
+            for key in self.KEYS:
+                self.writer.must("SET", key, fail.__name__)
+                self.assertEqual(self.reader.must("GET", key), fail.__name__.encode())
+
+
 if __name__ == "__main__":
     local_ring.main()
