@@ -424,7 +424,8 @@ void Lane::take_from(Outbox& other) {
   auto take = [this](auto& from, auto* to) {
     for (auto& [where, bytes] : from) {
       if (bytes.empty()) continue;
-      (*to)[where] += bytes;
+      std::string& out = (*to)[where];
+      out.empty() && bytes.size() > out.capacity() ? out.swap(bytes) : void(out += bytes);
       outbox_.is_urgent = true;
     }
     // The steward says little: most turns would only look through its empty buffers.

@@ -199,7 +199,11 @@ class PendingReplies {
         speculative.drop_first();
       }
       const Waiting& first = waiting_.front();
-      if (!first.place->silent) out->append(first.place->bytes());
+      if (!first.place->silent) {
+        // Growing step by step would copy large replies again and again.
+        if (first.place->bytes().size() > out->room()) (void)out->reserve(ready_bytes());
+        out->append(first.place->bytes());
+      }
       if (first.replies > 1) out->append(first.place->take_behind());
       size_ -= first.replies;
       ++handed_over_;
@@ -228,6 +232,13 @@ class PendingReplies {
 
   using Marks = std::bitset<512>;
 
+  [[nodiscard]] size_t ready_bytes() const {
+    size_t sum = 0;
+    for (auto each = waiting_.begin(); each != waiting_.end() && each->place->done; ++each) {
+      sum += each->place->silent ? 0 : each->place->bytes().size();
+    }
+    return sum;
+  }
   [[nodiscard]] static size_t mark_of(Token token) { return token >> 23; }
   [[nodiscard]] Meeting meeting(bool is_exclusive, Token token, uint64_t group) const {
     Meeting found = Meeting::kNone;

@@ -51,7 +51,8 @@ struct Opcode {
 };
 
 // False when the opcode does not end before `end`.
-bool read_opcode(const uint8_t* at, const uint8_t* end, Opcode* opcode) {
+[[gnu::always_inline]] inline bool read_opcode(const uint8_t* at, const uint8_t* end,
+                                               Opcode* opcode) {
   if (at >= end) return false;
   if ((*at & 0x80) != 0) {
     *opcode = {(*at & 3u) + 1, static_cast<uint8_t>(((*at >> 2) & 31) + 1), 1};
