@@ -104,6 +104,13 @@ bool Participant::is_decider(const TenureName& decider) const {
          joined_.front().tenure->term() == decider.term;
 }
 
+bool Participant::is_rival_of(const TenureName& decider) const {
+  const std::lock_guard lock(mutex_);
+  return std::ranges::any_of(joined_, [&](const Joined& each) {
+    return each.tenure->group().id == decider.group && each.tenure->term() != decider.term;
+  });
+}
+
 SharedDraft Participant::decide(Draft::Commit commit, Receipt* receipt) {
   const Joined first = joined().front();
   receipt->note_read(*first.tenure, 0, commit.now_us);

@@ -68,6 +68,8 @@ class Participant {
   void prepare(const TenureName& decider, int64_t now_us, Receipt* receipt);
   // Whether that is the first tenure that it has joined.
   [[nodiscard]] bool is_decider(const TenureName& decider) const;
+  // Whether it has joined that group in another term: the locks of one of the two are lost.
+  [[nodiscard]] bool is_rival_of(const TenureName& decider) const;
   // Commits the draft of its first group, and with it the transaction. Null if there was nothing to
   // commit. REQUIRES: it is the decider.
   SharedDraft decide(Draft::Commit commit, Receipt* receipt);

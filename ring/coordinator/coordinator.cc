@@ -114,7 +114,7 @@ NextStep Coordinator::route(Now now, Operation& op) {
   if (has_come_apart(op)) return op.conclude(Outcome::kNotApplied, std::string(kMovedError));
   // It may have been parked while there was a choice of racks.
   op.request.level = replicas_.level_of(op.request);
-  if (op.forward.is_in_doubt() && has_decision(op.request.context)) {
+  if (op.forward.is_in_doubt() && deciding_group(op.request.context)) {
     // The next leader's log says whether the transaction is committed.
     op.request.only_node = kNoNode;
     op.request.is_under_locks = false;
@@ -126,7 +126,11 @@ NextStep Coordinator::route(Now now, Operation& op) {
   if (op.forward.is_in_doubt()) return op.conclude_unknown();
   if (op.requester.is_client) {
     op.request.ticket = {};
-    if (has_decision(op.request.context)) (void)tickets_.issue(now, op, op.request.only_node);
+    if (const std::optional<GroupId> group = deciding_group(op.request.context)) {
+      (void)tickets_.issue(now, op, op.request.only_node);
+      // After a flush, its key can be of another group, whose log knows nothing of it.
+      if (op.request.ticket.group != *group) op.request.ticket = {};
+    }
   }
   if (!op.requester.is_client) {
     if (replicas_.accepts(replicas_.self(), op.request)) return dispatch(now, op, replicas_.self());

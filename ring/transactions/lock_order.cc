@@ -45,9 +45,14 @@ struct OrderBody {
 
 }  // namespace
 
-bool has_decision(std::string_view context) {
-  return context.starts_with('\3') && context.size() > kOrderHeadBytes &&
-         context[kOrderHeadBytes] == static_cast<char>(LockOrder::Verb::kDecide);
+std::optional<GroupId> deciding_group(std::string_view context) {
+  if (!context.starts_with('\3') || context.size() <= kOrderHeadBytes ||
+      context[kOrderHeadBytes] != static_cast<char>(LockOrder::Verb::kDecide)) {
+    return std::nullopt;
+  }
+  std::string copy(context);
+  const std::optional<LockOrder> order = take_lock_order(&copy);
+  return order ? std::optional(order->decider.group) : std::nullopt;
 }
 
 std::string with_lock_order(const LockOrder& order, std::string_view context) {

@@ -68,8 +68,8 @@ struct LockOrder {
 [[nodiscard]] inline bool has_lock_order(std::string_view context) {
   return context.starts_with('\2') || context.starts_with('\3');
 }
-// Whether it is kDecide.
-[[nodiscard]] bool has_decision(std::string_view context);
+// The decider's group, if it is kDecide.
+[[nodiscard]] std::optional<GroupId> deciding_group(std::string_view context);
 [[nodiscard]] std::string with_lock_order(const LockOrder& order, std::string_view context);
 // Removes the order from the context. Nothing if it is malformed. REQUIRES: has_lock_order().
 [[nodiscard]] std::optional<LockOrder> take_lock_order(std::string* context);

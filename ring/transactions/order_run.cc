@@ -44,7 +44,7 @@ bool OrderRun::take_part(const Place& place, const Outbox::Run& run) {
   // Only a flush comes with tenures.
   if (order_.is_whole) return run.tenures == nullptr || participant_->join_all(*run.tenures);
   if (run.tenures == nullptr) return false;
-  if (order_.verb == Verb::kPrepare) return true;
+  if (order_.verb == Verb::kPrepare) return !participant_->is_rival_of(order_.decider);
   // One whose outcome is in doubt goes to the next leader, which may take part in other groups.
   if (order_.verb == Verb::kDecide) return participant_->is_decider(order_.decider);
   return participant_->join(*run.tenures, run.keys);

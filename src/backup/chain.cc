@@ -170,6 +170,7 @@ std::optional<Chain> Chain::read(const std::filesystem::path& folder, uint64_t b
   // First, so that the index has all marks before it.
   const auto tail = bytes_max == UINT64_MAX ? read_chain_tail(folder) : std::nullopt;
   Chain chain{folder};
+  if (tail) chain.tail_ms = tail->unix_ms;
   FileSource file(path, bytes_max);
   size_t lines = 0;
   // A last line without its end is being written, or was when its node died.
@@ -198,7 +199,7 @@ std::optional<Chain> Chain::read(const std::filesystem::path& folder, uint64_t b
   if (error.empty()) chain.sequel = Sequel::of(bytes);
   if (chain.sequel) return chain;
   if (error.empty()) error = (folder / chain.base.file()).string() + ": it is malformed";
-  return Chain{.folder = folder, .damage = error};
+  return Chain{.folder = folder, .damage = error, .tail_ms = chain.tail_ms};
 }
 
 const ChainMark* Chain::end() const {

@@ -113,6 +113,7 @@ struct Chain {
   std::vector<ChainMark> marks = {};  // The others, up to any damage.
   std::optional<Sequel> sequel = {};
   std::string damage = {};
+  std::optional<int64_t> tail_ms = {};  // It has ended then or a moment later, whatever the damage.
 };
 
 // The first bytes of the file must be those that the mark names. Returns the error. `bytes` may be

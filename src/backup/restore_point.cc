@@ -226,12 +226,13 @@ std::optional<RestorePoint> BackupListing::before_last_flush() const {
 }
 
 bool BackupListing::may_hide_later(const RestorePoint& point, int64_t second) const {
+  if (point.until_ms() / 1000 > second) return false;
   const std::string last = Chain::name_prefix(second);
   const std::string first = point.folder().filename().string().substr(0, last.size());
-  const bool has_all = point.until_ms() / 1000 > second;
-  return !has_all && std::ranges::any_of(chains_, [&](const Chain& chain) {
+  return std::ranges::any_of(chains_, [&](const Chain& chain) {
     const std::string begun = chain.folder.filename().string().substr(0, last.size());
-    return !chain.damage.empty() && begun >= first && begun <= last;
+    const bool lasts = chain.tail_ms ? *chain.tail_ms + 1000 > point.until_ms() : begun >= first;
+    return !chain.damage.empty() && begun <= last && lasts;
   });
 }
 

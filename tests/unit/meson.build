@@ -200,6 +200,7 @@ unit_names = [
   'ring/replication/wan_budget',
   'ring/replication/wan_window',
   'ring/transactions/lock_table',
+  'ring/transactions/order_run',
   'src/clients/client_log',
   'src/clients/client_pause',
   'src/clients/pending_replies',
