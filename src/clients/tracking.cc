@@ -56,6 +56,10 @@ void show_in_facts(ClientFacts& facts, const Tracker& tracker) {
 
 }  // namespace
 
+Tracking::~Tracking() {
+  executor_.keyspace().set_tracker(nullptr);
+}
+
 std::string Tracking::overlap(const Tracker& tracker, const Options& options) {
   constexpr std::string_view kEnd = ". Prefixes for a single client must not overlap.";
   std::set<std::string_view> provided;

@@ -92,6 +92,7 @@ class Tracking final : public KeyTracker {
   // `keys_max` is client.tracked_keys_limit.
   Tracking(Executor& executor, const ClientRegistry& clients, const std::atomic<int64_t>& keys_max)
       : executor_(executor), clients_(clients), keys_max_(keys_max) {}
+  ~Tracking() override;
 
   // Passes this node's changes on to others. Any thread; slots are locked.
   class Relay {

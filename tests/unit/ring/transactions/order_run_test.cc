@@ -68,7 +68,8 @@ TEST_CASE("only the decider's group is asked what has become of a decision") {
     request.only_node = 0;
     request.deadline_us = ring.now.mono_us + ring.timeout_ms * kMicrosPerMs;
     request.keys = {{0, "a", token_of("a", 0)}};
-    request.context = with_lock_order(order_of(Verb::kDecide, {group + (is_of_decider ? 0 : 1)}), "");
+    request.context =
+        with_lock_order(order_of(Verb::kDecide, {group + (is_of_decider ? 0 : 1)}), "");
     request.command = "a=1";
     ring.hold(1, 0);
     ring.lanes[1]->begin(ring.now, std::move(request));
@@ -76,7 +77,8 @@ TEST_CASE("only the decider's group is asked what has become of a decision") {
     for (const NodeIndex node : {1, 2}) ring.cut(0, node);
     ring.drop_held();
     ring.pass(ring.timeout_ms);
-    CHECK(ring.answers == std::vector{is_of_decider ? "0 OK" : "2 " + std::string(kUnknownOutcomeError)});
+    CHECK(ring.answers ==
+          std::vector{is_of_decider ? "0 OK" : "2 " + std::string(kUnknownOutcomeError)});
   }
 }
 
