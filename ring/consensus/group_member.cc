@@ -365,8 +365,9 @@ void GroupMember::lead(Now now, const Facts& facts) {
   }
   tenure_->set_uncommitted_bytes(log_.bytes_between(commit_, log_.last()));
   const int64_t clock_ms = std::max(now.unix_ms, stamp_ms(context_.clock.clock()));
-  followers_->send({now.mono_us, clock_ms}, commit_, settled_, applier_.seal(),
-                   catch_up_.lacks_committed() && term_with_keys_ != tenure_->term());
+  const bool is_bereft = catch_up_.lacks_committed() && term_with_keys_ != tenure_->term();
+  if (is_bereft) applier_.expect_salvage(tenure_->first());
+  followers_->send({now.mono_us, clock_ms}, commit_, settled_, applier_.seal(), is_bereft);
   hand_over(now, facts);
   serving_ = is_ready && followers_ && !handover_ ? tenure_ : nullptr;
   if (followers_) followers_->allow_reads(serving_ != nullptr);

@@ -77,6 +77,7 @@ void LogApplier::reject(std::string frames) {
 }
 
 void LogApplier::salvage(SharedEntry entry) {
+  outcomes_.doubt_before(entry->index);
   rejected_.push_back({std::move(entry), {}, /*is_salvaged=*/true});
   merged_bytes_ = 0;
   due_us_ = 0;

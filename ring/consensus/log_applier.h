@@ -28,6 +28,8 @@ class LogApplier {
   [[nodiscard]] std::shared_ptr<const Outcomes> outcomes() const {
     return outcomes_.share(applied_);
   }
+  // Other members are told to salvage what this leader's log lacks.
+  void expect_salvage(uint64_t first) { outcomes_.doubt_before(first); }
   // The keys have the log up to there, or will get it from other nodes. They may lack the own
   // entries that it has now.
   void begin_at(uint64_t applied, uint32_t seal);

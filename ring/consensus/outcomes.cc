@@ -62,10 +62,11 @@ void RecentOutcomes::add(const LogEntry& entry) {
 }
 
 std::shared_ptr<const Outcomes> RecentOutcomes::share(uint64_t applied) const {
-  if (applied != last_) return std::make_shared<const Outcomes>(applied, std::string());
+  if (applied != last_)
+    return std::make_shared<const Outcomes>(std::max(applied, doubted_), std::string());
   std::string bytes;
   for (const Chunk& chunk : chunks_) bytes += chunk.bytes;
-  return std::make_shared<const Outcomes>(after_, std::move(bytes));
+  return std::make_shared<const Outcomes>(std::max(after_, doubted_), std::move(bytes));
 }
 
 }  // namespace dyno

@@ -5,6 +5,7 @@
 // or a later one has its reply.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <deque>
 #include <memory>
@@ -48,6 +49,8 @@ class Outcomes {
 class RecentOutcomes {
  public:
   void add(const LogEntry& entry);
+  // Writes that were sent before this entry may have taken effect, although the log lacks them.
+  void doubt_before(uint64_t index) { doubted_ = std::max(doubted_, index); }
   // REQUIRES: the member has applied the log up to `applied`.
   [[nodiscard]] std::shared_ptr<const Outcomes> share(uint64_t applied) const;
 
@@ -58,6 +61,7 @@ class RecentOutcomes {
   };
 
   uint64_t after_ = 0;
+  uint64_t doubted_ = 0;
   uint64_t last_ = 0;
   std::deque<Chunk> chunks_;
 };

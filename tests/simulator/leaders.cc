@@ -93,7 +93,12 @@ void World::note_committed(std::string_view frames) {
     // Too many faults may have hidden its first entry from the next leader.
     if (earlier != ledger_.by_op.end() && ledger_.ops.at(frame.op).began_us > void_before_us_ &&
         ledger_.frames[earlier->second.front()].run != frame.run) {
-      fail("request " + std::to_string(frame.op) + " was committed twice");
+      const Op& op = ledger_.ops.at(frame.op);
+      fail("request " + std::to_string(op.id) + " of node " + std::to_string(op.node) + " from " +
+               std::to_string(op.began_us / kMs) + " ms was committed by node " +
+               std::to_string(ledger_.frames[earlier->second.front()].origin) + " and by node " +
+               std::to_string(frame.origin),
+           op.keys.front());
     }
     ledger_.add(std::move(frame));
   }

@@ -105,6 +105,8 @@ foreach name, args : {
   'other_decider': ['--seeds', '19436'],
   # A lock was routed to the primary, and the node that had been asked for it granted the next like it.
   'rerouted_lock': ['--seeds', '18161'],
+  # A deposed leader salvaged a forwarded write, was elected again, and ran it once more.
+  'salvaged_ticket': ['--seeds', '7609'],
 }
   test('simulator_' + name, simulator, args: args, suite: ['unit', 'ring'], timeout: hung_s)
 endforeach
