@@ -16,13 +16,18 @@ std::string command_of(const std::vector<std::string>& words) {
 }
 
 struct LockHosts::Node {
-  Node(LockHosts& hosts, NodeIndex node) : host(hosts, node, 0), resolver(host, table, node) {}
+  Node(LockHosts& hosts, NodeIndex node)
+      : host(hosts, node, 0),
+        arm([&hosts, node] { hosts.arm(node); }),
+        resolver(host, table, node) {}
 
   void wake() {
     for (auto& again : std::exchange(parked, {})) host.call_at(0, std::move(again));
+    host.call_at(0, arm);
   }
 
   Host host;
+  std::function<void()> arm;
   std::vector<std::function<void()>> parked;
   LockTable table{[this] { wake(); }};
   DoubtResolver resolver;
