@@ -5,6 +5,7 @@ their replies, their isolation, and what is left when a process is killed in the
 
 import concurrent.futures
 import random
+import select
 import signal
 import threading
 import unittest
@@ -229,6 +230,11 @@ class Commands(unittest.TestCase):
                     self.assertEqual(client.must("DEL", self.b), 0 if changes else 1)
 
     def test_blocking_commands_wait_for_any_owner(self):
+        def waits():
+            if select.select([self.client.sock], [], [], 0)[0]:
+                self.fail((level, command, self.client.read()))
+            return total(self.ring, "ring_blocked_here_for_others") > 0
+
         for level in "dc_one", "dc_primary", "dc_quorum":
             for client in self.client, self.other:
                 client.must("CLIENT", "CONSISTENCY", "READ", level)
@@ -239,7 +245,7 @@ class Commands(unittest.TestCase):
                 (("BLMOVE", self.a, self.b, "LEFT", "LEFT", 0), self.a, b"job"),
             ]:
                 self.client.send(*command)
-                until(lambda: total(self.ring, "ring_blocked_here_for_others") > 0, "it waits")
+                until(waits, (level, command))
                 self.other.must("RPUSH", pushed, "job")
                 self.assertEqual(self.client.read(), reply, level)
             self.assertEqual(self.client.must("LPOP", self.b, 5), [b"job"])

@@ -502,10 +502,12 @@ class PageTest(unittest.TestCase):
         page = self.page
         with local_ring.Ring(racks=3, options=local_ring.FEW_HINTS) as ring:
             first, second, dead = ring.nodes
+            # Of a node that it has never seen up, the console cannot tell since when it is down.
+            page.open(url_of(first.admin))
+            page.await_text("All 3 nodes are normal", "h1")
             ring.kill(dead)
             ring.await_nodes_up(first, 2)
             ring.call(first, "SET", "key", "missed")
-            page.open(url_of(first.admin))
             page.await_text("is 1 write behind.", ".findings")
             self.assertNotIn("counted", page.texts("main")[0])
             ring.kill(second)
