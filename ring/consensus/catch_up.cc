@@ -122,7 +122,7 @@ bool KeyCatchUp::add_whole(Sources* sources) const {
   for (const NodeIndex node : group_.members) {
     const LogStatus* status = status_of(node, group_.id);
     if (status == nullptr || !status->is_whole || status->applied < needed_) continue;
-    if (links_.peers[node].is_distrusted) continue;
+    if (links_.peers[node].is_distrusted || repair_.defers(node)) continue;
     *sources = {{node, group_.id, status->losses}};
     return true;
   }

@@ -84,6 +84,9 @@ class AntiEntropy {
   void link_down(NodeIndex node);
   // Whether anything may be pulled from the peer; initially true.
   void allow(NodeIndex node, bool allowed);
+  [[nodiscard]] bool defers(NodeIndex node) const {
+    return peers_.contains(node) && !peers_.at(node).allowed;
+  }
   // The same for background pulls alone.
   void allow_background(NodeIndex node, bool allowed);
   // Pulls everything from the peer once it is up. demand_dirty(): only these slots.

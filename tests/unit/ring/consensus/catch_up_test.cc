@@ -87,6 +87,14 @@ TEST_CASE_FIXTURE(
   CHECK((catch_up.is_whole() && !catch_up.has_lost()));
 }
 
+TEST_CASE_FIXTURE(Keys, "it does not wait for a member from which nothing may be pulled yet") {
+  lose(0);
+  repair.allow(1, false);
+  const LogStatus whole{.is_whole = true};
+  CHECK(hear({{1, whole}}).empty());
+  CHECK(hear({{1, whole}, {2, whole}}) == Nodes{2});
+}
+
 TEST_CASE_FIXTURE(Keys, "it chooses anew when its source goes, and not before it has a log") {
   lose(0);
   facts.may_pull = false;
