@@ -236,6 +236,8 @@ class Commands(unittest.TestCase):
             return total(self.ring, "ring_blocked_here_for_others") > 0
 
         for level in "dc_one", "dc_primary", "dc_quorum":
+            # Another rack may still have an element that was popped before.
+            self.ring.await_settled()
             for client in self.client, self.other:
                 client.must("CLIENT", "CONSISTENCY", "READ", level)
                 client.must("CLIENT", "CONSISTENCY", "WRITE", level)
@@ -251,7 +253,6 @@ class Commands(unittest.TestCase):
             self.assertEqual(self.client.must("LPOP", self.b, 5), [b"job"])
             self.assertIsNone(self.client.must("BRPOPLPUSH", self.a, self.b, 0.01))
             self.assertIn(b"timeout", self.client.call("BLPOP", self.a, self.b, "soon"))
-            self.ring.await_settled()
 
     def test_a_waiting_client_is_served_only_when_the_script_has_ended(self):
         with self.ring.client(self.ring.nodes[0]) as waiter:
