@@ -107,6 +107,8 @@ foreach name, args : {
   'rerouted_lock': ['--seeds', '18161'],
   # A deposed leader salvaged a forwarded write, was elected again, and ran it once more.
   'salvaged_ticket': ['--seeds', '7609'],
+  # A stream skipped slots before its first link, never told them, and sent no marks any more.
+  'untold_skip': ['--seeds', '16476'],
 }
   test('simulator_' + name, simulator, args: args, suite: ['unit', 'ring'], timeout: hung_s)
 endforeach
