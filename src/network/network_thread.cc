@@ -119,9 +119,14 @@ void NetworkThread::resume_paused() {
 
 void NetworkThread::drive(uint64_t taken_turn) {
   if (taken_turn != 0 && !take_over(taken_turn)) return;
+  const WriteLog::Turns turns;
+  const auto end_turn = [this](int64_t now_ms) {
+    const int sleep_ms = on_tick(now_ms);
+    if (write_log_ != nullptr) write_log_->end_turn();
+    return sleep_ms;
+  };
   try {
-    loop_.run([this](std::span<const EventLoop::Ready> ready) { on_ready(ready); },
-              [this](int64_t now_ms) { return on_tick(now_ms); });
+    loop_.run([this](std::span<const EventLoop::Ready> ready) { on_ready(ready); }, end_turn);
   } catch (const TakenOver&) {
     // Another thread drives the loop; this one has handed back the client that it still owned.
   }

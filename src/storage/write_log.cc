@@ -20,8 +20,11 @@ constexpr auto kAttempt = std::chrono::milliseconds(500);
 // When no reply waits for the disk, frames gather for this long: a write then costs no wake-up, and
 // thousands share one record of RocksDB's log.
 constexpr auto kGather = std::chrono::milliseconds(100);
+// More is written while the turn goes on.
+constexpr size_t kTurnFrameBytes = size_t{64} << 10;
 
 thread_local uint64_t thread_position = 0;
+thread_local bool thread_has_turns = false;
 
 // How long this thread has waited so far: the difference between two calls is the disk's time.
 int64_t idle_us() {
@@ -59,10 +62,34 @@ void WriteLog::stop() {
 
 // --- Other threads ------------------------------------------------------------------------------
 
+WriteLog::Turns::Turns() {
+  thread_has_turns = true;
+}
+
+WriteLog::Turns::~Turns() {
+  thread_has_turns = false;
+}
+
+bool WriteLog::end_sleep() {
+  const bool ends =
+      sleep_ == Sleep::kUntilAny || (sleep_ == Sleep::kUntilEnough && queue_.has_enough());
+  if (ends) sleep_ = Sleep::kAwake;
+  return ends;
+}
+
+void WriteLog::end_turn() {
+  if (!awaits_turn_.load(std::memory_order_relaxed)) return;
+  std::unique_lock lock(mutex_);
+  const bool wakes = awaits_turn_.exchange(false) && end_sleep();
+  lock.unlock();
+  if (wakes) wake_.notify_one();
+}
+
 void WriteLog::enqueue(const FrameQueue::Append& more) {
   bool wakes = false;
   {
     const std::lock_guard lock(mutex_);
+    const bool was_due = has_due_frames();
     if (is_failing()) {
       missed_.add(more);
       queue_.count(more.byte_count());
@@ -70,8 +97,10 @@ void WriteLog::enqueue(const FrameQueue::Append& more) {
       queue_.append(more);
     }
     thread_position = queue_.position();
-    wakes = sleep_ == Sleep::kUntilAny || (sleep_ == Sleep::kUntilEnough && queue_.has_enough());
-    if (wakes) sleep_ = Sleep::kAwake;
+    const bool waits = thread_has_turns && !was_due && !queue_.has_enough() &&
+                       queue_.frames().byte_count() < kTurnFrameBytes;
+    awaits_turn_.store(waits, std::memory_order_relaxed);
+    wakes = !waits && end_sleep();
     wakes |= group_.is_awaited(queue_.appends());
   }
   if (wakes) wake_.notify_one();
@@ -252,11 +281,12 @@ std::optional<WriteLog::Round> WriteLog::await_round() {
               .rewrite = rewrite_};
   round.requests.tells_known |= is_stopping_;
   round.appends = queue_.take(&writing_);
+  awaits_turn_.store(false);
   return round;
 }
 
 void WriteLog::sleep(std::unique_lock<std::mutex>& lock) {
-  const bool is_empty = queue_.frames().empty();
+  const bool is_empty = !has_due_frames();
   const bool is_asked_for = replies_wait() && !is_failing();
   if (is_stopping_ || queue_.has_enough() || (!is_empty && is_asked_for)) return;
   const bool is_idle = is_empty && !schedule_.is_pending() && !is_failing();

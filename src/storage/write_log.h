@@ -10,6 +10,9 @@
 //              the disk is late: when the oldest unwritten frame has waited for a second.
 //              With storage.await_write, replies wait at `everysec` as they do at `no`.
 //
+// A write to the disk costs as much as dozens of commands. So what a network thread appends in one
+// turn of its loop is written together, unless it is much (Turns).
+//
 // When the disk fails, commands that write are refused with the reason, and reads continue. What it
 // has missed is kept, and written in order when it recovers, which is tried twice a second: so a
 // recovery that is interrupted leaves whole commands, too. The ring and expiry go on changing the
@@ -68,6 +71,15 @@ class WriteLog final : public FrameLog {
     std::function<bool(SlotIndex)> is_read;
   };
 
+  // While one exists, what its thread appends may wait for the next end_turn() of any thread.
+  class Turns {
+   public:
+    Turns();
+    ~Turns();
+    Turns(const Turns&) = delete;
+    Turns& operator=(const Turns&) = delete;
+  };
+
   WriteLog(Replica& replica, RocksStore& store, const Config::Storage& config,
            size_t queue_bytes_max, FormatIdentity::Texts identities, const Log& log);
   ~WriteLog() override { stop(); }
@@ -84,6 +96,7 @@ class WriteLog final : public FrameLog {
   void replace_key(SlotIndex slot, int db, std::string_view name, std::string_view frame) override;
   void forget(SlotIndex slot, int db, std::string_view name, Stamp horizon) override;
   void keep_flushes(std::span<const TokenRange> ranges) override;
+  void end_turn();
   // A record that is not of a key; without bytes it is erased.
   void put(std::string_view name, std::string_view bytes) {
     append_change(RecordKey::other(name), bytes, /*replaces=*/true);
@@ -161,6 +174,11 @@ class WriteLog final : public FrameLog {
   enum class Sleep : uint8_t { kAwake, kUntilAny, kUntilEnough };
 
   void enqueue(const FrameQueue::Append& more);
+  [[nodiscard]] bool has_due_frames() const {
+    return !queue_.frames().empty() && !awaits_turn_.load(std::memory_order_relaxed);
+  }
+  // Whether the thread has to be notified of the queue's frames.
+  [[nodiscard]] bool end_sleep();
   void enqueue_frames(std::span<const std::string_view> frames, std::optional<SlotIndex> replaced);
   void append_change(const RecordKey& key, std::string_view bytes, bool replaces);
 
@@ -198,6 +216,7 @@ class WriteLog final : public FrameLog {
   std::atomic<uint64_t> kept_{0};
   std::atomic<uint64_t> batches_{0};
   std::atomic<uint64_t> syncs_{0};
+  std::atomic<bool> awaits_turn_{false};  // All of the queue does. Changed under mutex_.
 
   // Of the writing thread, except where they say otherwise.
   KnownRecords known_;

@@ -5,7 +5,9 @@
 
 #include <doctest/doctest.h>
 
+#include <chrono>
 #include <future>
+#include <thread>
 
 #include "engine/disk/store_damage.h"
 #include "tests/support/stored_node.h"
@@ -46,6 +48,26 @@ TEST_CASE_FIXTURE(Logged, "a drained write is in the store") {
   REQUIRE(writes.drain(kPatienceMs));
   CHECK(writes.safe() == WriteLog::position_of_thread());
   CHECK(stored("key") == "1");
+}
+
+TEST_CASE_FIXTURE(Logged, "the writes of a turn share a batch, unless they are large") {
+  const auto await_disk = [this] {
+    while (writes.safe() < WriteLog::position_of_thread()) std::this_thread::yield();
+  };
+  const WriteLog::Turns turns;
+  for (int i = 0; i < 100; ++i) {
+    node("INCR key");
+    std::this_thread::sleep_for(std::chrono::microseconds(100));
+  }
+  CHECK(writes.safe() == 0);
+  writes.end_turn();
+  await_disk();
+  CHECK((writes.figures().batches == 1 && stored("key") == "100"));
+  node.run({"SET", "large", std::string(100'000, 'v')});
+  await_disk();
+  node("SET drained 1");
+  REQUIRE(writes.drain(kPatienceMs));
+  CHECK(stored("drained") == "1");
 }
 
 TEST_CASE_FIXTURE(Logged, "large values keep their order with the writes around them") {
