@@ -75,7 +75,8 @@ def start_setup(
 
 def flags_of(load: Load, keys: int) -> list[str]:
     flags = ["-d", str(load.size), "--group", str(load.group)]
-    flags += ["-r", str(max(keys // load.weight, 1))]
+    # Fifty pipelines of large values take a disk some seconds.
+    flags += ["-r", str(max(keys // load.weight, 1)), "--timeout", "60s"]
     for request in load.requests:
         first, *others = request.split(" ; ")
         flags += ["--command", first, *(word for each in others for word in ("--then", each))]

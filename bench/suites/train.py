@@ -19,7 +19,7 @@ WEAKER = "SET", "GET", "INCR", "HSET", "HINCRBY", "RPUSH, LPOP", "ZADD"
 
 def run(arguments: argparse.Namespace, servers: Contestant, load: Load, *flags: str) -> None:
     words = [*flags_of(load, KEYS), "--prepare", "FLUSHALL", *filling_of(load), *flags]
-    words += ["--duration", "200ms", "--warmup", "0s", "--timeout", "60s"]
+    words += ["--duration", "200ms", "--warmup", "0s"]
     with beside(arguments, servers.ports[0], load.beside):
         if run_load(arguments, servers.ports, words) is None:
             raise SystemExit(f"train: the load has failed: {load.requests[0]}")

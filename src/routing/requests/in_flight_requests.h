@@ -76,6 +76,12 @@ class InFlightRequests {
   [[nodiscard]] bool is_full() const {
     return pending_bytes() > config_.ring.pending_bytes_max.load();
   }
+  // A write of that size would only use up its time behind a full window (write_window.h).
+  [[nodiscard]] bool would_queue(size_t bytes) const {
+    constexpr WriteWindowLimits kLimits;
+    return bytes >= kLimits.large_bytes &&
+           lane_.coordinator().unanswered_bytes() > kLimits.bytes_max;
+  }
   [[nodiscard]] const RequestTimes& times() const { return times_; }
   [[nodiscard]] RequestTimes& times() { return times_; }
 

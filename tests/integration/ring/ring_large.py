@@ -365,6 +365,15 @@ class LargeTest(unittest.TestCase):
                 client.send("SET", "k%d" % i, value)
             self.assertEqual({client.read_reply() for client in crowd}, {b"OK"})
 
+    def test_a_pipeline_of_large_writes_may_take_longer_than_the_timeout(self):
+        count = 600
+        for more, layout in ([], {"racks": 1, "nodes": 2}), (QUORUM, {"racks": 2}):
+            with self.ring_behind_line(15e6, ["--ring-timeout=3s", *more], **layout) as ring:
+                keys = range(count) if more else ring.keys_of(ring.nodes[1], count)
+                with ring.client(ring.nodes[0]) as client:
+                    client.send_raw(b"".join(encode(("SET", key, bytes(100_000))) for key in keys))
+                    self.assertEqual({client.read_reply() for _ in keys}, {b"OK"})
+
     def test_large_writes_that_wait_for_a_script_hold_up_no_smaller_ones(self):
         with Ring(racks=1, nodes=2, options=["--server-threads=1", "--ring-timeout=20s"]) as ring:
             near, owner = ring.nodes
