@@ -6,6 +6,7 @@
 #include <cmath>
 #include <cstring>
 #include <limits>
+#include <utility>
 
 #include "engine/base/short_word.h"
 #include "engine/types/murmur.h"
@@ -51,8 +52,8 @@ struct Opcode {
 };
 
 // False when the opcode does not end before `end`.
-[[gnu::always_inline]] inline bool read_opcode(const uint8_t* at, const uint8_t* end,
-                                               Opcode* opcode) {
+[[gnu::always_inline]] constexpr bool read_opcode(const uint8_t* at, const uint8_t* end,
+                                                  Opcode* opcode) {
   if (at >= end) return false;
   if ((*at & 0x80) != 0) {
     *opcode = {(*at & 3u) + 1, static_cast<uint8_t>(((*at >> 2) & 31) + 1), 1};
@@ -78,6 +79,68 @@ uint8_t* write_zeros(uint8_t* at, uint32_t run) {
 uint8_t* write_value(uint8_t* at, uint8_t value, uint32_t run) {
   if (run > 0) *at++ = static_cast<uint8_t>(0x80 | (value - 1) << 2 | (run - 1));
   return at;
+}
+
+// Reads opcodes byte by byte without a branch, since no processor can predict which have two.
+class ByteWalk {
+ public:
+  explicit ByteWalk(Cursor from) : at_(from) {}
+
+  [[nodiscard]] size_t offset() const { return at_.offset; }
+  [[nodiscard]] uint32_t first() const { return at_.first; }
+  // REQUIRES: offset() is within the sketch.
+  void step(std::string_view sketch) {
+    const auto byte = static_cast<uint8_t>(sketch[at_.offset++]);
+    at_.first += kRuns[in_opcode_ | byte];
+    in_opcode_ = kBeginsTwo[byte] & ~in_opcode_;
+  }
+  // The opcode that the next byte belongs to.
+  [[nodiscard]] Cursor opcode(std::string_view sketch) const {
+    if (in_opcode_ == 0) return at_;
+    return {at_.offset - 1, at_.first - kRuns[static_cast<uint8_t>(sketch[at_.offset - 1])]};
+  }
+
+ private:
+  static constexpr uint32_t kSecond = 256;  // Added to the second byte of an opcode.
+  static constexpr auto kBeginsTwo = [] {
+    std::array<uint32_t, kSecond> all{};
+    std::fill(all.begin() + 0x40, all.begin() + 0x80, kSecond);
+    return all;
+  }();
+  static constexpr auto kRuns = [] {
+    std::array<uint32_t, size_t{2} * kSecond> all{};
+    for (uint32_t byte = 0; byte < kSecond; ++byte) {
+      const std::array<uint8_t, 2> bytes{static_cast<uint8_t>(byte), 0};
+      Opcode opcode{};
+      (void)read_opcode(bytes.data(), bytes.data() + bytes.size(), &opcode);
+      all[byte] = opcode.run;
+      all[kSecond + byte] = byte;
+    }
+    return all;
+  }();
+
+  Cursor at_;
+  uint32_t in_opcode_ = 0;  // 0 or kSecond.
+};
+
+// Moves `at` to the opcode that covers the register, and `before` to the one before that, unless
+// that is `at` already. False if the opcodes end earlier.
+bool seek(std::string_view sketch, uint32_t index, Cursor* at, Cursor* before, Opcode* opcode) {
+  constexpr size_t kStride = 8;
+  // It stays a stride behind, so that the loop below passes the opcode before.
+  ByteWalk behind(*at);
+  for (ByteWalk walk = behind; walk.offset() + kStride <= sketch.size();) {
+    const ByteWalk began = walk;
+    for (size_t i = 0; i < kStride; ++i) walk.step(sketch);
+    if (walk.first() > index) break;
+    behind = began;
+  }
+  const auto* bytes = reinterpret_cast<const uint8_t*>(sketch.data());
+  for (*at = behind.opcode(sketch); read_opcode(bytes + at->offset, end_of(sketch), opcode);) {
+    if (index < at->first + opcode->run) return true;
+    *before = std::exchange(*at, {at->offset + opcode->bytes, at->first + opcode->run});
+  }
+  return false;
 }
 
 // Calls visit(value, first register, run) for each opcode; false when they do not cover exactly the
@@ -135,15 +198,9 @@ Raised raise_sparse(std::string* sketch, Place place, size_t sparse_bytes_max, C
   Opcode opcode;
   if (!read_opcode(bytes + before->offset, end, &opcode)) return Raised::kDamaged;
   if (place.index < before->first + opcode.run) *before = {};
-  size_t at = before->offset;
-  uint32_t first = before->first;
-  for (;;) {
-    if (!read_opcode(bytes + at, end, &opcode)) return Raised::kDamaged;
-    if (place.index < first + opcode.run) break;
-    *before = {at, first};
-    at += opcode.bytes;
-    first += opcode.run;
-  }
+  Cursor found = *before;
+  if (!seek(*sketch, place.index, &found, before, &opcode)) return Raised::kDamaged;
+  const auto [at, first] = found;
   if (opcode.value >= place.rank) return Raised::kNo;
 
   // What takes its place: the registers before, the register, the registers behind.
@@ -344,7 +401,11 @@ uint64_t estimate(const Registers& registers) {
 bool is_intact(std::string_view sketch) {
   static_assert(kSparseValueMax <= kRankMax);
   if (is_dense(sketch)) return has_only_ranks(sketch);
-  return for_each_run(sketch, [](uint8_t, uint32_t, uint32_t) {});
+  Cursor last;
+  Cursor before;
+  Opcode opcode;
+  return seek(sketch, kRegisterCount - 1, &last, &before, &opcode) &&
+         last.first + opcode.run == kRegisterCount && last.offset + opcode.bytes == sketch.size();
 }
 
 bool merge_into(Registers* registers, std::string_view sketch) {

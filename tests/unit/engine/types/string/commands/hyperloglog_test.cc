@@ -236,6 +236,27 @@ TEST_CASE("random bytes behind a good header do no harm") {
   }
 }
 
+TEST_CASE("seeking by bytes finds the same damage as reading each opcode") {
+  std::mt19937_64 random(12);
+  std::string sound = sketch::empty();
+  for (int round = 0; round < 3000; ++round) {
+    const uint64_t among = round % 3 == 0 ? 200 : sketch::kRegisterCount;
+    const sketch::Place place{static_cast<uint32_t>(sketch::kRegisterCount - 1 - random() % among),
+                              static_cast<uint8_t>(1 + random() % (round % 7 == 0 ? 32 : 2))};
+    REQUIRE(sketch::raise(&sound, place, SIZE_MAX) != sketch::Raised::kDamaged);
+    std::vector<char> changed(sound.begin(), sound.end());
+    const size_t at = sketch::kHeaderBytes + random() % (sound.size() - sketch::kHeaderBytes);
+    changed[at] = static_cast<char>(random());
+    const std::string longer = sound + std::string(1 + random() % 16, '\x83');
+    for (const std::string_view view :
+         {std::string_view(sound), std::string_view(sound).substr(0, at), std::string_view(longer),
+          std::string_view(changed.data(), changed.size())}) {
+      sketch::Registers merged{};
+      REQUIRE(sketch::merge_into(&merged, view) == sketch::is_intact(view));
+    }
+  }
+}
+
 TEST_CASE("each register of a dense sketch is read whole, and may be too high for a rank") {
   std::string bytes = sketch::empty();
   REQUIRE(sketch::make_dense(&bytes));
