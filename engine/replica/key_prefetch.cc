@@ -15,9 +15,6 @@
 namespace dyno {
 namespace {
 
-// So many records are in the cache anyway.
-constexpr int64_t kCachedRecords = 1024;
-
 // Where a write looks for its element.
 struct Lookup {
   RecordTables tables;
@@ -57,6 +54,7 @@ RecordTables prefetch_parts(uint64_t word) {
     const KeyRecord& record = *ReplicaSlot::record(word);
     tables = {record.type, record.stamps.as_map(), record.counters.get(), record.gone.get()};
     prefetch_bytes(record.shelved_deadlines.get(), sizeof(ShelvedDeadlines));
+    prefetch_bytes(record.list.get(), sizeof(ListRecord));
   } else if (ReplicaSlot::is_brief(word)) {
     const BriefRecord* brief = ReplicaSlot::brief(word);
     if (brief->has_counters()) prefetch_bytes(brief, memory::usable_bytes(brief));
@@ -65,6 +63,16 @@ RecordTables prefetch_parts(uint64_t word) {
   prefetch_bytes(tables.counters, sizeof(CounterMap));
   prefetch_bytes(tables.gone, sizeof(GoneElements));
   return tables;
+}
+
+// Each loop follows the pointers that the one before has fetched.
+[[gnu::always_inline]] inline void prefetch_lists(std::span<const ListRecord* const> lists) {
+  for (const ListRecord* list : lists) {
+    for (const ItemIds* ids : {&list->ids, &list->dead, &list->dying}) ids->prefetch_chunks();
+  }
+  for (const ListRecord* list : lists) {
+    for (const ItemIds* ids : {&list->ids, &list->dead, &list->dying}) ids->prefetch_ends();
+  }
 }
 
 // Takes a varint off the front; 0 if there is none.
@@ -149,7 +157,6 @@ void KeyPrefetch::add(int db, std::string_view name, KeyHash hash, std::string_v
   if (!repeats || run_.count == kKeysMax) finish_run();
   if (!element.empty()) run_.elements[run_.count++] = element;
   if (repeats) return;
-  run_.name = name;
   run_.slot = hash.slot();
   // One by one: copying a whole that was just written in parts stalls.
   Look& look = looks_[count_++];
@@ -158,9 +165,16 @@ void KeyPrefetch::add(int db, std::string_view name, KeyHash hash, std::string_v
   look.position = position_in_slot(hash.inner, db);
   look.db = db;
   look.key_hash = key_hash;
+  look.name = name;
   look.element = element;
   __builtin_prefetch(look.slot);
   look.replica_slot->prefetch();
+}
+
+const Entry* KeyPrefetch::large_entry(const Look& look) {
+  const uint64_t* word = look.slot->table.find(look.position, {look.name, look.db});
+  const Entry* entry = word == nullptr ? nullptr : EntryTable::node(*word);
+  return entry != nullptr && entry->encoding() == Encoding::kLarge ? entry : nullptr;
 }
 
 void KeyPrefetch::finish_run() {
@@ -172,9 +186,9 @@ void KeyPrefetch::finish_run() {
   const Look& look = looks_[count_ - 1];
   const std::unique_lock lock(look.slot->lock, std::try_to_lock);
   if (!lock) return;
-  const uint64_t* word = look.slot->table.find(look.position, {run_.name, look.db});
-  if (word == nullptr || EntryTable::node(*word)->encoding() != Encoding::kLarge) return;
-  KeyState state(replica_, run_.slot, look.db, run_.name);
+  const Entry* entry = large_entry(look);
+  if (entry == nullptr) return;
+  KeyState state(replica_, run_.slot, look.db, look.name);
   const RecordTables tables{state->type, &state->stamps.pack(), state->counters.get(),
                             state->gone.get()};
   std::array<Lookup, kKeysMax> lookups;
@@ -182,7 +196,6 @@ void KeyPrefetch::finish_run() {
     lookups[i] = lookup_of(replica_, tables, look.key_hash, elements[i]);
   }
   prefetch_indexes({lookups.data(), elements.size()});
-  const Entry* entry = EntryTable::node(*word);
   if (const auto prefetch = value_ops(entry).prefetch) prefetch(entry, elements);
   prefetch_rows({lookups.data(), elements.size()});
 }
@@ -213,9 +226,7 @@ void KeyPrefetch::finish() {
     look.slot->table.prefetch_node(look.position);
     look.replica_slot->keys().prefetch_block(look.key_hash);
   }
-  if (replica_.counts().records.load(std::memory_order_relaxed) >= kCachedRecords) {
-    prefetch_records(looks);
-  }
+  if (replica_.counts().records.load(std::memory_order_relaxed) != 0) prefetch_records(looks);
   for (const Look& look : looks) {
     if (look.has_lock) look.slot->lock.unlock();
   }
@@ -229,14 +240,26 @@ void KeyPrefetch::prefetch_records(std::span<const Look> looks) const {
     if (ReplicaSlot::is_record(word)) prefetch_bytes(ReplicaSlot::record(word), sizeof(KeyRecord));
   }
   std::array<Lookup, kKeysMax> lookups;
+  std::array<const Look*, kKeysMax> looking;
+  std::array<const ListRecord*, kKeysMax> lists;
   size_t count = 0;
+  size_t list_count = 0;
   for (size_t i = 0; i < looks.size(); ++i) {
     const std::string_view element = looks[i].element;
     const RecordTables tables = prefetch_parts(words[i]);
+    if (ReplicaSlot::is_record(words[i]) && ReplicaSlot::record(words[i])->list != nullptr)
+      lists[list_count++] = ReplicaSlot::record(words[i])->list.get();
     if (element.empty() || tables.empty()) continue;
+    looking[count] = &looks[i];
     lookups[count++] = lookup_of(replica_, tables, looks[i].key_hash, element);
   }
   prefetch_indexes({lookups.data(), count});
+  prefetch_lists({lists.data(), list_count});
+  for (const Look* look : std::span(looking).first(count)) {
+    const Entry* entry = large_entry(*look);
+    if (entry == nullptr) continue;
+    if (const auto prefetch = value_ops(entry).prefetch) prefetch(entry, {&look->element, 1});
+  }
   prefetch_rows({lookups.data(), count});
 }
 

@@ -38,12 +38,12 @@ class KeyPrefetch {
     uint32_t position;
     int db;
     uint64_t key_hash;
+    std::string_view name;
     std::string_view element;  // The first, if the key was added several times in a row.
     bool has_lock;
   };
   // The elements of one key that was added several times in a row.
   struct Run {
-    std::string_view name;
     SlotIndex slot = 0;
     size_t count = 0;
     std::array<std::string_view, kKeysMax> elements;
@@ -52,8 +52,11 @@ class KeyPrefetch {
   void finish_run();
   // Takes the locks that are free, and returns the looks that they cover.
   [[nodiscard]] static std::span<Look> lock(std::span<Look> looks);
-  // The keys' records, and the elements' rows in these. The slots are locked.
+  // The keys' records, the elements' rows in these, and the elements of large values. The slots are
+  // locked.
   void prefetch_records(std::span<const Look> looks) const;
+  // Null unless the key has a large value. The slot is locked.
+  [[nodiscard]] static const Entry* large_entry(const Look& look);
 
   Replica& replica_;
   size_t count_ = 0;

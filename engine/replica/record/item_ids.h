@@ -54,6 +54,18 @@ class ItemIds {
            (count - 1) * chunks_[count / 2].rows.memory_bytes();
   }
 
+  // Prefetch what a change at either end reads. The second follows what the first has fetched.
+  [[gnu::always_inline]] void prefetch_chunks() const {
+    if (empty()) return;
+    __builtin_prefetch(&chunks_[0]);
+    __builtin_prefetch(&chunks_.back());
+  }
+  [[gnu::always_inline]] void prefetch_ends() const {
+    if (empty()) return;
+    chunks_[0].rows.prefetch();
+    if (chunks_.size() > 1) chunks_.back().rows.prefetch();
+  }
+
   // The identity at a position less than size().
   [[nodiscard]] ItemId at(size_t position) const;
   // The position of the identity, if it is here.

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "src/network/loop/request_batch.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "engine/base/replication.h"
@@ -92,6 +93,13 @@ void RequestBatch::prefetch_stamps() {
     if (!writes || is_for_lane) continue;
     if (keys.room() == 0) keys.finish();
     keys.add(r.client->db, words[1], r.prefetch.hash, likely_element(words));
+    if (spec->keys.first != 1 || spec->keys.last != -1) continue;
+    const auto step = static_cast<size_t>(spec->keys.step);
+    const size_t end = std::min(words.size(), KeyPrefetch::kKeysMax * step);
+    for (size_t i = 1 + step; i < end; i += step) {
+      if (keys.room() == 0) keys.finish();
+      keys.add(r.client->db, words[i]);
+    }
   }
   keys.finish();
 }
