@@ -80,9 +80,8 @@ bool StreamSender::link_up(uint64_t next, bool keeps_hints) {
   sent_ = first_ - 1;
   // Only a reset tells the peer that there are hints to wait for.
   const bool has_hints = last_hint_ != 0 || (keeps_hints && last() != 0);
-  if (next == 0 && reached_ == 0 && !has_hints) {
-    // No frame was ever sent or dropped: the stream begins with its first.
-    reset_due_ = !dirty_.empty();
+  if (next == 0 && reached_ == 0 && epoch_ == 0 && !has_hints) {
+    // Nothing was ever sent, dropped or skipped: the stream begins with its first frame.
     return true;
   }
   if (next == 0) {

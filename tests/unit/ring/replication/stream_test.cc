@@ -375,21 +375,23 @@ TEST_CASE("a peer that lost its memory is dirty in all slots, unless nothing was
   CHECK(receiver.stream.next() == 3);
 }
 
-TEST_CASE("slots that were skipped before the first frame and the first link are told") {
+TEST_CASE("each process of a peer hears of slots that were skipped before the first frame") {
   StreamSender sender(kSmall);
   const Token token = 7;
   sender.skip({&token, 1});
   sender.set_mark(5, 0);
-  Receiver receiver;
-  REQUIRE(sender.link_up(receiver.stream.next()));
-  std::string out;
-  REQUIRE((sender.fill(&out) && receiver.take(std::exchange(out, {}))));
-  CHECK(receiver.stream.dirty().size() == 1);
-  CHECK(!receiver.mark);
-  CHECK(receiver.stream.cleaned(1));
-  sender.clean(1);
-  REQUIRE((sender.fill(&out) && receiver.take(out)));
-  CHECK(receiver.mark.value().watermark == 5);
+  for (int process = 0; process < 2; ++process) {
+    Receiver receiver;
+    REQUIRE(sender.link_up(receiver.stream.next()));
+    std::string out;
+    REQUIRE((sender.fill(&out) && receiver.take(std::exchange(out, {}))));
+    CHECK((receiver.stream.dirty().contains(slot_of(token)) && !receiver.mark));
+    CHECK(receiver.stream.cleaned(receiver.stream.epoch()));
+    sender.clean(receiver.stream.epoch());
+    REQUIRE((sender.fill(&out) && receiver.take(out)));
+    CHECK((receiver.mark && receiver.mark->watermark == 5));
+    sender.link_down();
+  }
 }
 
 TEST_CASE("a peer that nobody awaited gets nothing that was written before") {
