@@ -167,8 +167,10 @@ Take RequestRouter::dispatch(Client& client, const KeyedCommand& command, bool m
     plan.kind = Plan::Kind::kBegin;
   }
   if (client.pending.size() >= kPendingMax) return park(client, kPendingMax / 2);
-  if (write && !client.pending.empty() && in_flight_.would_queue(command.bytes.size()))
+  if (write && plan.kind != Plan::Kind::kLocal &&
+      in_flight_.would_queue(command.bytes.size(), client.pending.size())) {
     return park(client);
+  }
   RequestBatcher::Member member{0, 0, write, level, &spec, args, indexes, tokens, command.bytes};
   // A follower cannot tell whether later reads of a pipeline are stale, so none may overtake this.
   member.may_use_lease = is_for_lease && plan.kind == Plan::Kind::kBegin &&

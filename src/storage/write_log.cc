@@ -97,7 +97,7 @@ void WriteLog::enqueue(const FrameQueue::Append& more) {
       queue_.append(more);
     }
     thread_position = queue_.position();
-    const bool waits = thread_has_turns && !was_due && !queue_.has_enough() &&
+    const bool waits = thread_has_turns && replies_wait() && !was_due && !queue_.has_enough() &&
                        queue_.frames().byte_count() < kTurnFrameBytes;
     awaits_turn_.store(waits, std::memory_order_relaxed);
     wakes = !waits && end_sleep();

@@ -10,8 +10,8 @@
 //              the disk is late: when the oldest unwritten frame has waited for a second.
 //              With storage.await_write, replies wait at `everysec` as they do at `no`.
 //
-// A write to the disk costs as much as dozens of commands. So what a network thread appends in one
-// turn of its loop is written together, unless it is much (Turns).
+// A write to the disk costs as much as dozens of commands. So a network thread whose replies wait
+// wakes the writing thread only at the end of its turn, or when it has appended much (Turns).
 //
 // When the disk fails, commands that write are refused with the reason, and reads continue. What it
 // has missed is kept, and written in order when it recovers, which is tried twice a second: so a

@@ -76,10 +76,11 @@ class InFlightRequests {
   [[nodiscard]] bool is_full() const {
     return pending_bytes() > config_.ring.pending_bytes_max.load();
   }
-  // A write of that size would only use up its time behind a full window (write_window.h).
-  [[nodiscard]] bool would_queue(size_t bytes) const {
+  // A write of that size would only use up its time behind a full window (write_window.h),
+  // which its pipeline helps to fill with `earlier` requests.
+  [[nodiscard]] bool would_queue(size_t bytes, size_t earlier) const {
     constexpr WriteWindowLimits kLimits;
-    return bytes >= kLimits.large_bytes &&
+    return bytes >= kLimits.large_bytes && bytes * earlier >= kLimits.bytes_min &&
            lane_.coordinator().unanswered_bytes() > kLimits.bytes_max;
   }
   [[nodiscard]] const RequestTimes& times() const { return times_; }

@@ -385,7 +385,8 @@ class LargeTest(unittest.TestCase):
                 self.enterContext(ring.client(near)).send("SET", busy, bytes(1 << 20))
             ring.await_true("some wait", lambda: ring.figure(near, "ring_requests_queued") > 0)
             with ring.client(near) as client, ring.client(owner) as operator:
-                client.must("SET", other, bytes(20_000))
+                client.send_raw(encode(("SET", other, bytes(20_000))) * 30)
+                self.assertEqual({client.read_reply() for _ in range(30)}, {b"OK"})
                 ring.await_true("it still ran", lambda: operator.call("SCRIPT", "KILL") == b"OK")
 
     def check_writes_beyond_the_line(self, options, **layout):

@@ -52,15 +52,24 @@ TEST_CASE_FIXTURE(Logged, "a drained write is in the store") {
 
 TEST_CASE_FIXTURE(Logged, "the writes of a turn share a batch, unless they are large") {
   const auto await_disk = [this] {
-    while (writes.safe() < WriteLog::position_of_thread()) std::this_thread::yield();
+    const uint64_t position = WriteLog::position_of_thread();
+    for (int ms = 0; ms < kPatienceMs && writes.safe() < position; ++ms)
+      std::this_thread::sleep_for(std::chrono::milliseconds(1));
+    REQUIRE(writes.safe() == position);
   };
+  SUBCASE("always") {}
+  SUBCASE("everysec") {
+    config.storage.fsync = StorageFsync::kEverysec;
+  }
+  config.storage.await_write = true;
   const WriteLog::Turns turns;
   for (int i = 0; i < 100; ++i) {
     node("INCR key");
     std::this_thread::sleep_for(std::chrono::microseconds(100));
   }
   CHECK(writes.safe() == 0);
-  writes.end_turn();
+  // As after a long command, which has lost its loop.
+  std::thread([this] { writes.end_turn(); }).join();
   await_disk();
   CHECK((writes.figures().batches == 1 && stored("key") == "100"));
   node.run({"SET", "large", std::string(100'000, 'v')});
@@ -68,6 +77,9 @@ TEST_CASE_FIXTURE(Logged, "the writes of a turn share a batch, unless they are l
   node("SET drained 1");
   REQUIRE(writes.drain(kPatienceMs));
   CHECK(stored("drained") == "1");
+  node("SET last 1");
+  writes.stop();
+  CHECK(stored("last") == "1");
 }
 
 TEST_CASE_FIXTURE(Logged, "large values keep their order with the writes around them") {
