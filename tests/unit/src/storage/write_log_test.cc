@@ -63,15 +63,16 @@ TEST_CASE_FIXTURE(Logged, "the writes of a turn share a batch, unless they are l
   }
   config.storage.await_write = true;
   const WriteLog::Turns turns;
-  for (int i = 0; i < 100; ++i) {
-    node("INCR key");
+  for (int i = 1; i <= 100; ++i) {
+    node("SET key " + std::to_string(i));
     std::this_thread::sleep_for(std::chrono::microseconds(100));
   }
   CHECK(writes.safe() == 0);
   // As after a long command, which has lost its loop.
   std::thread([this] { writes.end_turn(); }).join();
   await_disk();
-  CHECK((writes.figures().batches == 1 && stored("key") == "100"));
+  CHECK(writes.figures().batches == 1);
+  CHECK(stored("key") == "100");
   node.run({"SET", "large", std::string(100'000, 'v')});
   await_disk();
   node("SET drained 1");
