@@ -221,6 +221,22 @@ void World::check_linearizable() {
   }
 }
 
+// Two faults: one follower has lost its data, and the others have yet to catch up.
+void World::note_abort(NodeIndex leader, Token token) {
+  const Topology& topology = *processes_[leader].topology;
+  bool has_loss = false;
+  for (const RackNumber rack : topology.dcs()[topology.node(leader).dc_index].racks) {
+    const NodeIndex node = topology.owner(rack, token);
+    if (node == leader) continue;
+    const Process& follower = processes_[node];
+    if (follower.up ? follower.steward->consensus().is_sound() : !follower.disk.is_empty()) return;
+    has_loss |= !follower.up;
+  }
+  if (!has_loss) return;
+  probe<"transaction undone without a whole follower">();
+  has_aborted_alone_ = true;
+}
+
 bool World::are_logs_sound(NodeIndex except) const {
   for (NodeIndex node = 0; node < node_count(); ++node) {
     const Process& process = processes_[node];

@@ -59,7 +59,8 @@ void ListHistory::end(size_t number, std::string_view error) {
 }
 
 bool ListHistory::is_judged() const {
-  return !has_lacked_logs_ && world_.void_before_us_ < 0 && world_.late_from_ == 0;
+  return !has_lacked_logs_ && world_.void_before_us_ < 0 && world_.late_from_ == 0 &&
+         !world_.has_aborted_alone_;
 }
 
 std::string ListHistory::difference() const {

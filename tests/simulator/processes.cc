@@ -67,6 +67,7 @@ void World::make_engine(NodeIndex node) {
   }
   StoreListener listener{.is_crowded = conditions_.is_crowded, .is_lied_to = has_lies};
   listener.committed = [this](std::string_view frames) { note_committed(frames); };
+  listener.aborted = [this, node](Token token) { note_abort(node, token); };
   listener.dropped = [this, node](Stamp limit, bool spares) {
     spares ? probe<"old data dropped, but for the best copies">() : probe<"old data dropped">();
     note("",

@@ -368,6 +368,7 @@ class World {
   void check_linearizable();
   void release_replies(NodeIndex node, uint16_t lane);
   [[nodiscard]] bool are_logs_sound(NodeIndex except = kNoNode) const;
+  void note_abort(NodeIndex leader, Token token);
 
   // Waits.
   void prepare_wait(NodeIndex node, uint64_t id, bool is_quorum, uint64_t ticket = 0);
@@ -553,6 +554,7 @@ class World {
   bool calm_ = false;                                 // Faults have stopped.
   bool loading_ = false;                              // Clients are at work.
   int64_t void_before_us_ = -1;      // Too many faults broke the quorum promises made before this.
+  bool has_aborted_alone_ = false;   // A leader has had no follower to get a key back from.
   int64_t restored_before_us_ = -1;  // But what was acknowledged before this is back.
   int64_t last_disturbed_us_ = 0;
   bool lost_memory_ = false;
