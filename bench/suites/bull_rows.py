@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The row of bench/compare about a real job queue: Bull on three racks of two nodes at dc_primary,
+"""The row of bench/compare about a real job queue: Bull on three racks of two nodes,
 with the key group "bull:*:", beside one redis-server. Each round has fresh servers.
 
 bull, three racks   Jobs that two producers add and two workers complete, all at different nodes.

@@ -10,10 +10,12 @@
 #include <rocksdb/write_batch.h>
 
 #include <algorithm>
+#include <fstream>
 #include <optional>
 #include <span>
 #include <utility>
 
+#include "engine/disk/rocks_log_file.h"
 #include "engine/disk/rocks_options.h"
 #include "engine/disk/rocks_status.h"
 #include "engine/disk/rocks_versions.h"
@@ -84,8 +86,9 @@ rocksdb::Status add_change(const Change& change, rocksdb::SstFileWriter* file) {
 
 }  // namespace
 
-Journal::Journal(RecordFold& fold, size_t memory_bytes)
+Journal::Journal(RecordFold& fold, LogFiles& logs, size_t memory_bytes)
     : fold_(fold),
+      logs_(logs),
       first_kept_(std::make_shared<std::atomic<uint64_t>>(0)),
       filling_(std::make_shared<WriteBuffer>()) {
   set_memory_bytes(memory_bytes);
@@ -232,6 +235,11 @@ std::string Journal::sync() {
   return use_log([this] { return sync_log(*db_); });
 }
 
+void Journal::presync() {
+  rocksdb::Status status = logs_.presync();
+  if (!status.ok()) (void)use_log([&] { return status; });
+}
+
 std::string Journal::between_writes(const std::function<std::string()>& run) {
   const std::lock_guard lock(logging_);
   return log_failure_.empty() ? run() : log_failure_;
@@ -360,6 +368,8 @@ std::string Journal::add_file(const Settling& settling) {
   if (status.ok()) status = fill_file(settling, &file, &largest_bytes);
   rocksdb::ExternalSstFileInfo finished;
   if (status.ok()) status = file.Finish(&finished);
+  // With later changes, the writer itself is here.
+  if (status.ok() && settling.later.empty()) presync();
   std::string why = status.ok() ? sync() : text(status);
   if (why.empty()) why = ingest(finished);
   why.empty() ? note_file(largest_bytes) : options.env->DeleteFile(path).PermitUncheckedError();
@@ -402,6 +412,12 @@ std::string Journal::ingest(const rocksdb::ExternalSstFileInfo& file) {
 }
 
 std::string Journal::drop_pages(size_t family) {
+  // The flush deletes a log. Freeing its blocks takes long, and waits until it is closed: here.
+  std::vector<std::ifstream> logs;
+  (void)for_each_log(db_->GetName(), [&](const std::string& path) {
+    logs.emplace_back(path);
+    return std::string();
+  });
   return use_log([&] {
     // A flush begins a new log, which must not reach the disk before the old one.
     rocksdb::Status status = sync_log(*db_);
@@ -413,6 +429,7 @@ std::string Journal::drop_pages(size_t family) {
     std::vector<std::string> names;
     for (const rocksdb::SstFileMetaData& file : files.levels[0].files) names.push_back(file.name);
     if (!status.ok() || names.empty()) return status;
+    logs.clear();  // A full disk needs the room.
     status = db_->CompactFiles({}, families_[family], names, 0);
     // The process is ending, and the next one rewrites them.
     return status.IsManualCompactionPaused() ? rocksdb::Status() : status;

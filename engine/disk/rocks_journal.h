@@ -22,6 +22,8 @@
 //
 // Builds of RocksDB with assertions, such as Debian's, end the process when a log is written or
 // synced after a failure. So one thread at a time uses the log, and none once that has failed.
+// A sync would then hold up writes for as long as the disk needs for megabytes. So a *presync* goes
+// first, beside the writes, and leaves little to the sync. No promise rests on it.
 #pragma once
 
 #include <array>
@@ -53,6 +55,8 @@ class Status;
 
 namespace dyno {
 
+class LogFiles;
+
 // Thread-safe, except for open(). Functions that return a string return the reason for a failure,
 // empty on success.
 class Journal {
@@ -62,8 +66,8 @@ class Journal {
 
   using Families = std::array<rocksdb::ColumnFamilyHandle*, 2>;
 
-  // `fold` must outlive this. Buffers and pages take about `memory_bytes` together.
-  Journal(RecordFold& fold, size_t memory_bytes);
+  // `fold` and `logs` must outlive this. Buffers and pages take about `memory_bytes` together.
+  Journal(RecordFold& fold, LogFiles& logs, size_t memory_bytes);
   ~Journal();
   Journal(const Journal&) = delete;
   Journal& operator=(const Journal&) = delete;
@@ -88,6 +92,8 @@ class Journal {
   // The same for a batch with large values.
   [[nodiscard]] std::string write_large(std::span<const Change> changes, bool sync);
   [[nodiscard]] std::string sync();
+  // Its failure breaks the log, as that of a sync does.
+  void presync();
   // Returns when everything written before is settled, and in no log.
   [[nodiscard]] std::string settle();
   [[nodiscard]] std::string resume();
@@ -164,6 +170,7 @@ class Journal {
   rocksdb::DB* db_ = nullptr;
   Families families_{};
   RecordFold& fold_;
+  LogFiles& logs_;
   std::string damage_;
   std::atomic<size_t> buffer_bytes_{0};
   // RocksDB leaves the pages before this one out of the files that it writes.

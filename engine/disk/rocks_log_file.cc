@@ -1,8 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "engine/disk/rocks_log_file.h"
 
-#include <rocksdb/file_system.h>
-
 #include <algorithm>
 #include <array>
 #include <filesystem>
@@ -10,6 +8,7 @@
 #include <utility>
 
 #include "engine/disk/log_damage.h"
+#include "protocol/check.h"
 
 namespace dyno {
 namespace {
@@ -27,7 +26,7 @@ constexpr size_t kSmallWriteBytes = size_t{16} << 10;
 class LogFile final : public rocksdb::FSWritableFileOwnerWrapper {
  public:
   // `ahead` is the same file once more.
-  LogFile(std::unique_ptr<FSWritableFile> file, std::unique_ptr<rocksdb::FSRandomRWFile> ahead,
+  LogFile(std::unique_ptr<FSWritableFile> file, std::shared_ptr<rocksdb::FSRandomRWFile> ahead,
           std::atomic<bool>* sync_failed)
       : FSWritableFileOwnerWrapper(std::move(file)),
         ahead_(std::move(ahead)),
@@ -94,7 +93,7 @@ class LogFile final : public rocksdb::FSWritableFileOwnerWrapper {
     return status.ok() ? sync(options) : status;
   }
 
-  const std::unique_ptr<rocksdb::FSRandomRWFile> ahead_;
+  const std::shared_ptr<rocksdb::FSRandomRWFile> ahead_;
   std::atomic<bool>& sync_failed_;
   size_t size_ = 0;       // Of the records.
   size_t zeros_end_ = 0;  // 0: there are none.
@@ -102,48 +101,46 @@ class LogFile final : public rocksdb::FSWritableFileOwnerWrapper {
   size_t small_syncs_ = 0;
 };
 
-class LogFiles final : public rocksdb::FileSystemWrapper {
- public:
-  LogFiles(const std::shared_ptr<FileSystem>& files, std::string folder,
-           std::atomic<bool>* sync_failed)
-      : FileSystemWrapper(files), folder_(std::move(folder)), sync_failed_(sync_failed) {}
-
-  IOStatus NewWritableFile(const std::string& path, const rocksdb::FileOptions& options,
-                           std::unique_ptr<rocksdb::FSWritableFile>* file,
-                           IODebugContext* context) override {
-    if (!is_log(path)) return target()->NewWritableFile(path, options, file, context);
-    IOStatus status = last_.empty() ? IOStatus::OK() : sync_file(*target(), last_);
-    if (!status.ok()) sync_failed_->store(true);
-    if (status.ok()) status = target()->NewWritableFile(path, options, file, context);
-    std::unique_ptr<rocksdb::FSRandomRWFile> ahead;
-    if (status.ok()) status = target()->NewRandomRWFile(path, options, &ahead, context);
-    if (!status.ok()) return status;
-    *file = std::make_unique<LogFile>(std::move(*file), std::move(ahead), sync_failed_);
-    last_ = path;
-    return status;
-  }
-  const char* Name() const override { return "dyno.log_files"; }
-
- private:
-  // A snapshot has copies of logs, in a folder that is renamed afterwards.
-  [[nodiscard]] bool is_log(const std::filesystem::path& path) const {
-    std::error_code error;
-    if (path.extension() != ".log") return false;
-    // In doubt, it gets the care of one.
-    return std::filesystem::equivalent(path.parent_path(), folder_, error) || error;
-  }
-
-  const std::string folder_;
-  std::atomic<bool>* const sync_failed_;
-  std::string last_;  // RocksDB begins one log at a time, and writes to none meanwhile.
-};
-
 }  // namespace
 
-std::shared_ptr<rocksdb::FileSystem> with_log_files(
-    const std::shared_ptr<rocksdb::FileSystem>& files, const std::string& folder,
-    std::atomic<bool>* sync_failed) {
-  return std::make_shared<LogFiles>(files, folder, sync_failed);
+LogFiles::LogFiles(const std::shared_ptr<FileSystem>& files, std::string folder,
+                   std::atomic<bool>* sync_failed)
+    : FileSystemWrapper(files), folder_(std::move(folder)), sync_failed_(sync_failed) {}
+
+IOStatus LogFiles::NewWritableFile(const std::string& path, const rocksdb::FileOptions& options,
+                                   std::unique_ptr<rocksdb::FSWritableFile>* file,
+                                   IODebugContext* context) {
+  if (!is_log(path)) return target()->NewWritableFile(path, options, file, context);
+  IOStatus status = last_.empty() ? IOStatus::OK() : sync_file(*target(), last_);
+  if (!status.ok()) sync_failed_->store(true);
+  if (status.ok()) status = target()->NewWritableFile(path, options, file, context);
+  std::unique_ptr<rocksdb::FSRandomRWFile> ahead;
+  if (status.ok()) status = target()->NewRandomRWFile(path, options, &ahead, context);
+  if (!status.ok()) return status;
+  last_ = path;
+  const std::lock_guard lock(mutex_);
+  current_ = std::move(ahead);
+  *file = std::make_unique<LogFile>(std::move(*file), current_, sync_failed_);
+  return status;
+}
+
+IOStatus LogFiles::presync() {
+  std::unique_lock lock(mutex_);
+  const auto log = current_;
+  lock.unlock();
+  DYNO_CHECK(log != nullptr);
+  IOStatus status = log->Sync({}, nullptr);
+  if (!status.ok()) sync_failed_->store(true);
+  return status;
+}
+
+// A snapshot has copies of logs, in a folder that is renamed afterwards.
+bool LogFiles::is_log(const std::string& path) const {
+  std::error_code error;
+  const std::filesystem::path parts(path);
+  if (parts.extension() != ".log") return false;
+  // In doubt, it gets the care of one.
+  return std::filesystem::equivalent(parts.parent_path(), folder_, error) || error;
 }
 
 IOStatus sync_file(rocksdb::FileSystem& files, const std::string& path) {

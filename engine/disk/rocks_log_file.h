@@ -16,22 +16,40 @@
 // Before any other write the zeros are cut off.
 #pragma once
 
+#include <rocksdb/file_system.h>
+
 #include <atomic>
 #include <memory>
+#include <mutex>
 #include <string>
-
-namespace rocksdb {
-class FileSystem;
-class IOStatus;
-}  // namespace rocksdb
 
 namespace dyno {
 
-// The same files, but the logs in `folder` are written in that way. `sync_failed` is set whenever a
-// sync of one fails, and must outlive the result.
-[[nodiscard]] std::shared_ptr<rocksdb::FileSystem> with_log_files(
-    const std::shared_ptr<rocksdb::FileSystem>& files, const std::string& folder,
-    std::atomic<bool>* sync_failed);
+// The same files, but the logs in `folder` are written in that way.
+class LogFiles final : public rocksdb::FileSystemWrapper {
+ public:
+  // `sync_failed` is set whenever a sync of a log fails, and must outlive this.
+  LogFiles(const std::shared_ptr<FileSystem>& files, std::string folder,
+           std::atomic<bool>* sync_failed);
+
+  rocksdb::IOStatus NewWritableFile(const std::string& path, const rocksdb::FileOptions& options,
+                                    std::unique_ptr<rocksdb::FSWritableFile>* file,
+                                    rocksdb::IODebugContext* context) override;
+  const char* Name() const override { return "dyno.log_files"; }
+
+  // Syncs the log that is being written, without RocksDB, which may write to it meanwhile. Linux
+  // reports a failure to RocksDB's descriptor as well. Any thread. REQUIRES: a log has been begun.
+  [[nodiscard]] rocksdb::IOStatus presync();
+
+ private:
+  [[nodiscard]] bool is_log(const std::string& path) const;
+
+  const std::string folder_;
+  std::atomic<bool>* const sync_failed_;
+  std::string last_;  // RocksDB begins one log at a time, and writes to none meanwhile.
+  std::mutex mutex_;
+  std::shared_ptr<rocksdb::FSRandomRWFile> current_;  // That log once more. Guarded by mutex_.
+};
 
 // Syncs a file that this process does not have open, and creates it if need be.
 [[nodiscard]] rocksdb::IOStatus sync_file(rocksdb::FileSystem& files, const std::string& path);

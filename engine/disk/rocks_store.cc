@@ -158,6 +158,11 @@ std::string RocksStore::sync() {
   return files_->journal->sync();
 }
 
+void RocksStore::presync() {
+  const std::shared_lock lock(mutex_);
+  if (files_ != nullptr) files_->journal->presync();
+}
+
 std::string RocksStore::shorten_log() {
   constexpr uint64_t kWorthwhileBytes = 256 << 10;
   std::shared_lock lock(mutex_);

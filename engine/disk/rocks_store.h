@@ -164,6 +164,8 @@ class RocksStore {
   [[nodiscard]] std::string erase_all();
   // Returns when everything written before is on the disk.
   [[nodiscard]] std::string sync();
+  // Does most of the work of the next sync(), but holds up no write. See log_failure().
+  void presync();
   // Writes what is only in the journal to a file, so that a restart has less to read, if there is
   // enough to be worth a file.
   [[nodiscard]] std::string shorten_log();

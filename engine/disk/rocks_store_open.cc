@@ -210,12 +210,13 @@ std::string RocksStore::open_files(bool salvages) {
   files->statistics = options.statistics;
   files->cache = options.table_factory->GetOptions<rocksdb::BlockBasedTableOptions>()->block_cache;
   const auto keeps_data = std::make_shared<KeepsData>(options_);
-  files->env = rocksdb::NewCompositeEnv(with_log_files(keeps_data, options_.path, &sync_failed_));
+  const auto logs = std::make_shared<LogFiles>(keeps_data, options_.path, &sync_failed_);
+  files->env = rocksdb::NewCompositeEnv(logs);
   options.env = files->env.get();
   std::vector<rocksdb::ColumnFamilyDescriptor> families{
       {rocksdb::kDefaultColumnFamilyName, options}};
   if (!options_.is_scratch) {
-    files->journal = std::make_unique<Journal>(fold_, kBuffersMax * options_.buffer_bytes);
+    files->journal = std::make_unique<Journal>(fold_, *logs, kBuffersMax * options_.buffer_bytes);
     for (const char* name : kPageFamilies) {
       families.emplace_back(name, files->journal->family_options());
     }

@@ -47,6 +47,7 @@ WriteLog::WriteLog(Replica& replica, RocksStore& store, const Config::Storage& c
 
 void WriteLog::start(Hooks hooks) {
   hooks_ = std::move(hooks);
+  presyncer_.emplace(store_);
   thread_ = start_thread("write_log", [this] { run(); });
 }
 
@@ -58,6 +59,7 @@ void WriteLog::stop() {
   }
   wake_.notify_one();
   thread_.join();
+  presyncer_.reset();
 }
 
 // --- Other threads ------------------------------------------------------------------------------
@@ -350,7 +352,9 @@ void WriteLog::advance(uint64_t position, size_t appends) {
 void WriteLog::sync_if_due() {
   if (!schedule_.is_pending() || is_failing()) return;
   if (config_.fsync.load(std::memory_order_relaxed) == StorageFsync::kNo) return note_kept();
-  if (!schedule_.take_due(monotonic_us())) return;
+  const auto due = schedule_.take_due(monotonic_us(), safe() - kept(), presyncer_->is_busy());
+  if (due == SyncSchedule::Due::kPresync) presyncer_->begin();
+  if (due != SyncSchedule::Due::kSync) return;
   if (const std::string why = store_.sync(); !why.empty()) return fail(why);
   syncs_.fetch_add(1, std::memory_order_relaxed);
   writer_.note_synced();

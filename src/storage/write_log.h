@@ -43,6 +43,7 @@
 #include "src/storage/writing/group_commit.h"
 #include "src/storage/writing/known_records.h"
 #include "src/storage/writing/missed_writes.h"
+#include "src/storage/writing/presyncer.h"
 #include "src/storage/writing/record_writer.h"
 #include "src/storage/writing/store_rewrite.h"
 #include "src/storage/writing/sync_schedule.h"
@@ -223,6 +224,7 @@ class WriteLog final : public FrameLog {
   FormatIdentity identity_;
   RecordWriter writer_{replica_, store_, known_, identity_};
   SyncSchedule schedule_;
+  std::optional<Presyncer> presyncer_;  // From start() until stop().
   FrameQueue writing_;
 
   mutable std::mutex mutex_;  // Guards the rest, with the same exception.

@@ -38,6 +38,7 @@ VOLATILE = """
 #include <fcntl.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/file.h>
 #include <sys/sendfile.h>
 #include <unistd.h>
 int fdatasync(int file) {
@@ -48,6 +49,7 @@ int fdatasync(int file) {
   usleep(%d);
   int from = open(link, O_RDONLY);
   int to = open(strcat(path, ".synced"), O_WRONLY | O_CREAT, 0644);
+  flock(to, LOCK_EX);
   off_t size = lseek(from, 0, SEEK_END), at = lseek(to, 0, SEEK_END);
   at = (at < size ? at : size) - (400 << 10);
   at = lseek(to, at < 0 ? 0 : at, SEEK_SET);

@@ -11,6 +11,7 @@
 #include <atomic>
 #include <filesystem>
 #include <fstream>
+#include <functional>
 #include <map>
 #include <memory>
 #include <mutex>
@@ -38,6 +39,9 @@ class FaultyDisk final : public rocksdb::FileSystemWrapper {
   std::string containing;  // Its name also has this in it.
   IOStatus failure = IOStatus::IOError("the disk failed");
   IOStatus link_failure;  // Of all hard links.
+
+  // Runs in place of a presync, which therefore saves nothing from a loss of power.
+  std::function<IOStatus()> presync = [] { return IOStatus::OK(); };
 
   // Of the sectors that replaced zeros and were not synced, so many in a hundred survive.
   unsigned lucky_percent = 0;
@@ -80,6 +84,14 @@ class FaultyDisk final : public rocksdb::FileSystemWrapper {
     if (!status.ok()) return status;
     size_t size = std::filesystem::file_size(path);
     *made = std::make_unique<File>(*this, path, std::move(*made), size);
+    return status;
+  }
+  IOStatus NewRandomRWFile(const std::string& path, const rocksdb::FileOptions& options,
+                           std::unique_ptr<rocksdb::FSRandomRWFile>* made,
+                           rocksdb::IODebugContext* context) override {
+    IOStatus status = target()->NewRandomRWFile(path, options, made, context);
+    if (status.ok() && path.ends_with(".log"))
+      *made = std::make_unique<LogAgain>(*this, std::move(*made));
     return status;
   }
   IOStatus RenameFile(const std::string& from, const std::string& to,
@@ -158,6 +170,16 @@ class FaultyDisk final : public rocksdb::FileSystemWrapper {
     FaultyDisk& disk_;
     std::string path_;
     size_t size_;
+  };
+
+  struct LogAgain final : rocksdb::FSRandomRWFileOwnerWrapper {
+    LogAgain(FaultyDisk& owner, std::unique_ptr<rocksdb::FSRandomRWFile>&& file)
+        : FSRandomRWFileOwnerWrapper(std::move(file)), disk(owner) {}
+    IOStatus Sync(const rocksdb::IOOptions&, rocksdb::IODebugContext*) override {
+      return disk.presync();
+    }
+
+    FaultyDisk& disk;
   };
 
   void lose_sectors(const std::string& path, size_t at, size_t end) {

@@ -486,6 +486,33 @@ TEST_CASE("a disk may be full when there is nothing to flush") {
   disk.resume_until_it_works();
 }
 
+TEST_CASE("the journal takes writes while its pages go to the disk for a file") {
+  Disk disk;
+  REQUIRE(disk.set("before", 10, "v", false) == "");
+  std::string during = "not written";
+  disk.faults->presync = [&] {
+    during = disk.set("during", 10, "v", false);
+    return IOStatus::OK();
+  };
+  REQUIRE(disk.store.compact() == "");
+  CHECK(during == "");
+  disk.lose_power();
+  CHECK(disk.read() == std::map<std::string, std::string>{{"before", "v"}, {"during", "v"}});
+}
+
+TEST_CASE("a presync that fails breaks the log") {
+  Disk disk;
+  REQUIRE(disk.set("before", 10, "v", true) == "");
+  disk.faults->presync = [&] { return disk.faults->failure; };
+  disk.store.presync();
+  CHECK(disk.store.sync() != "");
+  CHECK(disk.set("during", 10, "v", false) != "");
+  disk.faults->presync = [] { return IOStatus::OK(); };
+  disk.resume_until_it_works();
+  disk.lose_power();
+  CHECK(disk.read() == std::map<std::string, std::string>{{"before", "v"}, {"probe", "x"}});
+}
+
 TEST_CASE("a log whose last write has failed is not synced") {
   Disk disk;
   REQUIRE(disk.set("before", 10, "v", false) == "");

@@ -83,6 +83,43 @@ TEST_CASE_FIXTURE(Logged, "the writes of a turn share a batch, unless they are l
   CHECK(stored("last") == "1");
 }
 
+TEST_CASE_FIXTURE(Logged, "writes go on while the disk takes those of the last second") {
+  std::promise<void> let_go;
+  std::atomic<bool> has_begun{false};
+  rocksdb::IOStatus outcome;
+  SUBCASE("it succeeds") {}
+  SUBCASE("it fails") {
+    outcome = faults->failure;
+  }
+  faults->presync = [&, end = let_go.get_future().share()] {
+    if (has_begun.exchange(true)) return rocksdb::IOStatus::OK();
+    end.wait();
+    return outcome;
+  };
+  config.storage.fsync = StorageFsync::kEverysec;
+  for (int ms = 0; ms < kPatienceMs && !has_begun; ms += 10) {
+    node.run({"SET", "filler", std::string(4000, 'v')});
+    std::this_thread::sleep_for(std::chrono::milliseconds(10));
+  }
+  CHECK(has_begun);
+  node("SET during 1");
+  CHECK(writes.drain(kPatienceMs));
+  const uint64_t position = writes.safe();
+  let_go.set_value();
+  const auto is_over = [&] {
+    return writes.kept() >= position && (outcome.ok() || writes.failures() > 0) &&
+           !writes.has_failed();
+  };
+  for (int ms = 0; ms < kPatienceMs && !is_over(); ms += 10) {
+    writes.look();
+    std::this_thread::sleep_for(std::chrono::milliseconds(10));
+  }
+  CHECK(is_over());
+  CHECK((writes.failures() == 0) == outcome.ok());
+  lose_power();
+  CHECK(stored("during") == "1");
+}
+
 TEST_CASE_FIXTURE(Logged, "large values keep their order with the writes around them") {
   const std::string large(size_t{7} << 20, 'v');
   const std::string medium(SharedBytes::kWorthBytes, 'm');
