@@ -90,15 +90,22 @@ class MoveRows:
         words = self.load_words(ring, keys, size) + ["--load", "-P", "32", "-n", "1"]
         subprocess.run(words, stdout=subprocess.DEVNULL, check=True)
 
-    def join(self, ring: Contestant, directory: str, *flags: str) -> Contestant:
+    def start_ring(self, path: str) -> Contestant:
+        ring: Contestant = start_ring(self.arguments, self.root, options=["--data", path])
+        return ring
+
+    def join(self, ring: Contestant, path: str, *flags: str) -> Contestant:
+        """`path` is that of start_ring(), where the ring has its secret."""
         _, dc, rack, contact = ask_text(ring.ports[0], "RING STATUS").split()[:4]
         place = ["--ring-join", contact, "--ring-dc", dc, "--ring-rack", rack]
-        own = ["--peer-listen", "127.0.0.1:%d" % free_port(), "--storage-path", directory]
+        own = ["--peer-listen", "127.0.0.1:%d" % free_port()]
+        own += ["--storage-path", os.path.join(path, "node")]
+        own += ["--peer-secret-file", os.path.join(path, "peer-secret")]
         node: Contestant = start_node(self.arguments, *place, *own, *flags)
         return node
 
     def copy_seconds(self, keys: int, size: int) -> float:
-        with start_ring(self.arguments, self.root) as ring, tempfile.TemporaryDirectory() as path:
+        with tempfile.TemporaryDirectory() as path, self.start_ring(path) as ring:
             self.fill(ring, keys, size)
             with self.join(ring, path, "--ring-move-rate", "0"):
                 began = await_status(ring.ports[0], "phase COPY")
@@ -119,11 +126,11 @@ class MoveRows:
         return float(run["intended_us"]["p99"]) / 1e3
 
     def p99_round(self, keys: int) -> tuple[float, float]:
-        with start_ring(self.arguments, self.root) as ring, tempfile.TemporaryDirectory() as path:
+        with tempfile.TemporaryDirectory() as path, self.start_ring(path) as ring:
             self.fill(ring, keys, LARGE_BYTES)
             words = self.load_words(ring, keys, LARGE_BYTES)
             before = self.p99_ms(words, path, lambda: time.sleep(5))
-            with self.join(ring, os.path.join(path, "node")) as node:
+            with self.join(ring, path) as node:
                 ended = r"owns 50.0% this node.*epoch \d+\n"
                 # Frequent questions would be a load that the time before the move has not had.
                 wait = functools.partial(await_status, node.ports[0], ended, pause=0.1)

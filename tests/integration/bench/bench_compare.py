@@ -105,6 +105,12 @@ def features_have_a_mean():
     require(abs(mean["ratio"] ** 2 / (first * second) - 1) < 0.001, mean)
 
 
+def a_node_joins():
+    ((figure,),) = table("^move, small keys").values()
+    same(figure["what"], "keys/s")
+    require(float(figure["dyno"]) > 0, figure)
+
+
 def older_build_gets_no_newer_settings():
     older = os.path.join(bench_tool.FOLDER, "older")
     with open(older, "w", encoding="utf-8") as file:
@@ -132,6 +138,7 @@ def main():
         memory_of_a_counter_of_both_racks,
         documents_beside_strings,
         features_have_a_mean,
+        a_node_joins,
         older_build_gets_no_newer_settings,
         another_program_is_no_peer,
     ):
