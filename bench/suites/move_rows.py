@@ -131,7 +131,7 @@ class MoveRows:
             words = self.load_words(ring, keys, LARGE_BYTES)
             before = self.p99_ms(words, path, lambda: time.sleep(5))
             with self.join(ring, path) as node:
-                ended = r"owns 50.0% this node.*epoch \d+\n"
+                ended = r"owns 50.0% this node(?!.*phase).*epoch"
                 # Frequent questions would be a load that the time before the move has not had.
                 wait = functools.partial(await_status, node.ports[0], ended, pause=0.1)
                 return before, self.p99_ms(words, path, wait)
