@@ -47,7 +47,7 @@ WriteLog::WriteLog(Replica& replica, RocksStore& store, const Config::Storage& c
 
 void WriteLog::start(Hooks hooks) {
   hooks_ = std::move(hooks);
-  presyncer_.emplace(store_);
+  presyncer_.emplace("presync");
   thread_ = start_thread("write_log", [this] { run(); });
 }
 
@@ -352,8 +352,14 @@ void WriteLog::advance(uint64_t position, size_t appends) {
 void WriteLog::sync_if_due() {
   if (!schedule_.is_pending() || is_failing()) return;
   if (config_.fsync.load(std::memory_order_relaxed) == StorageFsync::kNo) return note_kept();
-  const auto due = schedule_.take_due(monotonic_us(), safe() - kept(), presyncer_->is_busy());
-  if (due == SyncSchedule::Due::kPresync) presyncer_->begin();
+  const auto due = schedule_.take_due(monotonic_us(), safe() - kept(), is_presyncing_.load());
+  if (due == SyncSchedule::Due::kPresync) {
+    is_presyncing_.store(true);
+    presyncer_->post([this] {
+      store_.presync();
+      is_presyncing_.store(false);
+    });
+  }
   if (due != SyncSchedule::Due::kSync) return;
   if (const std::string why = store_.sync(); !why.empty()) return fail(why);
   syncs_.fetch_add(1, std::memory_order_relaxed);

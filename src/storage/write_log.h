@@ -36,6 +36,7 @@
 #include "engine/replica/replica.h"
 #include "ring/consensus/shared_logs.h"
 #include "src/config/config.h"
+#include "src/os/side_thread.h"
 #include "src/stats/log.h"
 #include "src/storage/writing/append_queue.h"
 #include "src/storage/writing/disk_outage.h"
@@ -43,7 +44,6 @@
 #include "src/storage/writing/group_commit.h"
 #include "src/storage/writing/known_records.h"
 #include "src/storage/writing/missed_writes.h"
-#include "src/storage/writing/presyncer.h"
 #include "src/storage/writing/record_writer.h"
 #include "src/storage/writing/store_rewrite.h"
 #include "src/storage/writing/sync_schedule.h"
@@ -224,7 +224,8 @@ class WriteLog final : public FrameLog {
   FormatIdentity identity_;
   RecordWriter writer_{replica_, store_, known_, identity_};
   SyncSchedule schedule_;
-  std::optional<Presyncer> presyncer_;  // From start() until stop().
+  std::atomic<bool> is_presyncing_{false};  // presyncer_ clears it.
+  std::optional<SideThread> presyncer_;     // From start() until stop().
   FrameQueue writing_;
 
   mutable std::mutex mutex_;  // Guards the rest, with the same exception.

@@ -5,7 +5,6 @@ dyno_storage_sources += files(
   'group_commit.cc',
   'known_records.cc',
   'missed_writes.cc',
-  'presyncer.cc',
   'record_writer.cc',
   'slot_records.cc',
   'store_rewrite.cc',
