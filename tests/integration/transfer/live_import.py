@@ -90,7 +90,8 @@ class SingleNodeTest(unittest.TestCase):
                         self.skipTest("the machine is too busy")
                     client.call("HPERSIST", "h", "FIELDS", 1, "f")
                     await_true("its time is up", lambda: node.must("PTTL", "gone") == 0)
-                    client.must("GET", "gone")
+                    # Redis keeps a key through the millisecond in which PTTL is 0.
+                    await_true("the source expires it", lambda: client.must("GET", "gone") is None)
                 client.must("SET", "later", 1, "PX", 1500)
             await_offset(node, redis)
             self.assertEqual(node.must("MGET", "kept", "gone"), [b"1", None])
