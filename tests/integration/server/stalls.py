@@ -138,7 +138,8 @@ class Stage:
         self.noise_turn = 0.0
         self.fill_seconds = 0.0  # What the load that is the baseline took.
         # Those that have time are not to take the processors from the others.
-        self.hurried = hurry(server.process.pid, 1, but=("mover", "reader", "write_log", "storage"))
+        patient = "mover", "reader", "write_log", "presync", "storage"
+        self.hurried = hurry(server.process.pid, 1, but=patient)
 
     def probe(self):
         return Probe(self.server, self.hurried, is_net=not self.long)
