@@ -327,6 +327,7 @@ size_t Journal::file_count() const {
 
 // --- The thread ---------------------------------------------------------------------------------
 
+// It does not yield as compaction does: on busy cores, writes would wait for it.
 void Journal::run() {
   ::pthread_setname_np(::pthread_self(), "journal");
   for (;;) {

@@ -77,6 +77,12 @@ def four_nodes_to_a_rack():
 
 
 @heavy
+def features_through_cluster_clients():
+    rows = table("^shards, cluster (MGET 10 P=16|script P=1$)")
+    same(list(cpu_goals(rows)), ["shards, cluster MGET 10 P=16", "shards, cluster script P=1"])
+
+
+@heavy
 def memory_of_a_counter_of_both_racks():
     (figures,) = table("^replicas: counter of both", "--keys", "100000").values()
     same([each["goal"] for each in figures], [None, None, 1.0])
@@ -135,6 +141,7 @@ def main():
         levels_share_the_peer,
         every_command_runs,
         four_nodes_to_a_rack,
+        features_through_cluster_clients,
         memory_of_a_counter_of_both_racks,
         documents_beside_strings,
         features_have_a_mean,
