@@ -441,7 +441,7 @@ void BlockingPops::learn_ends(const Blocked& blocked, const std::vector<uint32_t
                 // An XREAD gets what is there, even if its time is up.
                 const bool is_last =
                     blocked->request.only_reads && monotonic_us() >= blocked->end_us;
-                if (is_last || waits_on(*blocked)) read_streams(blocked);
+                if (is_last || waits_on(*blocked, /*has_looked=*/false)) read_streams(blocked);
               });
 }
 

@@ -41,6 +41,7 @@ class TestHome final : public ClientHome {
 
   void post(std::function<void()> task) override { posted_.set_value(std::move(task)); }
   Client* find_client(uint64_t id) override {
+    on_find();
     return clients_.contains(id) ? clients_[id].get() : nullptr;
   }
   void hand_over_pending(uint64_t id) override {
@@ -53,6 +54,7 @@ class TestHome final : public ClientHome {
   void begin_ring_pop(Client& client) override { client.pops_on_ring = true; }
 
   std::vector<uint64_t> handed_over;
+  std::function<void()> on_find = [] {};
 
  private:
   static bool unused() {

@@ -5,7 +5,9 @@
 
 #include <doctest/doctest.h>
 
+#include <chrono>
 #include <string>
+#include <thread>
 #include <vector>
 
 #include "engine/execution/blocking.h"
@@ -55,6 +57,25 @@ TEST_CASE_FIXTURE(Rig, "a pop whose time is up gives a null only if it has looke
   answer_with({std::string(Coordinator::kWithdrawnReply), element});
   block("0.0000001");
   CHECK(turn() == element);
+}
+
+TEST_CASE_FIXTURE(Rig, "an XREAD of the last entry gets it, at whichever step its time runs out") {
+  const std::string entries = "*1\r\n*2\r\n" + bulk_reply("5-1") + "*0\r\n";
+  const std::string stream = "*1\r\n*2\r\n" + bulk_reply(there) + entries;
+  respond = [&](NodeIndex, const std::string& line) {
+    return line.starts_with("XREVRANGE") ? entries : stream;
+  };
+  const std::string line = "XREAD BLOCK 20 STREAMS " + there + " +";
+  const TestCommand sent = command(line);
+  for (int slow = 1, steps = 1; slow <= steps; ++slow) {
+    steps = 0;
+    home.on_find = [&] {
+      if (++steps == slow) std::this_thread::sleep_for(std::chrono::milliseconds(25));
+    };
+    pops.begin(client, *sent.spec, sent.args, request(line));
+    CHECK(turn() == stream);
+  }
+  home.on_find = [] {};
 }
 
 TEST_CASE_FIXTURE(Rig, "a pop that is ended begins no further slice, and has written nothing") {
