@@ -2,7 +2,9 @@
 # SPDX-License-Identifier: Apache-2.0
 """Large values on their way to the disk: the memory that they take, and what a crash leaves."""
 
+import os
 import unittest
+from unittest import mock
 
 import local_ring
 from local_ring import DiskRing, Node
@@ -44,11 +46,16 @@ class LargeValuesTest(unittest.TestCase):
                 self.assertEqual(client.must("GET", "small"), b"later")
         return grown
 
+    def copies_of_huge_value(self, racks: int) -> float:
+        """Without the freed pages that a node keeps for a second, whose peak depends on timing."""
+        with mock.patch.dict(os.environ, MALLOC_CONF=f"oversize_threshold:{16 * MB}"):
+            return self.write(racks, 1, 50 * MB) / (50 * MB)
+
     def test_a_huge_value_on_one_node(self) -> None:
-        self.assertLess(self.write(1, 1, 50 * MB), 9 * 50 * MB * ALLOWANCE)
+        self.assertLess(self.copies_of_huge_value(1), 6 * ALLOWANCE)
 
     def test_a_huge_value_on_a_ring(self) -> None:
-        self.assertLess(self.write(3, 1, 50 * MB), 9 * 50 * MB * ALLOWANCE)
+        self.assertLess(self.copies_of_huge_value(3), 6.75 * ALLOWANCE)
 
     def test_large_values_in_quick_succession(self) -> None:
         self.assertLess(self.write(3, 40, 10 * MB), 300 * MB * ALLOWANCE)
