@@ -14,7 +14,7 @@ import shlex
 from functools import partial
 from typing import Any, NamedTuple
 
-from contestant import Contestant
+from contestant import Contestant, info
 from cpu_meter import CpuMeter
 from feature_loads import COUNTER
 from peer_servers import run_tool, start_cluster
@@ -23,6 +23,7 @@ from ring_rows import RACKS, load_of, start_ring
 
 NODES, PIPELINE = 4, 16
 FORWARDED_GOAL, CLUSTER_GOAL = 1.5, 1.0
+CLUSTER = "shards, cluster"
 
 
 class ClusterLoad(NamedTuple):
@@ -60,7 +61,7 @@ LEVELS_LOAD = ClusterLoad("SET key:{tag}:__rand_int__ xxx")
 
 class ShardRows:
     def __init__(self, comparison: Any, root: str) -> None:
-        self.root = root
+        self.comparison, self.root = comparison, root
         self.arguments: argparse.Namespace = comparison.arguments
         self.cost = RingCost(comparison)
 
@@ -69,14 +70,32 @@ class ShardRows:
         self.cost.compare(partial(self.at_one_node, 1), [row], ("1 to a rack", "4 to a rack"))
         levels = {level.upper(): level for level in ("dc_quorum", "dc_one", "dc_primary")}
         self.beside_cluster(LEVELS_LOAD, PIPELINE, levels)
-        for name, load in LOADS.items():
-            for pipeline in PIPELINE, 1:
-                self.beside_cluster(load, pipeline, {f"{name} P={pipeline}": "dc_quorum"})
+        self.run_features()
+
+    def run_features(self) -> None:
+        wanted = {
+            f"{name} P={pipeline}": (load, pipeline)
+            for name, load in LOADS.items()
+            for pipeline in (PIPELINE, 1)
+            if self.comparison.wanted(f"{CLUSTER} {name} P={pipeline}")
+        }
+        if wanted and not self.tool_varies_slots():
+            why = "the peer's benchmark uses one slot of each node; expected that of Valkey 9"
+            print(f"{CLUSTER} features: left out: {why}")
+            return
+        for name, (load, pipeline) in wanted.items():
+            self.beside_cluster(load, pipeline, {name: "dc_quorum"})
+
+    def tool_varies_slots(self) -> bool:
+        """That of Redis 7.0 does not, and would put each load on four keys."""
+        with start_cluster(self.arguments, NODES, 1) as peer:
+            self.send(peer, STRING, 1, 1000)
+            return not info(peer.ports[0])["db0"].startswith("keys=1,")
 
     def beside_cluster(self, load: ClusterLoad, pipeline: int, levels: dict[str, str]) -> None:
         """`levels` has the level of each row, by the end of its name."""
         rows = [
-            ("shards, cluster " + name, partial(self.ring, load, pipeline, level), CLUSTER_GOAL)
+            (f"{CLUSTER} {name}", partial(self.ring, load, pipeline, level), CLUSTER_GOAL)
             for name, level in levels.items()
         ]
         self.cost.compare(partial(self.peer, load, pipeline), rows)

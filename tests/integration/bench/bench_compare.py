@@ -78,7 +78,13 @@ def four_nodes_to_a_rack():
 
 @heavy
 def features_through_cluster_clients():
-    rows = table("^shards, cluster (MGET 10 P=16|script P=1$)")
+    only = "^shards, cluster (MGET 10 P=16|script P=1$)"
+    words = [bench_tool.OPTIONS.reference, "--version"]
+    if " v=7.0." in subprocess.run(words, capture_output=True, text=True, check=True).stdout:
+        printed = run("--only", only).stdout
+        require("left out" in printed and "CPU/request" not in printed, printed)
+        return
+    rows = table(only)
     same(list(cpu_goals(rows)), ["shards, cluster MGET 10 P=16", "shards, cluster script P=1"])
 
 
