@@ -182,8 +182,7 @@ void refuse_failover(Context& c) {
 void refuse_members(Context& c) {
   c.error(
       "ERR Dyno answers for its own ring only; nodes come with ring.join, and go with RING LEAVE "
-      "or "
-      "RING REMOVE");
+      "or RING PLAN REMOVE");
 }
 
 void refuse_settings(Context& c) {
@@ -231,7 +230,7 @@ const CommandSpec kRows[] = {
     {"SENTINEL|REMOVE", -2, kOrders, {}, kGroup, "2.8.4", "O(1)",
      "Refused: use `RING LEAVE`.", kAny, refuse_members},
     {"SENTINEL|RESET", -2, kOrders, {}, kGroup, "2.8.4", "O(1)",
-     "Refused: use `RING REMOVE`.", kAny, refuse_members},
+     "Refused: use `RING PLAN REMOVE`.", kAny, refuse_members},
     {"SENTINEL|SET", -2, kOrders, {}, kGroup, "2.8.4", "O(1)",
      "Refused: use `CONFIG SET`.", kAny, refuse_settings},
     {"SENTINEL|CONFIG", -2, kOrders, {}, kGroup, "6.2.0", "O(1)",
