@@ -352,7 +352,7 @@ std::string RocksStore::read_slot_within(SlotIndex slot, const Visit& visit, uin
   return for_each_key(unsettled.changes, show_changed) ? show_before(end) : why;
 }
 
-std::string RocksStore::snapshot(const std::string& path) {
+std::string RocksStore::snapshot(const std::string& path, const std::function<void()>& frozen) {
   std::shared_lock lock(mutex_);
   if (files_ == nullptr) return std::string(kIsShut);
   rocksdb::Checkpoint* made = nullptr;
@@ -360,11 +360,12 @@ std::string RocksStore::snapshot(const std::string& path) {
   std::unique_ptr<rocksdb::Checkpoint> checkpoint(made);
   if (!status.ok()) return text(status);
   Journal& journal = *files_->journal;
+  std::string why = journal.between_writes([&] {
+    if (frozen) frozen();
+    return text(checkpoint->CreateCheckpoint(path));
+  });
   // Each snapshot leaves a file of pages, and a quiet node would never settle them.
-  std::string why = journal.file_count() < kPageFilesMax ? std::string() : journal.settle();
-  if (why.empty()) {
-    why = journal.between_writes([&] { return text(checkpoint->CreateCheckpoint(path)); });
-  }
+  if (why.empty() && journal.file_count() >= kPageFilesMax) why = journal.settle();
   // If the failure has stopped the database, this shows it in log_failure().
   if (!why.empty()) (void)journal.sync();
   return why;

@@ -209,7 +209,9 @@ class RocksStore {
   void empty_cache();
 
   // Copies everything that was written before, with hard links if the file system supports them.
-  [[nodiscard]] std::string snapshot(const std::string& path);
+  // It calls `frozen` first, as soon as no later write can get into the copy.
+  [[nodiscard]] std::string snapshot(const std::string& path,
+                                     const std::function<void()>& frozen = {});
   // Compaction may delete any at any time.
   [[nodiscard]] std::vector<DataFile> data_files() const;
   [[nodiscard]] bool has_file(const DataFile& file) const;

@@ -12,6 +12,7 @@
 #include "src/peers/news/change_feeds.h"
 #include "src/routing/scatter/ring_searches.h"
 #include "src/routing/transactions/cross_owner.h"
+#include "src/routing/transactions/ring_snapshot.h"
 
 namespace dyno {
 
@@ -150,6 +151,10 @@ Take RingGate::take_special(Client& client, Special special, const KeyedCommand&
       return wide_.take_info(client, args);
     case Special::kFeed:
       return wide_.take_feed(client, args);
+    case Special::kSnapshot:
+      if (cross_ == nullptr) return Take::kHere;
+      return take_ring_snapshot({ring_, planner_, replies_, in_flight_, waits_, cross_->timers()},
+                                client, args);
     case Special::kSwap:
       return replies_.refuse(client, "ERR SWAPDB is not possible on a ring");
     default: {

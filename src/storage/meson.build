@@ -8,6 +8,7 @@ dyno_storage_sources = files(
   'scratch_values.cc',
   'scrubber.cc',
   'slot_heat.cc',
+  'snapshot_part.cc',
   'snapshots.cc',
   'spill.cc',
   'spill_eviction.cc',

@@ -5,6 +5,7 @@
 #include <stdio.h>
 
 #include <cerrno>
+#include <fstream>
 #include <map>
 #include <optional>
 #include <system_error>
@@ -21,6 +22,7 @@
 #include "src/os/named_thread.h"
 #include "src/stats/log.h"
 #include "src/storage/scrubber.h"
+#include "src/storage/snapshot_part.h"
 #include "src/storage/write_log.h"
 #include "src/storage/writing/record_names.h"
 
@@ -71,6 +73,17 @@ std::error_code copy_membership(const std::filesystem::path& from,
   return error ? error : sync_path(to / kMemberFileOfSnapshot, O_RDONLY);
 }
 
+std::error_code write_mark(const std::filesystem::path& path, std::string_view text) {
+  std::ofstream file(path);
+  file << text;
+  file.close();
+  return file ? sync_path(path, O_RDONLY) : std::error_code(errno, std::generic_category());
+}
+
+std::filesystem::path unfinished_path(const std::filesystem::path& folder, std::string_view name) {
+  return folder / ("." + std::string(name).append(kUnfinished));
+}
+
 // Removes what is left of snapshots that a process did not finish: it would keep old files on disk.
 // No finished snapshot has such a name.
 std::string remove_unfinished(const std::filesystem::path& folder) {
@@ -103,6 +116,9 @@ std::string Snapshots::open(int64_t started_ms) {
 void Snapshots::finish() {
   constexpr int64_t kPatienceUs = 3'000'000;
   gives_up_us_.store(monotonic_us() + kPatienceUs);
+  std::unique_lock lock(mutex_);
+  if (part_ != nullptr) part_->cancel("the node shuts down");
+  lock.unlock();
   if (thread_.joinable()) thread_.join();
 }
 
@@ -112,22 +128,40 @@ std::string Snapshots::make(std::string_view name) {
     if (std::exchange(state_.is_running, true)) return "a snapshot is under way";
     state_.began_us = monotonic_us();
   }
-  return run(name);
+  return run(name, nullptr);
 }
 
-std::string Snapshots::begin(std::string_view name) {
+std::string Snapshots::begin(std::string_view name, std::shared_ptr<SnapshotPart> part) {
   const std::lock_guard lock(mutex_);
   if (state_.is_running) return "Background save already in progress";
   // The last snapshot's thread does not take the lock again.
   if (thread_.joinable()) thread_.join();
-  thread_ = try_thread("snapshot", [this, wanted = std::string(name)] {
-    if (std::string why = run(wanted); !why.empty()) {
-      log_.write(LogLevel::kWarning, "a snapshot failed", {{"error", why}});
-    }
+  thread_ = try_thread("snapshot", [this, wanted = std::string(name), part] {
+    const std::string why = run(wanted, part.get());
+    if (!why.empty()) log_.write(LogLevel::kWarning, "a snapshot failed", {{"error", why}});
+    if (part != nullptr) part->end(why);
   });
+  if (part != nullptr && thread_.joinable()) part_ = std::move(part);
   state_.began_us = monotonic_us();
   state_.is_running = thread_.joinable();
   return state_.is_running ? "" : state_.failure = "the system refuses a thread for the snapshot";
+}
+
+std::shared_ptr<SnapshotPart> Snapshots::find_part(std::string_view id) const {
+  const std::lock_guard lock(mutex_);
+  return part_ != nullptr && part_->order().id == id ? part_ : nullptr;
+}
+
+std::string Snapshots::remove(std::string_view name) {
+  const std::filesystem::path hidden = unfinished_path(folder_, name);
+  std::error_code error;
+  if (std::filesystem::exists(path_of(name), error)) {
+    // No half of it may keep the name.
+    std::filesystem::rename(path_of(name), hidden, error);
+    if (!error) error = sync_name(hidden);
+    if (!error) std::filesystem::remove_all(hidden, error);
+  }
+  return error ? error.message() : "";
 }
 
 Snapshots::State Snapshots::state() const {
@@ -135,9 +169,9 @@ Snapshots::State Snapshots::state() const {
   return state_;
 }
 
-std::string Snapshots::run(std::string_view name) {
+std::string Snapshots::run(std::string_view name, SnapshotPart* part) {
   const int64_t changes = change_count();
-  std::string why = copy_to(name);
+  std::string why = copy_to(name, part);
   scrubber_.note_failure(why);
   const int64_t now_ms = unix_time_ms();
   // The snapshot exists even if the disk does not take this record.
@@ -153,27 +187,41 @@ std::string Snapshots::run(std::string_view name) {
   return {};
 }
 
-std::string Snapshots::copy_to(std::string_view name) {
-  namespace fs = std::filesystem;
-  if (std::string why = refusal_(); !why.empty()) return why;
+std::string Snapshots::drain() {
   // Otherwise the copy of a node that has just been filled would count as older than any other.
   writes_.append_known();
-  if (writes_.is_failing() || !writes_.drain(kSnapshotDrainMs)) {
-    return "the disk does not take what was written";
-  }
-  const fs::path fresh = folder_ / ("." + std::string(name).append(kUnfinished));
+  const bool is_written = !writes_.is_failing() && writes_.drain(kSnapshotDrainMs);
+  return is_written ? "" : "the disk does not take what was written";
+}
+
+std::string Snapshots::copy_store(const std::filesystem::path& to, SnapshotPart* part) {
+  using Step = SnapshotPart::Step;
+  if (part == nullptr) return store_.snapshot(to.string());
+  std::string why = part->await(Step::kFreeze);
+  if (why.empty()) why = drain();
+  if (why.empty()) why = store_.snapshot(to.string(), [part] { part->note_done(Step::kFreeze); });
+  return why.empty() ? part->order().objection() : why;
+}
+
+std::string Snapshots::copy_to(std::string_view name, SnapshotPart* part) {
+  namespace fs = std::filesystem;
+  if (std::string why = refusal_(); !why.empty()) return why;
+  if (std::string why = drain(); !why.empty()) return why;
+  const fs::path fresh = unfinished_path(folder_, name);
   std::error_code error = make_folder(folder_);
   if (error) return error.message();
   if (std::string why = remove_unfinished(folder_); !why.empty()) return why;
   fs::create_directory(fresh, error);
-  std::string why = error ? error.message() : store_.snapshot((fresh / "db").string());
+  std::string why = error ? error.message() : copy_store(fresh / "db", part);
   if (why.empty() && (error = copy_membership(folder_.parent_path(), fresh))) why = error.message();
-  if (why.empty() && (error = sync_path(fresh / kMark, O_WRONLY | O_CREAT))) why = error.message();
+  const std::string manifest = part == nullptr ? "" : part->order().manifest;
+  if (why.empty() && (error = write_mark(fresh / kMark, manifest))) why = error.message();
   // RocksDB renames its copy, and does not sync the new name.
   if (why.empty() && (error = sync_folder(fresh))) why = error.message();
   if (why.empty()) why = find_list_damage(fresh / "db");
   if (why.empty()) why = verify(fresh / "db", name);
-  if (why.empty() && (error = put_in_place(fresh, folder_ / name))) why = error.message();
+  if (why.empty() && part != nullptr) why = part->await(SnapshotPart::Step::kKeep);
+  if (why.empty() && (error = put_in_place(fresh, path_of(name)))) why = error.message();
   fs::remove_all(fresh, error);
   return why;
 }

@@ -15,6 +15,7 @@
 #include <cstdint>
 #include <filesystem>
 #include <functional>
+#include <memory>
 #include <mutex>
 #include <string>
 #include <string_view>
@@ -26,13 +27,14 @@ namespace dyno {
 class Log;
 class RocksStore;
 class Scrubber;
+class SnapshotPart;
 class WriteLog;
 
 class Snapshots {
  public:
   // That of SAVE and BGSAVE. All its files are read, so that a success means a sound backup.
   static constexpr std::string_view kSavedName = "saved";
-  // An empty file in each snapshot, until a node has started on it.
+  // A file in each snapshot, until a node has started on it. That of a part has its manifest.
   static constexpr std::string_view kMark = "is-snapshot";
 
   struct State {
@@ -69,13 +71,22 @@ class Snapshots {
   // Returns why it failed.
   [[nodiscard]] std::string make(std::string_view name);
   // The same on a thread of its own. Returns why it has not begun.
-  [[nodiscard]] std::string begin(std::string_view name);
+  [[nodiscard]] std::string begin(std::string_view name, std::shared_ptr<SnapshotPart> part = {});
+  // Null unless that was the last one to begin.
+  [[nodiscard]] std::shared_ptr<SnapshotPart> find_part(std::string_view id) const;
+  // Returns why it failed. There need not be such a snapshot.
+  [[nodiscard]] std::string remove(std::string_view name);
+  [[nodiscard]] std::filesystem::path path_of(std::string_view name) const {
+    return folder_ / name;
+  }
   [[nodiscard]] State state() const;
 
  private:
-  // REQUIRES: the caller has set is_running.
-  [[nodiscard]] std::string run(std::string_view name);
-  [[nodiscard]] std::string copy_to(std::string_view name);
+  // `part` may be null. REQUIRES: the caller has set is_running.
+  [[nodiscard]] std::string run(std::string_view name, SnapshotPart* part);
+  [[nodiscard]] std::string copy_to(std::string_view name, SnapshotPart* part);
+  [[nodiscard]] std::string copy_store(const std::filesystem::path& to, SnapshotPart* part);
+  [[nodiscard]] std::string drain();
   // Says what is wrong with the data files of `fresh`, as far as they are read for that name.
   [[nodiscard]] std::string verify(const std::filesystem::path& fresh, std::string_view name) const;
   [[nodiscard]] std::string write_saved(int64_t saved_ms);
@@ -90,7 +101,8 @@ class Snapshots {
   std::thread thread_;
 
   mutable std::mutex mutex_;
-  State state_;  // Guarded by mutex_.
+  State state_;  // Guarded by mutex_, as is the next.
+  std::shared_ptr<SnapshotPart> part_;
 };
 
 }  // namespace dyno

@@ -113,6 +113,7 @@ foreach name : [
   'ring_script',
   'ring_scripts',
   'ring_sentinel',
+  'ring_snapshot',
   'ring_sparse',
   'ring_strangers',
   'ring_streams',

@@ -39,6 +39,7 @@ SpecialCommands::SpecialCommands(const CommandTable& commands)
       {"CLIENT|UNPAUSE", Special::kClients},
       {"CLIENT|TRACKING", Special::kClients},
       {"RING|CONSISTENCY", Special::kLevels},
+      {"RING|SNAPSHOT", Special::kSnapshot},
       {"INFO", Special::kInfo},
       {"TRANSFER|FEED", Special::kFeed},
       {"FT.SEARCH", Special::kSearch},

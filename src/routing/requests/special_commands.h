@@ -32,6 +32,7 @@ enum class Special : uint8_t {
   kInfo,
   kFeed,
   kSearch,
+  kSnapshot,
 };
 
 class SpecialCommands {

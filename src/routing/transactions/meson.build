@@ -4,6 +4,7 @@ dyno_routing_sources += files(
   'lane_transactions.cc',
   'locked_steps.cc',
   'prepared_commands.cc',
+  'ring_snapshot.cc',
   'search_steps.cc',
   'step_program.cc',
   'step_workers.cc',

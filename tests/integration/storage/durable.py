@@ -111,6 +111,7 @@ def cases(long):
     yield "slow disk", durable_damage.slow_disk
     yield "snapshots", durable_snapshot.snapshots
     yield "a damaged snapshot", durable_snapshot.damaged_snapshot
+    yield "snapshots of all", durable_snapshot.snapshot_of_all
     yield "snapshots of an idle node", durable_snapshot.snapshot_of_an_idle_node
     yield "snapshots of a quiet node", durable_snapshot.snapshots_of_a_quiet_node
     yield "snapshots as on NFS", durable_snapshot.snapshots_where_names_cannot_be_exchanged

@@ -55,6 +55,20 @@ def snapshots():
             same(client.must("LASTSAVE"), saved, "LASTSAVE after a restart")
 
 
+def snapshot_of_all():
+    """A single node answers as a ring does."""
+    with Node(fsync="no") as node, node.client() as client:
+        client.must("SET", "k", "v")
+        ((_, path),) = client.must("RING", "SNAPSHOT", "first", "ALL")
+        same(path.decode(), os.path.join(node.path, "snapshots", "first"))
+        client.must("SET", "k", "later")
+        require(b"name exists" in client.call("RING", "SNAPSHOT", "first", "ALL"), "it is replaced")
+        node.kill()
+        node.start(path=path.decode())
+        with node.client() as restored:
+            same(restored.must("GET", "k"), b"v")
+
+
 def damaged_snapshot():
     """It replaced the sound one that the node was to be restored from."""
     with Node(fsync="no") as node, node.client() as client:
