@@ -35,6 +35,7 @@ bool may_go(Replica& replica, const Key& key, size_t* memory_bytes) {
 }
 
 bool may_be_cold(Replica& replica, const Entry* entry) {
+  if (replica.undo_logs().covers(replica.key_hash(entry->db(), entry->key()))) return false;
   SlotIndex index = replica.keyspace().hash(entry->key()).slot();
   const InlineRecord row = replica.row_of(index, entry->db(), entry->key());
   const uint64_t word = row.word;

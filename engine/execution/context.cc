@@ -7,6 +7,7 @@
 #include "engine/base/fixed_draws.h"
 #include "engine/base/replication.h"
 #include "engine/base/stats.h"
+#include "engine/execution/before_change.h"
 #include "engine/execution/blocking.h"
 #include "engine/execution/command.h"
 #include "engine/execution/effect_tap.h"
@@ -72,6 +73,10 @@ Key::Key(Context& context, std::string_view name, Use use, int db)
       }()) {
   DYNO_CHECK(slot_.lock.is_locked());
   locate(use);
+  if (BeforeChange* before = BeforeChange::of(*this)) [[unlikely]] {
+    const bool writes = context.spec != nullptr && (context.spec->flags & kWrite) != 0;
+    if (writes || use == Use::kWrite) before->will_use(*this);
+  }
 }
 
 void Key::find() {
@@ -144,6 +149,8 @@ void Key::count_lookup() const {
 }
 
 void Key::put(Entry* fresh) {
+  if (BeforeChange* before = BeforeChange::of(*this)) [[unlikely]]
+    before->will_put(*this, fresh->type());
   if (word_ != nullptr) {
     if (records() && type() != Type::kString && fresh->type() == Type::kString) [[unlikely]] {
       context_.effects->will_overwrite(db_, name_);

@@ -178,6 +178,12 @@ void KeyState::replace_base(std::string_view element, SharedCounter& counter,
   await_collection();
 }
 
+void KeyState::drop_counter(Type type, std::string_view element) {
+  add_counter_terms(element, *record_->counter(type, element), -1);
+  record_->counters->erase(std::string(ElementName(type, element)));
+  if (record_->counters->empty()) record_->counters.reset();
+}
+
 // --- Lists --------------------------------------------------------------------------------------
 
 Digest KeyState::item_term(const ItemId& id, Stamp stamp) const {
@@ -224,6 +230,17 @@ void KeyState::drop_items(size_t position, size_t count, Stamp stamp) {
 bool KeyState::is_dead(const ItemId& id) const {
   const ListRecord* list = record_->list.get();
   return list != nullptr && (list->dead.find(id) || list->dying.find(id));
+}
+
+void KeyState::unbury_item(const ItemId& id) {
+  ListRecord& list = *record_->list;
+  for (ItemIds* ids : {&list.dead, &list.dying}) {
+    const std::optional<size_t> position = ids->find(id);
+    if (!position) continue;
+    ids->erase(*position, 1);
+    list.gone.reset();
+    count_tombstones(-1);
+  }
 }
 
 void KeyState::bury_items(const ItemId& first, uint32_t count, Stamp stamp) {

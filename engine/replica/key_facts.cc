@@ -321,12 +321,12 @@ void KeyFacts::live_element(std::string_view name) {
 }
 
 // Covers all types, since the key's type may have changed after the element was written.
-void KeyFacts::element(std::string_view name) {
-  live_element(name);
+void KeyFacts::element(std::string_view name, bool may_exist) {
+  if (may_exist) live_element(name);
   for (Type type : {Type::kString, Type::kHash, Type::kSet, Type::kZSet}) {
     if (const Stamp stamp = state_->gone_stamp(type, name); stamp != 0) gone(type, name, stamp);
     const auto counted = counter_of(type, name);
-    if (counted && !is_live(type, name)) counter(name, *counted);
+    if (counted && !(may_exist && is_live(type, name))) counter(name, *counted);
   }
   for (int number = static_cast<int>(Type::kStream); number < kTypeEnd; ++number) {
     const auto type = static_cast<Type>(number);

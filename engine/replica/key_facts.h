@@ -57,8 +57,15 @@ class KeyFacts {
  public:
   KeyFacts(Replica& replica, int db, std::string_view name, FrameWriter* frame)
       : replica_(replica),
-        state_(replica, replica.keyspace().hash(name).slot(), db, name),
+        own_state_(std::in_place, replica, replica.keyspace().hash(name).slot(), db, name),
+        state_(*own_state_),
         live_(replica.executor(), db, name, INT64_MIN),
+        frame_(frame) {}
+  // For a key whose state is open.
+  KeyFacts(Replica& replica, KeyState& state, FrameWriter* frame)
+      : replica_(replica),
+        state_(state),
+        live_(replica.executor(), state->db, state.name(), INT64_MIN),
         frame_(frame) {}
 
   // Leaves out what writes up to `since` have told of the elements of a collection.
@@ -69,6 +76,11 @@ class KeyFacts {
   // Writes the elements that the history has from `begin` on. Returns false and writes nothing if
   // the history lacks some of a string's changes.
   [[nodiscard]] bool write_latest(const KeyHistory& history, uint64_t begin);
+
+  // Writes all that is known of one element. Unless it `may_exist`, the value is not looked at.
+  void element(std::string_view name, bool may_exist = true);
+  // REQUIRES: the set has it.
+  void member(std::string_view name);
 
   // What write_part() and write_latest() need of a paged value.
   void add_part(const StatePlace& place, Reach* reach);
@@ -108,11 +120,9 @@ class KeyFacts {
   void add_parts(const StatePlace& place, Reach* reach);
   void part(std::string_view name);
   void field(const FieldView& view);
-  void member(std::string_view name);
   void scored(std::string_view name, double score);
   void value(FactKind kind, std::string_view name, std::string_view value, double score);
   void live_element(std::string_view name);
-  void element(std::string_view name);
   void item(const ItemId& id, std::string_view value);
   // Items of one command that are or were adjacent.
   void items(const ItemId& first, uint32_t count);
@@ -142,7 +152,8 @@ class KeyFacts {
   void shelved_deadline(std::string_view name, const KeyRecord::FieldDeadline& deadline);
 
   Replica& replica_;
-  KeyState state_;
+  std::optional<KeyState> own_state_;
+  KeyState& state_;
   LiveKey live_;
   FrameWriter* frame_;
   Stamp since_ = 0;

@@ -14,6 +14,7 @@
 #include <vector>
 
 #include "engine/execution/live_key.h"
+#include "engine/replica/key_edits.h"
 #include "engine/replica/key_state.h"
 #include "engine/replica/merge.h"
 #include "engine/replica/replica_sketch.h"
@@ -36,6 +37,8 @@ class KeyMerge {
     refresh_counters();
     state_.spend_counters();
   }
+  // Takes out what a transaction has written (key_edits.cc).
+  void retract(const KeyEdits& edits);
   // Updates deadline and liveness, and notifies watchers and waiting clients.
   void finish();
   // A deadline has moved after what it hid was dropped here.
@@ -105,6 +108,11 @@ class KeyMerge {
   void put_part(const Fact& fact);
   void erase_part(const Fact& fact);
   void purge_parts(Stamp floor);
+  void retract_part(Type type, std::string_view name);
+
+  void retract_element(Type type, std::string_view element);
+  void retract_item(const ItemId& id);
+  void retract_patches(const KeyEdits& edits);
 
   struct CounterFact {
     Type type;

@@ -97,6 +97,9 @@ class Origin::Write::OfParts final : public PartWrite {
     write_.claim(type_, birth);
     write_.come_alive();
   }
+  void will_change(std::string_view name) override {
+    if (write_.edits_ != nullptr) write_.edits_->keep_element(state_, name, /*may_exist=*/true);
+  }
 
  private:
   void send(const KeyPart& part) override { write_.emit_apart(as_fact(type_, part)); }
@@ -184,6 +187,12 @@ void KeyMerge::erase_part(const Fact& fact) {
     if (!ops.erase(parts, as_part(fact))) return;
   }
   (void)state_.bury(type, fact.element, fact.stamp);
+}
+
+void KeyMerge::retract_part(Type type, std::string_view name) {
+  if (state_->type != type || state_->parts == nullptr) return;
+  OfParts parts(*this, 0);
+  part_ops(type).retract(parts, name);
 }
 
 void KeyMerge::purge_parts(Stamp floor) {

@@ -145,6 +145,8 @@ class KeyState {
                               SharedCounter::Base base);
   // A write of `base` on this node replaced everything that the counter held here.
   void replace_base(std::string_view element, SharedCounter& counter, SharedCounter::Base base);
+  // Leaves no trace of it. REQUIRES: there is one.
+  void drop_counter(Type type, std::string_view element);
 
   // --- Lists.
 
@@ -156,6 +158,7 @@ class KeyState {
   [[nodiscard]] bool is_dead(const ItemId& id) const;
   // Keeps tombstones of `count` items of one command, with indexes from that of `first` on.
   void bury_items(const ItemId& first, uint32_t count, Stamp stamp);
+  void unbury_item(const ItemId& id);
 
   // --- Parts (part_ops.h).
   [[nodiscard]] Digest part_term(std::string_view name, Stamp stamp, uint64_t detail) const {

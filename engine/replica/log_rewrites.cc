@@ -48,6 +48,7 @@ void LogRewrites::note(int db, std::string_view name, size_t budget_bytes) {
 void LogRewrites::rewrite(Replica& replica, int64_t unix_ms) {
   for (const auto& [key, budget_bytes] : std::exchange(budgets_, {})) {
     const auto& [db, name] = key;
+    if (replica.undo_logs().covers(replica.key_hash(db, name))) continue;
     const SlotIndex slot = replica.keyspace().hash(name).slot();
     const size_t litter_bytes = KeyState(replica, slot, db, name)->litter_count() * kFactBytes;
     if (litter_bytes < budget_bytes &&

@@ -17,6 +17,7 @@
 #include "engine/replica/plain_list.h"
 #include "engine/replica/plain_string.h"
 #include "engine/replica/record/shared_counter.h"
+#include "engine/replica/undo_log.h"
 
 namespace dyno {
 namespace {
@@ -170,6 +171,8 @@ void FrameMerge::log() {
 void FrameMerge::merge_key(const Delta& delta, KeyHash hash) {
   ReplicaSlot& slot = replica.slot(hash.slot());
   if (!slot.is_adopted) replica.adopt_locked(hash.slot());
+  if (!replica.undo_logs().empty()) [[unlikely]]
+    UndoLog::tell_all(replica, delta, now_ms);
   replica.counts().applied_facts.fetch_add(1, std::memory_order_relaxed);
   const bool is_write = origin == FrameOrigin::kWrite;
   const bool is_plain = merge_plain_string(replica, delta, hash, is_write, now_ms) ||

@@ -2,6 +2,7 @@ engine_sources += files(
   'counter_merge.cc',
   'field_merge.cc',
   'key_collect.cc',
+  'key_edits.cc',
   'key_elements.cc',
   'key_export.cc',
   'key_facts.cc',
@@ -28,6 +29,9 @@ engine_sources += files(
   'slot_drop.cc',
   'slot_walk.cc',
   'tombstone_digest.cc',
+  'undo_log.cc',
+  'undo_logs.cc',
+  'undo_rollback.cc',
   'waiting_frames.cc',
 )
 subdir('delta')

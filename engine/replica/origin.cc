@@ -13,6 +13,7 @@
 #include "engine/replica/plain_field.h"
 #include "engine/replica/plain_list.h"
 #include "engine/replica/plain_string.h"
+#include "engine/replica/undo_log.h"
 #include "protocol/check.h"
 
 namespace dyno {
@@ -45,6 +46,15 @@ bool comes_in_series(EffectKind kind) {
       return true;
     default:
       return false;
+  }
+}
+
+// The other replicas get them at once, so they outlast a rollback.
+void keep_evictions(Replica& replica, std::span<const std::string_view> frames, int64_t now_ms) {
+  std::vector<Delta> deltas;
+  for (const std::string_view frame : frames) {
+    DYNO_CHECK(read_frame(frame, &deltas).empty());
+    for (const Delta& delta : deltas) UndoLog::tell_all(replica, delta, now_ms);
   }
 }
 
@@ -269,8 +279,17 @@ bool Origin::Write::ends_key() const {
   return effect_.kind <= EffectKind::kEvicted || effect_.kind == EffectKind::kString;
 }
 
+// Mutators have reported what they overwrite, and all items (execution/before_change.h).
+void Origin::Write::keep_element() {
+  if (effect_.kind >= EffectKind::kField && effect_.kind <= EffectKind::kScoreErase) {
+    edits_->keep_element(state_, effect_.element, /*may_exist=*/!effect_.is_new);
+  }
+}
+
 void Origin::Write::run() {
   if (!replica_.slot(hash_.slot()).is_adopted) return;
+  if (edits_ != nullptr) [[unlikely]]
+    keep_element();
   if (state_->lapsed && !ends_key()) revive();
   translate();
   if (state_->is_live && !state_->lapsed && is_overtaken(state_->deadline_ms)) delay_deadline();
@@ -346,7 +365,26 @@ KeyState& Origin::open(int db, std::string_view key) {
   return p.state.emplace(replica_, p.hash.slot(), db, p.key);
 }
 
+KeyState* Origin::open_state(int db, std::string_view key) {
+  Pending& p = pending();
+  return p.is_open(db, key) ? &*p.state : nullptr;
+}
+
+KeyEdits* Origin::keep_undoable(const Effect& effect) {
+  Pending& p = pending();
+  if (effect.kind != EffectKind::kExpired && effect.kind != EffectKind::kEvicted) {
+    UndoLog* own = UndoLog::of_thread();
+    return own == nullptr ? nullptr : own->will_record(effect, p.now_ms);
+  }
+  for (const auto& undo : replica_.undo_logs().of(replica_.key_hash(effect.db, effect.key))) {
+    if (effect.kind == EffectKind::kExpired) undo->will_expire(effect.db, effect.key, p.now_ms);
+    p.has_evicted_undoable |= effect.kind == EffectKind::kEvicted;
+  }
+  return nullptr;
+}
+
 void Origin::will_overwrite(int db, std::string_view key) {
+  if (UndoLog* undo = UndoLog::of_thread()) undo->will_overwrite(db, key, pending().now_ms);
   KeyState& state = open(db, key);
   if (replica_.log() != nullptr) pending().rewrites.note_clear(state);
   state.keep_version();
@@ -355,7 +393,10 @@ void Origin::will_overwrite(int db, std::string_view key) {
 void Origin::record(const Effect& effect) {
   Pending& p = pending();
   if (effect.kind == EffectKind::kFlush) return flush(effect);
-  const bool is_open = p.is_open(effect.db, effect.key);
+  KeyEdits* edits = nullptr;
+  if (UndoLog::of_thread() != nullptr || !replica_.undo_logs().empty()) [[unlikely]]
+    edits = keep_undoable(effect);
+  const bool is_open = edits != nullptr || p.is_open(effect.db, effect.key);
   if (!is_open && effect.kind == EffectKind::kListInsert && record_plain_push(effect)) return;
   if (is_open || comes_in_series(effect.kind)) {
     KeyState& state = open(effect.db, effect.key);
@@ -363,7 +404,7 @@ void Origin::record(const Effect& effect) {
         replica_.is_sole_writer(p.hash.token)) {
       p.full_bytes = kLoggedFrameBytes;
     }
-    Write(replica_, effect, p.hash, state).run();
+    Write(replica_, effect, p.hash, state, edits).run();
     // As objects, a million counters would take hundreds of megabytes.
     if (state->counters != nullptr) state->counters->pack();
     return;
@@ -502,6 +543,7 @@ void Origin::commit() {
   const bool has_sealed = std::exchange(p.has_sealed, false);
   if (p.frame_count == 0 && !has_sealed) return p.rewrites.run(replica_, p.now_ms);
   hand_on();
+  if (std::exchange(p.has_evicted_undoable, false)) keep_evictions(replica_, p.finished, p.now_ms);
   if (!p.sealed.empty()) p.finished.insert(p.finished.begin(), p.sealed.begin(), p.sealed.end());
   const auto store = [this, &p] {
     if (replica_.log() != nullptr) replica_.log()->append(p.finished);
@@ -536,6 +578,7 @@ void Origin::flush(const Effect& effect) {
   if (replica_.ranges().empty()) return;
   Pending& p = pending();
   p.close();
+  if (UndoLog* undo = UndoLog::of_thread()) undo->will_flush(effect.db, p.now_ms);
   seal();
   p.stamp = replica_.clock().draw(p.now_ms);
   FrameWriter frame;

@@ -25,6 +25,8 @@
 
 namespace dyno {
 
+struct KeyEdits;
+
 // One per node. Each thread collects the effects of its own command.
 class Origin final : public EffectRecorder {
  public:
@@ -47,6 +49,9 @@ class Origin final : public EffectRecorder {
     return replica_.sink() == nullptr ? 0 : replica_.clock().rack();
   }
 
+  // The key's state, if the calling thread's command has it open; else null.
+  [[nodiscard]] static KeyState* open_state(int db, std::string_view key);
+
  private:
   class Write;
   struct Pending;
@@ -55,6 +60,9 @@ class Origin final : public EffectRecorder {
   static Pending& pending();
   // The key's state, which stays open until the command turns to another key, or ends.
   [[nodiscard]] KeyState& open(int db, std::string_view key);
+  // Tells the undo logs that the effect concerns (undo_log.h). Returns the edits to which it has to
+  // be added, if any.
+  [[nodiscard]] KeyEdits* keep_undoable(const Effect& effect);
   // Records the effect if it is part of a SET of a plain string (plain_string.h).
   [[nodiscard]] bool record_plain(const Effect& effect, KeyHash hash, bool is_sum = false);
   // The same for a sole writer's increment of such a string.

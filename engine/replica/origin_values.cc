@@ -318,6 +318,7 @@ void Origin::Write::push_item(bool head, std::string_view value, Stamp stamp) {
 }
 
 void Origin::Write::put_item(const ItemId& id, std::string_view value, Stamp stamp) {
+  if (edits_ != nullptr) edits_->note_new_item(id);
   (void)state_->make_list().ids.insert(id);
   state_.put_item(id, stamp);
   Fact fact{.kind = FactKind::kItem, .stamp = stamp, .value = value};
@@ -366,6 +367,10 @@ void Origin::Write::push_through(size_t position) {
   bool head = position <= size - position;
   size_t first = head ? 0 : position;
   size_t moved = head ? position : size - position;
+  for (size_t i = first; edits_ != nullptr && i < first + moved; ++i) {
+    packed::Item::Buffer buffer;
+    edits_->keep_item(state_, i, list.at(head ? i : i + 1).view(&buffer));
+  }
   std::vector<Fact> removals;
   erase_items(first, moved, stamp, [&](const Fact& fact) { removals.push_back(fact); });
   auto put = [&](size_t, const packed::Item& item) {

@@ -12,6 +12,7 @@
 #include <vector>
 
 #include "engine/replica/delta/frame_cut.h"
+#include "engine/replica/key_edits.h"
 #include "engine/replica/log_rewrites.h"
 #include "engine/replica/origin.h"
 
@@ -39,6 +40,7 @@ struct Origin::Pending {
   std::unordered_map<Token, size_t> places;
   // Frames that a flush has handed on. They are logged with the rest: a crash leaves all or none.
   std::vector<std::string> sealed;
+  bool has_evicted_undoable = false;       // A key of an undo log.
   bool has_sealed = false;                 // Even without a log.
   std::vector<std::string_view> finished;  // Used while the frames are handed on.
   LogRewrites rewrites;
@@ -67,11 +69,13 @@ struct Origin::Pending {
 // Translates one effect into facts.
 class Origin::Write {
  public:
-  Write(Replica& replica, const Effect& effect, KeyHash hash, KeyState& state)
+  Write(Replica& replica, const Effect& effect, KeyHash hash, KeyState& state,
+        KeyEdits* edits = nullptr)
       : replica_(replica),
         effect_(effect),
         hash_(hash),
         state_(state),
+        edits_(edits),
         cut_(Pending::cut_before(effect.kind)) {}
 
   void run();
@@ -97,6 +101,7 @@ class Origin::Write {
   void emit_total(std::string_view element, Type type, const Total& total);
   [[nodiscard]] ElementHash element_hash() const { return state_.element_hash(effect_.element); }
 
+  void keep_element();
   void translate();
   void claim(Type type, Stamp stamp);
   void clear(Stamp stamp);
@@ -146,7 +151,8 @@ class Origin::Write {
   const Effect& effect_;
   KeyHash hash_;
   KeyState& state_;
-  Cut cut_;  // Before the next fact.
+  KeyEdits* const edits_;  // Null unless the write may have to be undone by them.
+  Cut cut_;                // Before the next fact.
 };
 
 }  // namespace dyno

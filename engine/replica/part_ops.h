@@ -99,6 +99,8 @@ class PartWrite : public PartState {
   // Sends and stores a part, whose timestamp is from stamp_after(). A tombstone is also kept here.
   // A replica may get only the first parts of a command that has more than a megabyte of them.
   void emit(const KeyPart& part);
+  // For a type with PartOps::retract: the record is about to change for the part of that name.
+  virtual void will_change(std::string_view /*name*/) {}
 
   [[nodiscard]] uint8_t rack() const;
   // For running totals: no other process counts as this actor, and this one has all its totals.
@@ -183,6 +185,11 @@ struct PartOps {
   // Drops what no longer matters when no write up to `horizon` is on its way. Changes neither the
   // value, which may be on disk, nor the terms.
   PartsCollected (*collect)(PartRecord& record, Stamp horizon) = nullptr;
+  // Takes out a part as if it had never been written, so that a transaction can be undone: what
+  // tell_one() said before the change is merged afterwards. It gets the names that the type has
+  // given to PartWrite::will_change() or BeforeChange, the last first, and only if there is a
+  // record. Null: a transaction keeps the whole state of each key that it writes.
+  void (*retract)(PartMerge& merge, std::string_view name) = nullptr;
 };
 
 // REQUIRES: has_parts(type).

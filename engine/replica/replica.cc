@@ -240,6 +240,10 @@ Replica::KeyCollected Replica::collect_key(SlotIndex index, uint64_t key_hash, S
   const uint64_t word = slot.find(key_hash);
   const std::optional<ReplicaSlot::KeyName> key = ReplicaSlot::key_name(word);
   if (!key) return {};
+  if (undo_logs_->covers(key_hash)) {
+    slot.awaiting.push_back(key_hash);
+    return {};
+  }
   const std::string name(key->name);
   const ReplicaSlot::Tombstone tombstone = ReplicaSlot::tombstone(word);
   const Stamp early = early_horizon(tombstone.is_evicted ? 4 : 2, horizon, unix_ms);
@@ -288,6 +292,7 @@ void Replica::log_collected(SlotIndex index, int db, std::string_view name, Coll
 void Replica::log_anew(SlotIndex index, int db, std::string_view name, int64_t unix_ms) {
   // A value that is on disk has lost nothing.
   if (log_ == nullptr || keyspace().is_cold(keyspace().hash(name), db, name)) return;
+  undo_logs_->give_up(key_hash(db, name));
   FrameWriter state;
   export_key(*this, db, name, unix_ms, &state);
   log_->replace_key(index, db, name, state.empty() ? std::string_view() : state.finish());

@@ -29,6 +29,7 @@
 #include "engine/replica/record/actor_numbers.h"
 #include "engine/replica/record/slot_digest.h"
 #include "engine/replica/replica_slot.h"
+#include "engine/replica/undo_logs.h"
 
 namespace dyno {
 
@@ -183,6 +184,7 @@ class Replica {
   // The deadline of the key that has this row; -1: none. The slot is locked.
   [[nodiscard]] int64_t inline_deadline_ms(const InlineRecord& row, int db, std::string_view name);
   [[nodiscard]] ActorNumbers& actor_numbers() { return actor_numbers_; }
+  [[nodiscard]] UndoLogs& undo_logs() { return *undo_logs_; }
   [[nodiscard]] Counts& counts() { return counts_; }
 
   // The tokens that this node speaks for when it flushes, or passes flushes on. They include those
@@ -284,6 +286,8 @@ class Replica {
   }
   // Takes the flushes that an earlier process knew. REQUIRES: there are no keys yet.
   void restore_flushes(FlushMap flushes);
+  // Takes back a flush that the log has not got. All slots are locked.
+  void set_flushes(FlushMap flushes) { flushes_ = std::move(flushes); }
   // Forgets those of other tokens than these, also in the log. Returns whether there were any.
   // All slots are locked.
   bool clip_flushes(std::span<const TokenRange> kept);
@@ -378,6 +382,7 @@ class Replica {
   FlushMap flushes_;
   SlotArray<ReplicaSlot> slots_;
   Counts counts_;
+  const std::shared_ptr<UndoLogs> undo_logs_ = std::make_shared<UndoLogs>();
   FrameSink* sink_ = nullptr;
   FrameLog* log_ = nullptr;
   ConflictLog conflict_log_;

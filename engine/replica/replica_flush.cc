@@ -79,6 +79,7 @@ void Replica::keep_only(SlotIndex index, const std::vector<NamedKey>& keys) {
 }
 
 void Replica::forget_slot(SlotIndex index) {
+  undo_logs_->give_up(std::nullopt);
   ++losses_;
   keep_only(index, {});
 }
@@ -172,6 +173,8 @@ bool Replica::has_flushed(const Flush& flush) {
 }
 
 void Replica::flush(Flush flush, int64_t now_ms) {
+  // The flushes that their rollbacks would put back lack this one.
+  undo_logs_->give_up(UndoLogs::kAllKeys);
   // If it covers all of this node's keys, this lets all slots go at once.
   if (std::ranges::all_of(ranges_, [&](TokenRange own) { return flush.covers(own); })) {
     flush.ranges = {kAllTokens};

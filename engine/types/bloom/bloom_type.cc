@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <cstdio>
 
+#include "engine/execution/before_change.h"
 #include "engine/types/bloom/dump_forms.h"
 #include "engine/types/bloom/entry_form.h"
 #include "engine/types/bloom/layer_part.h"
@@ -121,6 +122,7 @@ class Additions {
     const Layer& last = filter_.layers().back();
     if (last.items() >= last.shape().capacity || hashes_.size() >= kBlockBytes) record();
     const ItemHash hash = ItemHash::of(item);
+    will_add(key_, hash);
     const Filter::Outcome outcome = filter_.add(hash);
     if (outcome == Filter::Outcome::kAdded && key_.records()) append_fixed(&hashes_, hash);
     return outcome;
@@ -325,6 +327,7 @@ bool load_bits(Key& key, int64_t end, std::string_view chunk) {
   if (chunk.size() > layer.shape().bytes - at->offset) {
     return refuse(c, "ERR invalid chunk - Too big for current filter");
   }
+  if (BeforeChange* before = BeforeChange::of(key)) before->will_replace(key);
   layer.join(at->offset, chunk);
   std::string offset;
   append_fixed(&offset, at->offset);

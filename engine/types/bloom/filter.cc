@@ -68,6 +68,17 @@ void Layer::join_word(size_t index, uint64_t bits) {
   bits_.set_word(index, word | bits);
 }
 
+void Layer::take_back(std::span<const uint64_t> bits, std::span<const Count> counts, Stamp stamp) {
+  for (const uint64_t bit : bits) {
+    const uint64_t word = bits_.word(bit / 64);
+    const uint64_t rest = word & ~(uint64_t{1} << bit % 64);
+    words_hash_ += word_term(bit / 64, rest) - word_term(bit / 64, word);
+    bits_.set_word(bit / 64, rest);
+  }
+  counts_.assign(counts.begin(), counts.end());
+  stamp_ = stamp;
+}
+
 void Layer::set_items(Actor actor, uint64_t items) {
   std::erase_if(counts_, [actor](const Count& count) { return count.actor == actor; });
   if (items != 0) counts_.push_back({actor, items});
@@ -129,6 +140,12 @@ Layer& Filter::make_layer(const LayerName& name) {
 
 bool Filter::has_room(const Shape& shape) const {
   return layers_.size() < kLayersMax && bytes() + shape.bytes <= kFilterBytesMax;
+}
+
+void Filter::drop_after(const LayerName& name) {
+  std::erase_if(layers_, [&](const Layer& layer) {
+    return layer.name().born == name.born && layer.name().number > name.number;
+  });
 }
 
 void Filter::drop_older(Stamp floor) {

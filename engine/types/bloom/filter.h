@@ -59,6 +59,8 @@ class Layer {
   void set(ItemHash item);
   // REQUIRES: they end within the layer.
   void join(uint64_t offset, std::string_view bits);
+  // Takes back set() for these bits, and what was counted and stamped since.
+  void take_back(std::span<const uint64_t> bits, std::span<const Count> counts, Stamp stamp);
   void set_items(Actor actor, uint64_t items);
   void note_write(Stamp stamp) { stamp_ = std::max(stamp_, stamp); }
   // Makes it a layer of a new filter, with the same bits and number of items.
@@ -97,6 +99,8 @@ class Filter : public memory::Counted {
   // Whether a write here or a value from elsewhere may add such a layer. Merges always may.
   [[nodiscard]] bool has_room(const Shape& shape) const;
   void drop_older(Stamp floor);
+  // The layers by which the filter of this one has grown since.
+  void drop_after(const LayerName& name);
 
  private:
   memory::Vector<Layer> layers_;

@@ -2,10 +2,14 @@
 #include "engine/types/bloom/parts.h"
 
 #include <algorithm>
+#include <vector>
 
+#include "engine/execution/before_change.h"
 #include "engine/types/bloom/entry_form.h"
 #include "engine/types/bloom/layer_part.h"
 #include "engine/types/byte_reader.h"
+#include "protocol/check.h"
+#include "protocol/peer_codec.h"
 
 namespace dyno::bloom {
 namespace {
@@ -123,6 +127,36 @@ void purge(PartMerge& merge, Stamp floor) {
   if (settle(merge)) merge.changed();
 }
 
+// What an addition changes in the last layer. It stands for the name of a part.
+struct BeforeAddition {
+  struct Count : Layer::Count {
+    void visit(auto& codec) { codec(actor, items); }
+  };
+
+  Stamp born = 0;
+  uint32_t number = 0;
+  Stamp stamp = 0;
+  std::vector<Count> counts = {};
+  std::vector<uint64_t> bits = {};  // That were 0.
+
+  void visit(auto& codec) { codec(born, number, stamp, counts, bits); }
+};
+
+void retract_addition(PartMerge& merge, std::string_view name) {
+  BeforeAddition before;
+  DYNO_CHECK(read_body(name, &before));
+  if (!merge.key().exists()) return;
+  Filter& filter = filter_in(merge.key().entry());
+  const auto layer = std::ranges::find_if(filter.layers(), [&](const Layer& one) {
+    return one.name().born == before.born && one.name().number == before.number;
+  });
+  if (layer == filter.layers().end()) return;
+  const std::vector<Layer::Count> counts(before.counts.begin(), before.counts.end());
+  layer->take_back(before.bits, counts, before.stamp);
+  filter.drop_after(LayerName(layer->name()));
+  settle(merge);
+}
+
 // The cursor has a layer's birth in `first` and its name, and the offset of its next block.
 bool tell_all(PartTeller& teller, PartCursor* cursor) {
   if (!teller.key().exists()) return true;
@@ -160,6 +194,25 @@ void for_each_term(PartState& state, const PartOps::VisitTerm& visit) {
 
 }  // namespace
 
-const PartOps kPartOps{write_effect, merge_part, nullptr, purge, tell_all, for_each_term};
+const PartOps kPartOps{.write = write_effect,
+                       .merge = merge_part,
+                       .erase = nullptr,
+                       .purge = purge,
+                       .tell_all = tell_all,
+                       .for_each_term = for_each_term,
+                       .retract = retract_addition};
+
+void will_add(Key& key, ItemHash item) {
+  BeforeChange* listener = BeforeChange::of(key);
+  if (listener == nullptr) return;
+  const Layer& layer = filter_in(key.entry()).layers().back();
+  BeforeAddition before{layer.name().born, layer.name().number, layer.stamp()};
+  for (const Layer::Count& count : layer.counts()) before.counts.push_back({count});
+  layer.shape().for_each_bit(item, [&](uint64_t bit) {
+    if ((layer.bits().word(bit / 64) >> bit % 64 & 1) == 0) before.bits.push_back(bit);
+    return true;
+  });
+  listener->will_change_element(key, body_of(before));
+}
 
 }  // namespace dyno::bloom

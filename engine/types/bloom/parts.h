@@ -5,9 +5,13 @@
 #pragma once
 
 #include "engine/replica/part_ops.h"
+#include "engine/types/bloom/shape.h"
 
 namespace dyno::bloom {
 
 extern const PartOps kPartOps;
+
+// To be called before Filter::add(), so that PartOps::retract can take it back.
+void will_add(Key& key, ItemHash item);
 
 }  // namespace dyno::bloom

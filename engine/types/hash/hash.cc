@@ -12,6 +12,7 @@
 #include <string>
 
 #include "engine/base/stats.h"
+#include "engine/execution/before_change.h"
 #include "engine/keyspace/value.h"
 #include "engine/types/hash/field_search.h"
 #include "engine/types/shared/element_prefetch.h"
@@ -131,6 +132,11 @@ void record_field_deadline(Key& key, std::string_view field, int64_t deadline_ms
   key.record(EffectKind::kFieldDeadline, field, {}, deadline_ms);
 }
 
+void will_change(Key& key, std::string_view field) {
+  if (BeforeChange* before = BeforeChange::of(key)) [[unlikely]]
+    before->will_change_element(key, field);
+}
+
 void record(Key& key) {
   fields_of(key.entry()).for_each(HashFields::kBeforeAll, [&](const FieldView& view) {
     packed::Item::Buffer field_buffer;
@@ -170,6 +176,7 @@ void Hash::note_change(std::string_view field) const {
 
 [[gnu::always_inline]] inline bool Hash::write(std::string_view field, std::string_view value,
                                                HashFields::Deadline deadline) {
+  will_change(key_, field);
   if (!key_.exists()) key_.put(HashFields::make(key_.db(), key_.name()));
   if (key_.is_cold()) note_change(field);
   HashFields target = fields();
@@ -284,6 +291,7 @@ bool Hash::erase(std::string_view field) {
 }
 
 void Hash::set_deadline(std::string_view field, int64_t deadline_ms) {
+  will_change(key_, field);
   if (key_.is_cold()) note_change(field);
   HashFields target = fields();
   target.set_deadline(field, deadline_ms);

@@ -20,6 +20,7 @@
 #include <array>
 #include <cstring>
 
+#include "engine/execution/before_change.h"
 #include "engine/keyspace/reclaimer.h"
 #include "engine/keyspace/value.h"
 #include "engine/types/list/listpack_size.h"
@@ -345,8 +346,26 @@ void List::erase_from_nodes(size_t first, size_t count) {
   list->erase(first, count);
 }
 
+void List::will_change(size_t first, size_t count) {
+  BeforeChange* before = BeforeChange::of(key_);
+  if (before == nullptr) return;
+  if (Pages* pages = key_.is_cold() ? nodes()->pages : nullptr) {
+    bool is_away = false;
+    pages->directory().for_each(pages->span_of({first, count}),
+                                [&](const Page& page) { is_away |= page.away_bytes() != 0; });
+    if (is_away) return before->will_replace(key_);
+  }
+  for_each(first, count, [&](size_t index, const packed::Item& item) {
+    packed::Item::Buffer buffer;
+    before->will_change_item(key_, index, item.view(&buffer));
+    return true;
+  });
+}
+
 void List::erase(size_t first, size_t count) {
   if (count == 0) return;
+  if (key_.records()) [[unlikely]]
+    will_change(first, count);
   key_.record(EffectKind::kListErase, {}, {}, static_cast<int64_t>(first),
               static_cast<int64_t>(count));
   if (count == size()) return key_.erase_empty();
@@ -370,6 +389,7 @@ void List::pop(ListEnd end, size_t count) {
 }
 
 void List::set(size_t index, std::string_view element) {
+  will_change(index, 1);
   expect(1, element.size());
   packed::Encoded fresh(element);
   if (!is_packed()) {
@@ -411,6 +431,8 @@ size_t List::erase_equal(std::string_view element, size_t limit, bool from_tail)
   if (!is_packed()) {
     ListNodes* list = nodes();
     size_t erased = list->erase_equal(wanted, limit, from_tail, [&](size_t index) {
+      if (BeforeChange* before = BeforeChange::of(key_))
+        before->will_change_item(key_, index, element);
       key_.record(EffectKind::kListErase, {}, {}, static_cast<int64_t>(index), 1);
     });
     if (erased == 0) return 0;

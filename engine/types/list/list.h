@@ -60,6 +60,7 @@ class List {
   size_t erase_equal(std::string_view element, size_t limit, bool from_tail);
 
  private:
+  void will_change(size_t first, size_t count);
   [[nodiscard]] bool is_packed() const { return key_.entry()->encoding() == Encoding::kPacked; }
   [[nodiscard]] uint8_t* value() const { return key_.entry()->value(); }
   [[nodiscard]] ListNodes* nodes() const { return key_.entry()->large<ListNodes>(); }

@@ -12,6 +12,7 @@
 #include <utility>
 
 #include "engine/base/stats.h"
+#include "engine/execution/before_change.h"
 #include "engine/execution/blocking.h"
 #include "engine/keyspace/value.h"
 #include "engine/types/data_type.h"
@@ -93,6 +94,18 @@ void for_each_effect(StreamData& data, const std::function<void(const Effect&)>&
   }
 }
 
+// Before so many entries in the range are removed. The record has the values of all other parts.
+void will_erase(Key& key, IdRange range, uint64_t count) {
+  BeforeChange* before = BeforeChange::of(key);
+  if (before == nullptr) return;
+  stream_of(key.entry()).entries().for_each(range, [&](const IdLog::Item& entry) {
+    before->will_change_element(key, StreamPart{.kind = PartKind::kEntry, .id = entry.id}.name());
+    return --count != 0;
+  });
+  // The others are on disk.
+  if (count != 0) before->will_replace(key);
+}
+
 void record_whole(Key& key) {
   StreamData& data = stream_of(key.entry());
   if (data.has_later_parts() && !later_parts_refusal(key.context()).empty())
@@ -154,6 +167,7 @@ void Stream::add(StreamId id, Args fields) {
 }
 
 bool Stream::erase(StreamId id) {
+  if (key_.records() && data().find(id)) will_erase(key_, {id, id}, 1);
   if (!data().erase(id)) return false;
   const StreamHead& head = data().head;
   set_head({head.last_id, head.entries_added, std::max(head.max_deleted_id, id)});
@@ -172,6 +186,7 @@ uint64_t Stream::trim_unreferenced(const TrimRule& rule) {
   // A replica's last ID may be known only from the entries that go.
   if (!ids.empty()) record({}, data().head);
   for (const StreamId id : ids) {
+    will_erase(key_, {id, id}, 1);
     data().erase(id);
     record_erase({.kind = PartKind::kEntry, .id = id});
   }
@@ -193,6 +208,7 @@ uint64_t Stream::trim(const TrimRule& rule) {
   DYNO_CHECK(!plan.lacking);
   if (plan.count == 0) return 0;
   if (rule.references == References::kDelete) erase_references(plan.last);
+  will_erase(key_, {{}, plan.last}, plan.count);
   data().erase_through(plan.last);
   if (key_.records()) {
     // A replica's last ID may be known only from the entries that go.

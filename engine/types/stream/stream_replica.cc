@@ -78,6 +78,12 @@ void purge_parts(PartMerge& merge, Stamp floor) {
   }
 }
 
+void retract_part(PartMerge& merge, std::string_view name) {
+  const StreamPart part = *StreamPart::read(name);
+  const Stamp stamp = merge.find<StreamRecord>()->find(part, name).stamp;
+  if (stamp != 0) StreamMerge(merge).erase(part, name, stamp);
+}
+
 void tell_one(PartTeller& teller, std::string_view name) {
   const std::optional<StreamPart> part = StreamPart::read(name);
   if (!part) return;
@@ -154,7 +160,8 @@ void for_each_term(PartState& state, const PartOps::VisitTerm& visit) {
 const PartFormat kStreamFormat = {is_valid};
 
 const PartOps kStreamPartOps = {write_effect, merge_part,    erase_part, purge_parts,
-                                tell_all,     for_each_term, tell_one};
+                                tell_all,     for_each_term, tell_one,   /*collect=*/nullptr,
+                                retract_part};
 
 std::optional<Boundary> place_of_stream_cursor(const PartCursor& cursor) {
   if (cursor.step != kEntries) return std::nullopt;

@@ -25,6 +25,7 @@ void StreamWrite::put(const Effect& effect) {
   const StreamRecord::Row old =
       record == nullptr ? StreamRecord::Row{} : record->find(part, told.name);
   if (part.kind == StreamPart::Kind::kHead && old.value == effect.value) return;
+  write_.will_change(told.name);
   const Stamp gone = write_.gone(told.name);
   if (is_entry && record != nullptr) told.prev = record->last_added;
   const GroupRecord* group =
@@ -90,6 +91,7 @@ void StreamWrite::erase_part(const StreamPart& part) {
   const Stamp old = write_.find<StreamRecord>()->find(part, name).stamp;
   // A consumer may be only implied.
   if (old == 0) return;
+  write_.will_change(name);
   drop_stream_part(write_, part, name, old);
   bury(name, old);
 }

@@ -10,6 +10,7 @@
 #include <algorithm>
 #include <cmath>
 
+#include "engine/execution/before_change.h"
 #include "engine/execution/command.h"
 #include "engine/execution/deadline.h"
 #include "engine/keyspace/value.h"
@@ -123,6 +124,7 @@ void String::assign(std::string_view bytes, DeadlineChange deadline, Form form) 
 }
 
 void String::assign_and_record(std::string_view bytes, DeadlineChange deadline, Form form) {
+  if (BeforeChange* listener = BeforeChange::of(key_)) listener->will_replace(key_);
   const Before before = write(bytes, deadline, form);
   bool keeps_deadline = deadline.kind == DeadlineChange::Kind::kKeep;
   key_.record({.kind = EffectKind::kString,
@@ -208,7 +210,12 @@ void String::patched(size_t offset, size_t size) {
               static_cast<int64_t>(offset));
 }
 
+void String::will_patch(size_t offset, size_t size) {
+  if (BeforeChange* before = BeforeChange::of(key_)) before->will_patch(key_, offset, size);
+}
+
 void String::patch(size_t offset, std::string_view bytes) {
+  will_patch(offset, bytes.size());
   uint8_t* value = edit(offset + bytes.size());
   std::memcpy(value + offset, bytes.data(), bytes.size());
   patched(offset, bytes.size());

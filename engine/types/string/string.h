@@ -46,6 +46,8 @@ class String {
   // Makes the value at least `size` bytes, new ones zero, and returns its first byte for writing.
   // The caller writes and then calls patched() with what it wrote. Encoding becomes kRawEdited.
   [[nodiscard]] uint8_t* edit(size_t size);
+  // To be called before bytes [offset, offset + size) are written through edit().
+  void will_patch(size_t offset, size_t size);
   // Reports bytes [offset, offset + size) as changed by edit(); with size 0, that the value grew.
   void patched(size_t offset, size_t size);
   // edit() and patched() in one: writes `bytes` at `offset`, zeros before them if the value was

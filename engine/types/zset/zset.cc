@@ -6,6 +6,7 @@
 #include <cstring>
 #include <new>
 
+#include "engine/execution/before_change.h"
 #include "engine/keyspace/reclaimer.h"
 #include "engine/keyspace/value.h"
 #include "engine/memory/memory.h"
@@ -187,6 +188,8 @@ void ZSet::expect(size_t members, size_t text_bytes) {
 }
 
 double ZSet::write(const ZSetView::Place& place, std::string_view member, double score) {
+  if (BeforeChange* before = BeforeChange::of(key_); before != nullptr && place.found) [[unlikely]]
+    before->will_change_element(key_, member);
   ZSetView set = view();
   if (key_.records() && score == 0) score = 0;
   if (!set.is_large()) {

@@ -32,6 +32,7 @@ std::string SlotRecords::add_paged(int db, const std::string& name, RocksStore::
       add_part(replica_, place, &reach);
       if (std::string why = keyspace.pager()->read_now(reach); !why.empty()) return why;
     }
+    replica_.undo_logs().give_up(replica_.key_hash(db, name));
     FrameWriter part;
     export_part(replica_, db, name, unix_time_ms(), kPartBytes, &place, &part);
     if (!part.empty()) batch->merge({slot_, db, name}, part.finish());
@@ -50,7 +51,9 @@ std::string SlotRecords::add_from_memory(RocksStore& store, bool erases, RocksSt
   Keyspace& keyspace = replica_.keyspace();
   std::unique_lock lock(keyspace.slot(slot_).lock);
   note_lost();
+  // The disk is about to get what open transactions have written.
   for (const auto& [db, name] : stored) {
+    replica_.undo_logs().give_up(replica_.key_hash(db, name));
     if (!keyspace.is_cold(keyspace.hash(name), db, name)) batch->erase({slot_, db, name});
   }
   std::vector<NamedKey> paged;
@@ -64,6 +67,7 @@ std::string SlotRecords::add_from_memory(RocksStore& store, bool erases, RocksSt
     }
     const KeyHash hash = keyspace.hash(name);
     if (!keyspace.is_cold(hash, db, name)) {
+      replica_.undo_logs().give_up(replica_.key_hash(db, name));
       FrameWriter state;
       export_key(replica_, db, name, unix_time_ms(), &state);
       if (!state.empty()) batch->merge({slot_, db, name}, state.finish());

@@ -185,6 +185,7 @@ bool write_field(Context& c, String& string, uint8_t* bytes, const FieldOperatio
   }
   c.reply.integer(static_cast<int64_t>(is_set ? old_value : value));
   if (value == old_value) return false;
+  string.will_patch(operation.first_byte(), operation.byte_count());
   store_field(at, operation.byte_count(), operation, static_cast<uint64_t>(value));
   string.patched(operation.first_byte(), operation.byte_count());
   return true;

@@ -165,6 +165,7 @@ void setbit(Context& c) {
   auto mask = static_cast<uint8_t>(0x80 >> (offset & 7));
   bool was_set = (*byte & mask) != 0;
   if (!existed || at >= old_size || was_set != (*bit == 1)) {
+    string.will_patch(at, 1);
     *byte = static_cast<uint8_t>(*bit == 1 ? *byte | mask : *byte & ~mask);
     string.patched(at, 1);
     key.changed();
