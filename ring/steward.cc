@@ -527,7 +527,10 @@ void Steward::make_view(bool wants_marks) {
   }
   view->nodes[self_].state = own_state();
   view->nodes[self_].complete = completeness.complete();
-  view->published = repairs_.restoration.needs_tombstones() ? 0 : claims_.published();
+  // A copy that is set aside must not outlast the tombstones of what it has.
+  const bool needs_tombstones =
+      repairs_.restoration.needs_tombstones() || consensus_.has_dirty_keys();
+  view->published = needs_tombstones ? 0 : claims_.published();
   view->horizon = data_.frontier.droppable();
   view->received = claims_.received();
   view->passed_over = claims_.passed_over();

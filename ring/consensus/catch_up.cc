@@ -2,21 +2,15 @@
 #include "ring/consensus/catch_up.h"
 
 #include <algorithm>
+#include <utility>
 
 #include "ring/core/planted_fault.h"
 
 namespace dyno {
-namespace {
-
-// Between two questions: a share of the time that the step has taken.
-constexpr int64_t kAskLeastUs = 2 * kMicrosPerMs;
-constexpr int64_t kAskMostUs = 100 * kMicrosPerMs;
-
-}  // namespace
 
 KeyCatchUp::KeyCatchUp(const Group& group, const LogLinks& links, AntiEntropy& repair,
                        uint64_t draw)
-    : group_(group), links_(links), repair_(repair), losses_(draw), round_(draw) {}
+    : group_(group), links_(links), repair_(repair), losses_(draw), poll_(links, draw) {}
 
 void KeyCatchUp::lack(const SlotSet* slots, uint64_t index, bool has_lost) {
   if (slots != nullptr) {
@@ -28,22 +22,10 @@ void KeyCatchUp::lack(const SlotSet* slots, uint64_t index, bool has_lost) {
       }
     }
   }
-  needed_ = std::max(index, needed_for_locked_);
-  lacks_only_locked_ = false;
+  needed_ = index;
   has_lost_ |= has_lost;
   ++losses_;
   begin_round(Step::kAsking);
-}
-
-void KeyCatchUp::lack_locked(const SlotSet& slots, uint64_t index) {
-  const bool has_all_others = may_serve();
-  lack_undone(slots, needed_for_locked_ = index);
-  lacks_only_locked_ = has_all_others;
-}
-
-void KeyCatchUp::unlock() {
-  needed_for_locked_ = 0;
-  lacks_only_locked_ = false;
 }
 
 void KeyCatchUp::succeed(std::vector<Group> former) {
@@ -58,36 +40,13 @@ void KeyCatchUp::forget_former() {
 
 void KeyCatchUp::begin_round(Step step) {
   step_ = step;
-  ++round_;
-  began_us_ = kNever;
-  due_us_ = 0;
-  statuses_.clear();
-}
-
-bool KeyCatchUp::handle_status(NodeIndex from, GroupId group, const LogStatus& status) {
-  if (status.round != round_) return false;
-  statuses_[{from, group}] = status;
-  return true;
-}
-
-const LogStatus* KeyCatchUp::status_of(NodeIndex node, GroupId group) const {
-  const auto found = statuses_.find({node, group});
-  return found == statuses_.end() || !links_.peers[node].is_linked ? nullptr : &found->second;
+  poll_.begin_round();
 }
 
 void KeyCatchUp::ask(Now now) {
-  if (now.mono_us < due_us_) return;
-  began_us_ = std::min(began_us_, now.mono_us);
-  due_us_ = now.mono_us + std::clamp((now.mono_us - began_us_) / 4, kAskLeastUs, kAskMostUs);
-  if (step_ == Step::kPulling) return;
-  LogQuestion question{round_};
-  const auto ask_members = [&](const Group& group) {
-    for (const NodeIndex node : group.members) {
-      (void)links_.send(node, MessageKind::kLogQuestion, group.id, question);
-    }
-  };
-  ask_members(group_);
-  std::ranges::for_each(former_, ask_members);
+  if (!poll_.take_turn(now) || step_ == Step::kPulling) return;
+  poll_.ask(group_);
+  for (const Group& former : former_) poll_.ask(former);
 }
 
 bool KeyCatchUp::add_former(const Facts& facts, Sources* sources) const {
@@ -100,9 +59,9 @@ bool KeyCatchUp::add_former(const Facts& facts, Sources* sources) const {
     const auto own = facts.former.find(former.id);
     if (own != facts.former.end() && is_final(&own->second)) continue;
     const auto found = std::ranges::find_if(
-        former.members, [&](NodeIndex node) { return is_final(status_of(node, former.id)); });
+        former.members, [&](NodeIndex node) { return is_final(poll_.of(node, former.id)); });
     if (found != former.members.end()) {
-      sources->push_back({*found, former.id, status_of(*found, former.id)->losses});
+      sources->push_back({*found, former.id, poll_.of(*found, former.id)->losses});
       continue;
     }
     // Too few of its members are left to seal it.
@@ -120,7 +79,7 @@ bool KeyCatchUp::add_former(const Facts& facts, Sources* sources) const {
 
 bool KeyCatchUp::add_whole(Sources* sources) const {
   for (const NodeIndex node : group_.members) {
-    const LogStatus* status = status_of(node, group_.id);
+    const LogStatus* status = poll_.of(node, group_.id);
     if (status == nullptr || !status->is_whole || status->applied < needed_) continue;
     if (links_.peers[node].is_distrusted || repair_.defers(node)) continue;
     *sources = {{node, group_.id, status->losses}};
@@ -134,7 +93,7 @@ bool KeyCatchUp::add_all(Sources* sources) const {
   bool has_all = true;
   for (const NodeIndex node : group_.members) {
     const LogPeer& peer = links_.peers[node];
-    const LogStatus* status = status_of(node, group_.id);
+    const LogStatus* status = poll_.of(node, group_.id);
     if (node == links_.self || peer.is_distrusted) continue;
     if (status != nullptr && status->applied >= needed_) {
       sources->push_back({node, group_.id, status->losses});
@@ -163,12 +122,11 @@ void KeyCatchUp::check() {
   for (const Source& source : sources_) {
     if (repair_.is_in_doubt(source.node, source.ticket)) return;
     if (source.group == 0) continue;
-    const LogStatus* status = status_of(source.node, source.group);
+    const LogStatus* status = poll_.of(source.node, source.group);
     if (status == nullptr) return;
     if (status->losses != source.losses) return begin_round(Step::kAsking);
   }
   slots_.clear();
-  unlock();
   has_lost_ = false;
 }
 
@@ -189,9 +147,8 @@ void KeyCatchUp::advance(Now now, const Facts& facts) {
     return repair_.has_fetched(source.node, source.ticket);
   };
   if (step_ != Step::kAsking && std::ranges::any_of(sources_, is_away)) {
-    const int64_t due_us = now.mono_us + kAskLeastUs;
-    begin_round(Step::kAsking);
-    due_us_ = due_us;
+    step_ = Step::kAsking;
+    poll_.begin_round_soon(now);
   }
   if (step_ == Step::kPulling && std::ranges::all_of(sources_, is_pulled)) {
     begin_round(Step::kChecking);

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Whether a member's keys are *whole*: they have all that was written up to the entry that it has
-// applied. They are not when its log has skipped entries, when it has undone writes, when it has
+// applied. They are not when its log has skipped entries, when it has undone a flush, when it has
 // restarted without its data, and in a new group. It still stores entries and votes, but runs no
 // commands until it has pulled what differs from one of these, in this order:
 //
@@ -17,11 +17,11 @@
 #include <cstdint>
 #include <map>
 #include <optional>
-#include <utility>
 #include <vector>
 
 #include "protocol/log_messages.h"
 #include "ring/consensus/log_links.h"
+#include "ring/consensus/status_poll.h"
 #include "ring/core/machine.h"
 #include "ring/core/slot_set.h"
 #include "ring/repair/anti_entropy.h"
@@ -47,26 +47,18 @@ class KeyCatchUp {
   [[nodiscard]] uint64_t losses() const { return losses_; }
   // The slots may lack something of the entries up to `index`. Null: all of the group.
   void lack(const SlotSet* slots, uint64_t index, bool has_lost);
-  // The same, since some of their keys are about to be forgotten.
-  void lack_undone(const SlotSet& slots, uint64_t index) {
-    lack(&slots, index, /*has_lost=*/true);
-    repair_.damage().undone.merge(slots);
-  }
-  // The same at a leader that keeps those keys locked, and so may go on serving the others.
-  void lack_locked(const SlotSet& slots, uint64_t index);
-  // It no longer does.
-  void unlock();
-  [[nodiscard]] bool may_serve() const { return is_whole() || lacks_only_locked_; }
   // What was written before this group began is in these.
   void succeed(std::vector<Group> former);
   // The former groups have ended.
   void forget_former();
 
   // Returns whether it answers the latest question.
-  bool handle_status(NodeIndex from, GroupId group, const LogStatus& status);
+  bool handle_status(NodeIndex from, GroupId group, const LogStatus& status) {
+    return poll_.handle(from, group, status);
+  }
   // Goes on as far as it can.
   void advance(Now now, const Facts& facts);
-  [[nodiscard]] int64_t next_timeout() const { return is_whole() ? kNever : due_us_; }
+  [[nodiscard]] int64_t next_timeout() const { return is_whole() ? kNever : poll_.next_timeout(); }
 
  private:
   enum class Step : uint8_t { kAsking, kPulling, kChecking };
@@ -80,7 +72,6 @@ class KeyCatchUp {
 
   void begin_round(Step step);
   void ask(Now now);
-  [[nodiscard]] const LogStatus* status_of(NodeIndex node, GroupId group) const;
   // Each is false if there are none yet.
   [[nodiscard]] bool add_former(const Facts& facts, Sources* sources) const;
   [[nodiscard]] bool add_whole(Sources* sources) const;
@@ -93,16 +84,11 @@ class KeyCatchUp {
   AntiEntropy& repair_;
   SlotSet slots_;
   uint64_t needed_ = 0;  // A source must have applied this entry.
-  uint64_t needed_for_locked_ = 0;
-  bool lacks_only_locked_ = false;
   bool has_lost_ = false;
   uint64_t losses_;
   std::vector<Group> former_;
   Step step_ = Step::kAsking;
-  uint64_t round_;
-  int64_t began_us_ = kNever;
-  int64_t due_us_ = 0;
-  std::map<std::pair<NodeIndex, GroupId>, LogStatus> statuses_;
+  StatusPoll poll_;
   Sources sources_;
 };
 

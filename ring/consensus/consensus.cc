@@ -13,7 +13,6 @@ namespace {
 constexpr int64_t kLeaderlessUs = 2000 * kMicrosPerMs;
 // Between two turns of a node that was busy, or stopped.
 constexpr int64_t kLateUs = 250 * kMicrosPerMs;
-constexpr int kUndoCallsMax = 2 * kSlotCount;
 
 bool are_same_terms(const Leads& a, const Leads& b) {
   return std::ranges::equal(a.groups, b.groups, [](const Lead& x, const Lead& y) {
@@ -57,21 +56,40 @@ void Consensus::begin(Now now) {
   find_groups(now, {}, /*is_new=*/false);
   // Their groups have ended while this node was away.
   for (auto& [id, log] : std::exchange(kept_, {})) {
-    const EntryLog none;
-    LogRecords records(id, none, context_.disk);
     std::string doubtful = withheld_frames(log.entries);
     for (const SharedEntry& entry : log.entries) {
       if (entry->is_own && entry->index > log.state.applied) doubtful += entry->frames;
     }
-    // Nothing else runs yet, so each call makes progress.
-    for (int calls = 0; !doubtful.empty() && calls < kUndoCallsMax; ++calls) {
-      if (context_.store.undo(doubtful, /*keeps_actor=*/false)) doubtful.clear();
-    }
-    if (!doubtful.empty()) continue;
-    for (const SharedEntry& entry : log.entries) records.erase(*entry);
-    records.erase_all();
+    reject(doubtful, /*is_stored=*/true);
+    ended_.emplace(id, std::move(log.entries));
   }
+  erase_ended();
   publish(now);
+}
+
+void Consensus::reject(std::string_view frames, bool is_stored) {
+  for (const auto& [id, member] : members_) {
+    const bool concerns = !frames.empty() && !has_ended(id) &&
+                          !context_.store.keys_in(frames, member->group().ranges).empty();
+    if (concerns) member->reject(frames, is_stored);
+  }
+}
+
+bool Consensus::has_dirty_keys() const {
+  return std::ranges::any_of(members_,
+                             [](const auto& each) { return !each.second->dirty().empty(); });
+}
+
+void Consensus::erase_log(GroupId id, std::span<const SharedEntry> entries) const {
+  const EntryLog none;
+  LogRecords records(id, none, context_.disk);
+  for (const SharedEntry& entry : entries) records.erase(*entry);
+  records.erase_all();
+}
+
+void Consensus::erase_ended() {
+  if (ended_.empty() || has_dirty_keys()) return;
+  for (const auto& [id, entries] : std::exchange(ended_, {})) erase_log(id, entries);
 }
 
 void Consensus::add_member(Now now, const Group& group, bool is_new) {
@@ -80,6 +98,8 @@ void Consensus::add_member(Now now, const Group& group, bool is_new) {
   context_.kept_bytes_max =
       options_.kept_bytes_max /
       static_cast<uint64_t>(std::max<ptrdiff_t>(std::ranges::count_if(groups_->all(), is_own), 1));
+  // The group has begun again, and its new log takes the names of those records.
+  if (auto ended = ended_.extract(group.id)) erase_log(group.id, ended.mapped());
   auto kept = kept_.extract(group.id);
   members_[group.id] = std::make_unique<GroupMember>(
       now, group, context_, kept.empty() ? nullptr : &kept.mapped(), is_new);
@@ -119,14 +139,17 @@ void Consensus::find_groups(Now now, const std::vector<Group>& before, bool is_n
       catch_up.succeed(std::move(former));
     }
   }
+  std::string dirty;
   std::erase_if(members_, [&](const auto& each) {
     if (!has_ended(each.first) || std::ranges::count(former_, each.first, &Group::id) != 0) {
       return false;
     }
-    each.second->dissolve(now);
+    ended_.emplace(each.first, each.second->dissolve(now));
+    dirty += each.second->dirty().frames();
     has_orphans_ = true;
     return true;
   });
+  reject(dirty, /*is_stored=*/true);
 }
 
 void Consensus::follow(Now now, const Topology& before, bool is_filled) {
@@ -317,12 +340,12 @@ std::vector<SharedDraft> Consensus::take_orphans() {
     draft->abort(Draft::State::kPrepared);
     return draft->state() != Draft::State::kAborted;
   });
-  for (const SharedDraft& draft : orphans) {
-    const SlotSet slots = context_.store.slots_in(draft->frames());
-    for (const auto& [id, member] : members_) {
-      if (draft->touches(member->group().ranges)) member->lose_keys(slots);
-    }
-  }
+  std::erase_if(orphans, [this](const SharedDraft& draft) {
+    const EntryStore::Rollback rollback = draft->roll_back(context_.store);
+    if (rollback == EntryStore::Rollback::kGivenUp) reject(draft->frames(), /*is_stored=*/false);
+    is_due_ |= rollback == EntryStore::Rollback::kGoesOn;
+    return rollback == EntryStore::Rollback::kGoesOn;
+  });
   return orphans;
 }
 
@@ -359,6 +382,7 @@ std::vector<Consensus::Committed> Consensus::advance(Now now, const Facts& facts
   now_us_ = now.mono_us;
   std::vector<Committed> committed;
   const std::vector<SharedDraft> orphans = take_orphans();
+  erase_ended();
   if (members_.empty() && orphans.empty()) {
     if (expiry_limit_ms_ != INT64_MAX) publish(now);
     return committed;
@@ -370,8 +394,12 @@ std::vector<Consensus::Committed> Consensus::advance(Now now, const Facts& facts
   }
   GroupMember::Facts own{.is_filled = facts.is_filled, .is_idle = facts.is_idle && !has_news_};
   own.may_read = may_read_;
+  std::vector<const Group*> unclean;
   for (const Group& group : former_) {
-    if (const GroupMember* member = find(group.id)) own.former[group.id] = member->status();
+    const GroupMember* member = find(group.id);
+    if (member == nullptr) continue;
+    own.former[group.id] = member->status();
+    if (!member->is_clean() && may_elect(group)) unclean.push_back(&group);
   }
   bool has_moved = !orphans.empty();
   std::vector<SharedEntry> entries;
@@ -381,6 +409,10 @@ std::vector<Consensus::Committed> Consensus::advance(Now now, const Facts& facts
     const bool is_quiet = facts.is_drained && own.is_idle && !own.is_announced;
     own.seal = has_ended(id) && is_quiet ? topology_.document().switched : 0;
     own.has_ended = has_ended(id);
+    own.awaits_former =
+        !own.has_ended && std::ranges::any_of(unclean, [&member = member](const Group* each) {
+          return intersect(each->ranges, member->group().ranges);
+        });
     member->advance(now, own, &entries);
     for (SharedEntry& entry : entries) committed.push_back({&member->group(), std::move(entry)});
     entries.clear();
@@ -389,14 +421,11 @@ std::vector<Consensus::Committed> Consensus::advance(Now now, const Facts& facts
     const SharedTenure& tenure = member->serving();
     has_news_ |= tenure != nullptr ? !contains(serving_->all, tenure) : own.is_announced;
   }
-  for (const SharedDraft& draft : orphans) {
-    if (draft->is_inherited() || context_.store.undo(draft->frames(), /*keeps_actor=*/false)) {
-      draft->close();
-    }
-  }
   // Its members may have written records.
   is_due_ |= context_.shared.has_written();
   publish(now);
+  // Not earlier: until then only they keep their keys from being exported.
+  for (const SharedDraft& draft : orphans) draft->close();
   if (!has_moved) return committed;
   context_.shared.messages().release();
   for (const uint16_t lane : context_.shared.note_move()) {

@@ -75,12 +75,17 @@ class Consensus {
   [[nodiscard]] bool is_settled() const;
   // Likewise, and it remembers its votes: the group can do without another member.
   [[nodiscard]] bool is_sound() const;
+  [[nodiscard]] bool has_dirty_keys() const;
   [[nodiscard]] std::string describe() const;
 
  private:
   void begin(Now now);
   void find_groups(Now now, const std::vector<Group>& before, bool is_new);
   void add_member(Now now, const Group& group, bool is_new);
+  // A group that has ended did not commit these frames. The groups that follow it undo them.
+  void reject(std::string_view frames, bool is_stored);
+  void erase_log(GroupId id, std::span<const SharedEntry> entries) const;
+  void erase_ended();
   void look_at_peers();
   [[nodiscard]] GroupMember* find(GroupId id) const;
   // Enough of its members keep logs.
@@ -88,8 +93,8 @@ class Consensus {
   [[nodiscard]] bool has_ended(GroupId id) const { return groups_->find(id) == Groups::kNone; }
   [[nodiscard]] Handled handle_in(GroupMember& member, Now now, LinkId link, NodeIndex from,
                                   const PeerMessage& message);
-  // The aborted drafts of groups that have ended while this node was deposed. The members learn
-  // what they are about to lack.
+  // The aborted drafts of groups that have ended while this node was deposed. It rolls them back,
+  // and returns those that are to be closed.
   [[nodiscard]] std::vector<SharedDraft> take_orphans();
   // Those of transactions; some are for this node.
   void send(Now now, TransactionResolver::Messages messages);
@@ -105,6 +110,8 @@ class Consensus {
   LogLinks links_;
   MemberContext context_;
   std::map<GroupId, KeptLog> kept_;  // Until it has begun.
+  // What the disk keeps of groups that have ended, while it may name dirty keys.
+  std::map<GroupId, std::vector<SharedEntry>> ended_;
   bool has_begun_ = false;
   SharedGroups groups_;
   std::vector<Group> former_;      // Of this data center, while the layout switches.

@@ -7,6 +7,7 @@
 
 #include "protocol/check.h"
 #include "ring/consensus/shared_logs.h"
+#include "ring/core/planted_fault.h"
 
 namespace dyno {
 
@@ -40,12 +41,14 @@ bool Draft::touches(std::span<const TokenRange> ranges) const {
   });
 }
 
-void Draft::write(const Tenure::Written& written, const std::function<void()>& store) {
+void Draft::write(const Tenure::Written& written, std::shared_ptr<BeforeImages> images,
+                  const std::function<void()>& store) {
   std::string records;
   TransactionRecord{TransactionRecord::Kind::kWrote, id_, written.stamp, written.frames}.append_to(
       &records);
   const std::lock_guard lock(mutex_);
-  DYNO_CHECK(state() == State::kOpen);
+  DYNO_CHECK(state() == State::kOpen && images != nullptr);
+  images_ = std::move(images);
   if (stamp_ == 0) stamp_ = written.stamp;
   const bool has_flush = written.tokens.empty() || (tokens_.empty() && !frames_.empty());
   frames_ += written.frames;
@@ -84,7 +87,9 @@ bool Draft::commit(Commit commit) {
                            .ticket = commit.ticket,
                            .records = records,
                            .is_apart = is_inherited_},
-                          [] {});
+                          [this] {
+                            if (images_ != nullptr) images_->store(frames_);
+                          });
   state_ = State::kCommitted;
   lock.unlock();
   if (!sends_.empty()) {
@@ -118,10 +123,20 @@ void Draft::restate() {
   (void)tenure_->write({.stamp = stamp_, .records = records}, [] {});
 }
 
+EntryStore::Rollback Draft::roll_back(EntryStore& store) {
+  DYNO_CHECK(state() == State::kAborted);
+  if (images_ == nullptr || is_planted(PlantedFault::kKeepsAborted)) {
+    return EntryStore::Rollback::kDone;
+  }
+  return store.roll_back(*images_, tenure_->group().ranges);
+}
+
 void Draft::close() {
   std::unique_lock lock(mutex_);
   const LockPin pin = std::move(pin_);
+  const std::shared_ptr<BeforeImages> images = std::move(images_);
   lock.unlock();
+  if (images != nullptr) images->release(tenure_->group().ranges);
   logs_.drafts().erase(*this);
 }
 

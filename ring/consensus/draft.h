@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // What a transaction over several groups has written in one tenure, while it is undecided. The
-// leader's keys have it, under locks; the log has it as records that nobody merges. Thread-safe.
+// leader's keys have it in memory, under locks and with before-images; the log has it as records
+// that nobody merges. Thread-safe.
 //
 //   open -> prepared -> committed      a participant
 //   open ------------> committed       the decider
@@ -22,6 +23,7 @@
 
 #include "ring/consensus/tenure.h"
 #include "ring/consensus/transaction_records.h"
+#include "ring/core/entry_store.h"
 
 namespace dyno {
 
@@ -71,8 +73,10 @@ class Draft {
   [[nodiscard]] const std::string& frames() const { return frames_; }
   [[nodiscard]] Stamp stamp() const { return stamp_; }
 
-  // As Tenure::write(). These three REQUIRE that it is open.
-  void write(const Tenure::Written& written, const std::function<void()>& store);
+  // As Tenure::write(), but the disk gets the frames only with the commit, unless `store` sees to
+  // that. These three REQUIRE that it is open.
+  void write(const Tenure::Written& written, std::shared_ptr<BeforeImages> images,
+             const std::function<void()>& store);
   // They are sent once it is committed: see HeldPublications.
   void hold(std::vector<std::function<void()>> sends);
   void prepare(const TenureName& decider);
@@ -81,6 +85,8 @@ class Draft {
   void abort(State from);
   // Writes its records again, unless it has ended, so that the log can drop the earlier ones.
   void restate();
+  // Does a turn's share of undoing it. REQUIRES: it is aborted.
+  [[nodiscard]] EntryStore::Rollback roll_back(EntryStore& store);
   // The keys are as they should be, and need no locks any more.
   void close();
 
@@ -95,6 +101,7 @@ class Draft {
   std::atomic<uint64_t> index_{0};
   mutable std::mutex mutex_;  // Guards changes of those two, and the rest. Before a tenure's.
   LockPin pin_;
+  std::shared_ptr<BeforeImages> images_;  // Null unless it has written, and is not closed.
   Stamp stamp_ = 0;
   std::string frames_;
   std::vector<Token> tokens_;        // None beside frames: it has a flush.

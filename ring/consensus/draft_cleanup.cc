@@ -4,14 +4,13 @@
 #include <set>
 #include <utility>
 
-#include "ring/core/planted_fault.h"
-
 namespace dyno {
 namespace {
 
 void end_draft(Draft& draft) {
   std::string records;
-  TransactionRecord{TransactionRecord::Kind::kEnded, draft.id()}.append_to(&records);
+  const Stamp undone = draft.is_inherited() ? 0 : draft.stamp();
+  TransactionRecord{TransactionRecord::Kind::kEnded, draft.id(), undone}.append_to(&records);
   if (draft.tenure().is_leading()) (void)draft.tenure().write({.records = records}, [] {});
   draft.close();
 }
@@ -22,51 +21,45 @@ bool DraftCleanup::look(const Tenure* tenure) {
   const bool is_same = std::exchange(tenure_, tenure) == tenure;
   const uint64_t aborts = drafts_.aborts();
   const bool has_aborts = std::exchange(aborts_, aborts) != aborts;
-  if (is_same && tenure != nullptr && !has_aborts && !has_deposed_) return false;
-  if (!locked_.empty() && !locked_.front()->tenure().is_leading()) {
-    catch_up_.unlock();
-    locked_.clear();
-    forgotten_ = 0;
-  }
-  std::set<SharedDraft> taken(locked_.begin(), locked_.end());
+  if (is_same && tenure != nullptr && !has_aborts && !has_deposed()) return false;
+  std::set<SharedDraft> taken(aborted_.begin(), aborted_.end());
   taken.insert(rejected_.begin(), rejected_.end());
-  has_deposed_ = false;
+  deposed_ = 0;
+  has_open_deposed_ = false;
   for (const SharedDraft& draft : drafts_.of(group_)) {
-    const bool is_current = &draft->tenure() == tenure;
-    has_deposed_ |= !is_current;
-    // An open one may be in use. Its participant ends when the coordinator is next heard, or not.
-    if (!is_current) draft->abort(Draft::State::kPrepared);
-    if (draft->state() == Draft::State::kAborted && !taken.contains(draft)) take(draft, is_current);
+    if (&draft->tenure() != tenure) {
+      ++deposed_;
+      // An open one may be in use. Its participant ends when the coordinator is next heard, or not.
+      draft->abort(Draft::State::kPrepared);
+      has_open_deposed_ |= draft->state() == Draft::State::kOpen;
+    }
+    if (draft->state() == Draft::State::kAborted && !taken.contains(draft))
+      aborted_.push_back(draft);
   }
   return has_aborts;
 }
 
-void DraftCleanup::take(const SharedDraft& draft, bool is_current) {
-  if (draft->is_inherited() || draft->frames().empty() || is_planted(PlantedFault::kKeepsAborted)) {
-    return end_draft(*draft);
-  }
-  if (!is_current) {
-    applier_.reject(draft->frames());
-    return rejected_.push_back(draft);
-  }
-  catch_up_.lack_locked(store_.slots_in(draft->frames()), draft->tenure().last());
-  locked_.push_back(draft);
-}
-
-void DraftCleanup::undo() {
-  // Nobody adds to its counters before their totals are back.
-  while (is_undoing() && store_.undo(locked_[forgotten_]->frames(), /*keeps_actor=*/true)) {
-    ++forgotten_;
-  }
+bool DraftCleanup::advance(Now now, const Tenure* tenure) {
+  const bool has_moved = look(tenure);
+  std::erase_if(aborted_, [&](const SharedDraft& draft) {
+    const EntryStore::Rollback rollback = draft->roll_back(store_);
+    if (rollback == EntryStore::Rollback::kGoesOn) return false;
+    if (rollback == EntryStore::Rollback::kGivenUp) {
+      applier_.reject(draft->frames(), /*is_stored=*/false);
+      rejected_.push_back(draft);
+    } else {
+      deposed_ -= &draft->tenure() != tenure ? 1 : 0;
+      end_draft(*draft);
+    }
+    return true;
+  });
+  due_us_ = now.mono_us + kMicrosPerMs;
+  return has_moved;
 }
 
 void DraftCleanup::close() {
-  if (!applier_.has_rejected()) {
-    for (const SharedDraft& draft : std::exchange(rejected_, {})) end_draft(*draft);
-  }
-  if (!catch_up_.is_whole()) return;
-  for (const SharedDraft& draft : std::exchange(locked_, {})) end_draft(*draft);
-  forgotten_ = 0;
+  if (applier_.has_rejected()) return;
+  for (const SharedDraft& draft : std::exchange(rejected_, {})) end_draft(*draft);
 }
 
 }  // namespace dyno

@@ -1,16 +1,16 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Takes aborted drafts out of a member's keys, and closes them. A merge cannot be taken back, so
-// their keys are forgotten, and pulled from a member that has never merged them (catch_up.h).
+// Takes aborted drafts out of a member's keys, and closes them. It rolls them back from their
+// before-images, which needs no other node. Their keys stay locked meanwhile, and a leader serves
+// the others. If the images have given up, the keys are dirty (dirty_keys.h).
 //
-// A leader keeps those keys locked meanwhile, and serves the others. One that is deposed undoes all
-// its drafts, prepared ones too: if they are committed, it merges them as any follower does.
+// A leader that is deposed undoes all its drafts, prepared ones too: if they are committed, it
+// merges them as any follower does.
 #pragma once
 
 #include <cstdint>
 #include <vector>
 
-#include "ring/consensus/catch_up.h"
 #include "ring/consensus/draft.h"
 #include "ring/consensus/log_applier.h"
 
@@ -18,36 +18,36 @@ namespace dyno {
 
 class DraftCleanup {
  public:
-  DraftCleanup(GroupId group, Drafts& drafts, EntryStore& store, KeyCatchUp& catch_up,
-               LogApplier& applier)
-      : group_(group), drafts_(drafts), store_(store), catch_up_(catch_up), applier_(applier) {}
+  DraftCleanup(GroupId group, Drafts& drafts, EntryStore& store, LogApplier& applier)
+      : group_(group), drafts_(drafts), store_(store), applier_(applier) {}
 
-  // Tells `catch_up` what the keys are about to lack; the disk must have that before undo().
-  // `tenure` is null unless the member leads. True: the fate of a receipt may have changed.
-  [[nodiscard]] bool look(const Tenure* tenure);
-  void undo();
-  // Call it after the keys have caught up.
+  // Does a turn's share. `tenure` is null unless the member leads. True: the fate of a receipt may
+  // have changed.
+  [[nodiscard]] bool advance(Now now, const Tenure* tenure);
+  // Call it after LogApplier::undo().
   void close();
+  [[nodiscard]] int64_t next_timeout() const { return aborted_.empty() ? kNever : due_us_; }
 
-  // Nothing must be pulled yet.
-  [[nodiscard]] bool is_undoing() const { return forgotten_ < locked_.size(); }
-  // The disk must keep all entries: it has no other account of what is to be undone.
-  [[nodiscard]] bool has_deposed() const { return has_deposed_; }
+  // Some draft of an earlier tenure is left. The disk must keep all entries then: it has no other
+  // account of what is to be undone.
+  [[nodiscard]] bool has_deposed() const { return deposed_ != 0; }
+  // Some images have yet to be restored, and may have writes that are to be undone themselves.
+  [[nodiscard]] bool may_roll_back() const { return !aborted_.empty() || has_open_deposed_; }
 
  private:
-  void take(const SharedDraft& draft, bool is_current);
+  [[nodiscard]] bool look(const Tenure* tenure);
 
   const GroupId group_;
   Drafts& drafts_;
   EntryStore& store_;
-  KeyCatchUp& catch_up_;
   LogApplier& applier_;
   const Tenure* tenure_ = nullptr;
   uint64_t aborts_ = 0;
-  bool has_deposed_ = false;
-  std::vector<SharedDraft> locked_;    // Aborted in the present tenure. The keys of so many of them
-  size_t forgotten_ = 0;               // are forgotten.
-  std::vector<SharedDraft> rejected_;  // Of earlier tenures; the applier undoes them.
+  size_t deposed_ = 0;
+  bool has_open_deposed_ = false;
+  int64_t due_us_ = 0;
+  std::vector<SharedDraft> aborted_;   // They are being rolled back.
+  std::vector<SharedDraft> rejected_;  // The applier undoes them.
 };
 
 }  // namespace dyno

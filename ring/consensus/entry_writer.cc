@@ -10,6 +10,12 @@
 
 namespace dyno {
 
+void EntryWriter::keep_images_of(const Receipt* receipt) {
+  if (images_ != nullptr) images_->listen(false);
+  images_ = receipt == nullptr ? nullptr : receipt->images();
+  if (images_ != nullptr) images_->listen(true);
+}
+
 EntryWriter::Part& EntryWriter::add_to(Tenure& tenure, Stamp stamp, std::string_view frame) {
   const std::span used = std::span(parts_).first(count_);
   const auto at =
@@ -51,7 +57,7 @@ void EntryWriter::write_from(size_t first, const std::function<void()>& store) {
                           .outcomes = outcomes,
                           .spare_frames = &part.frames};
   const auto write = [&](const std::function<void()>& then) {
-    if (part.draft != nullptr) return part.draft->write(written, then);
+    if (part.draft != nullptr) return part.draft->write(written, images_, then);
     written.ticket = receipt_->take_ticket();
     receipt_->note_written(*part.tenure, part.tenure->write(written, then));
   };
@@ -67,7 +73,14 @@ void EntryWriter::commit(const std::function<void()>& store) {
   if (Participant* participant = receipt_->participant()) [[unlikely]] {
     for (Part& part : used) part.draft = participant->draft_in(*part.tenure);
   }
-  write_from(0, store);
+  if (images_ == nullptr) [[likely]] {
+    write_from(0, store);
+  } else if (receipt_->participant() == nullptr || receipt_->has_lasting_effect()) {
+    images_->give_up();
+    write_from(0, store);
+  } else {
+    write_from(0, [] {});
+  }
   for (Part& part : used) {
     part.draft = nullptr;
     part.has_flush = false;

@@ -5,6 +5,7 @@
 #pragma once
 
 #include <functional>
+#include <memory>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -19,6 +20,8 @@ class EntryWriter {
   // The following commands run in the tenures of this receipt, which learns what they write. Null:
   // in none.
   void use(Receipt* receipt) {
+    if (images_ != nullptr || (receipt != nullptr && receipt->images() != nullptr)) [[unlikely]]
+      keep_images_of(receipt);
     receipt_ = receipt;
     outcomes_.clear();
   }
@@ -50,10 +53,12 @@ class EntryWriter {
     std::string frames;
   };
 
+  void keep_images_of(const Receipt* receipt);
   Part& add_to(Tenure& tenure, Stamp stamp, std::string_view frame);
   void write_from(size_t first, const std::function<void()>& store);
 
   Receipt* receipt_ = nullptr;
+  std::shared_ptr<BeforeImages> images_;  // They listen to this thread.
   std::vector<Part> parts_;  // The first `count_` are in use; the others keep their memory.
   size_t count_ = 0;
   std::vector<std::pair<const Tenure*, std::string>> outcomes_;

@@ -6,6 +6,7 @@
 #include <limits>
 #include <utility>
 
+#include "protocol/check.h"
 #include "ring/core/planted_fault.h"
 
 namespace dyno {
@@ -35,6 +36,7 @@ void Followers::link_up(NodeIndex node) {
   for (Follower& each : followers_) {
     if (each.node != node) continue;
     each = {.node = node,
+            .witnessed = each.witnessed,
             .heard_us = each.heard_us,
             .busy_us = each.busy_us,
             .answered_us = each.answered_us,
@@ -54,6 +56,7 @@ void Followers::note_busy(Now now, NodeIndex node) {
 }
 
 void Followers::handle_appended(Now now, NodeIndex from, const Appended& answer) {
+  DYNO_CHECK(answer.term == term_);
   const auto found = std::ranges::find(followers_, from, &Follower::node);
   if (found == followers_.end() || answer.serial > found->serial) return;
   Follower& follower = *found;
@@ -65,6 +68,7 @@ void Followers::handle_appended(Now now, NodeIndex from, const Appended& answer)
   if (answer.serial <= follower.rewound_serial) return;
   follower.is_matched = answer.is_accepted;
   follower.is_whole = answer.is_accepted && answer.is_whole;
+  if (!answer.is_whole) follower.witnessed = 0;
   const bool may_read = allows_reads_ && follower.is_whole && !links_.topology.is_gone(from);
   if (may_read ? follower.reads.grant(now, answer.reads_asked_us, lease_us())
                : follower.reads.revoke()) {
@@ -73,10 +77,12 @@ void Followers::handle_appended(Now now, NodeIndex from, const Appended& answer)
   if (answer.is_accepted) {
     follower.stored = std::min(answer.stored, log_.last());
     follower.applied = std::min(answer.applied, log_.last());
+    if (answer.is_whole) follower.witnessed = follower.stored;
     return;
   }
   const uint64_t next =
       common_prefix(answer.history, answer.stored, log_.history(), log_.last()) + 1;
+  DYNO_CHECK(next <= log_.last() + 1);
   follower.stored = 0;
   follower.applied = std::min(answer.applied, next - 1);
   follower.next = next;
@@ -99,6 +105,7 @@ bool Followers::has_room(const Follower& follower, uint64_t commit) const {
 }
 
 void Followers::add_pieces(Follower& follower, Append* message) const {
+  DYNO_CHECK(follower.next > log_.base());
   for (uint64_t bytes = 0; bytes < kMessageBytes && follower.next <= log_.last();) {
     const LogEntry& entry = *log_.at(follower.next);
     const uint64_t of_frames = std::min<uint64_t>(follower.offset, entry.frames.size());
@@ -121,7 +128,10 @@ void Followers::add_pieces(Follower& follower, Append* message) const {
 
 void Followers::send(Now now, uint64_t commit, const std::vector<uint64_t>& settled, uint32_t seal,
                      bool is_bereft) {
+  DYNO_CHECK(commit <= log_.last() && log_.last_term() <= term_);
   for (Follower& each : followers_) {
+    // A leader's log only grows.
+    DYNO_CHECK(each.stored <= log_.last() && each.next <= log_.last() + 1);
     if (!links_.peers[each.node].may_be_asked()) continue;
     if (each.is_matched && each.told_commit < commit) {
       each.due_us = std::min(each.due_us, each.sent_us + kTellCommitUs);
@@ -206,6 +216,17 @@ int64_t Followers::reads_until_us() const {
   for (const Follower& each : followers_)
     until_us = std::max(until_us, each.reads.binds_until_us());
   return until_us;
+}
+
+uint64_t Followers::witnessed() const {
+  if (group_.quorum(links_.topology) == 1 || is_planted(PlantedFault::kServesAlone)) {
+    return log_.last();
+  }
+  uint64_t most = 0;
+  for (const Follower& each : followers_) {
+    if (!links_.topology.is_gone(each.node)) most = std::max(most, each.witnessed);
+  }
+  return most;
 }
 
 int64_t Followers::lease_us() const {

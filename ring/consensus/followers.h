@@ -6,6 +6,10 @@
 // Large entries go in pieces, each of which is a heartbeat too. A follower gets no more while much
 // is on its way, or while it has much to merge. One that lacks trimmed entries is told to begin
 // after them, and copies what differs (catch_up.h).
+//
+// A leader that is deposed gets its dirty keys back from a whole member (dirty_keys.h). So it runs
+// commands only while it has a *witness*: a follower that has been whole in this term, and that the
+// log can still bring up to date. No member trims what the witness lacks.
 #pragma once
 
 #include <cstdint>
@@ -32,6 +36,8 @@ class Followers {
     uint64_t stored = 0;
     uint64_t applied = 0;
     bool is_whole = false;
+    uint64_t witnessed = 0;  // What it had stored when it last said that it was whole, unless it
+                             // has denied that since.
     uint16_t rank = LogLinks::kNoRank;
     int64_t heard_us = 0;
     int64_t busy_us = 0;              // The same, or when its silence was last explained.
@@ -70,6 +76,9 @@ class Followers {
   // The last up to `stored`, which is that, that all with a read lease have too. Revokes the leases
   // of those that lag.
   [[nodiscard]] uint64_t stored_by_readers(Now now, uint64_t stored);
+  // The most that a witness has stored; 0 if there is none. If no other member is left, and so none
+  // can depose this one: all.
+  [[nodiscard]] uint64_t witnessed() const;
   [[nodiscard]] int64_t lease_us() const;
   // When a majority was last heard from.
   [[nodiscard]] int64_t heard_us() const;

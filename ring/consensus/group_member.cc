@@ -34,8 +34,9 @@ GroupMember::GroupMember(Now now, Group group, const MemberContext& context, Kep
       links_(context.links),
       records_(group_.id, log_, context.disk),
       catch_up_(group_, links_, context.repair, context.draw + group_.id),
-      applier_(log_, context.store, catch_up_),
-      cleanup_(group_.id, context.shared.drafts(), context.store, catch_up_, applier_),
+      dirty_(group_, links_, context.store, context.repair, ~(context.draw + group_.id)),
+      applier_(log_, context.store, catch_up_, dirty_),
+      cleanup_(group_.id, context.shared.drafts(), context.store, applier_),
       election_(group_, links_, log_, restore(kept, is_new),
                 now.mono_us + (kept == nullptr && !is_planted(PlantedFault::kForgetfulVotes)
                                    ? 0
@@ -47,7 +48,7 @@ Election::Kept GroupMember::restore(KeptLog* kept, bool is_new) {
     if (!is_planted(PlantedFault::kForgetfulVotes)) catch_up_.lack(nullptr, 0, !is_new);
     return {.has_forgotten = !is_new};
   }
-  std::string withheld = withheld_frames(kept->entries);
+  const std::string withheld = withheld_frames(kept->entries);
   std::vector<SharedEntry> strays = records_.restore(kept, &log_);
   const KeptState& state = kept->state;
   commit_ = state.applied;
@@ -55,7 +56,7 @@ Election::Kept GroupMember::restore(KeptLog* kept, bool is_new) {
   if (!state.is_whole) catch_up_.lack(nullptr, state.applied, state.has_lost);
   restore_tenures();
   if (!withheld.empty() && !is_planted(PlantedFault::kRestartKeepsDrafts)) {
-    applier_.reject(std::move(withheld));
+    applier_.reject(withheld, /*is_stored=*/true);
   }
   for (SharedEntry& entry : strays) {
     if (!entry->is_own) {
@@ -110,6 +111,7 @@ void GroupMember::handle_append(Now now, LinkId link, NodeIndex from, const Appe
   election_.follow(now, from);
   if (!election_.may_acknowledge()) return;
   end_tenure();
+  leader_ = from;
   leader_link_ = link;
   const uint64_t applied = applier_.applied();
   const uint64_t commit = commit_;
@@ -125,6 +127,7 @@ void GroupMember::handle_append(Now now, LinkId link, NodeIndex from, const Appe
     catch_up_.lack(nullptr, applier_.applied(), /*has_lost=*/false);
   }
   const bool is_refounded = changes.reset_at && *changes.reset_at < commit;
+  if (is_refounded) dirty_.keep();
   // Also if nothing is removed: a command may still write in the tenure that has just ended.
   drop(std::move(changes.removed), applied, /*salvages=*/is_refounded || message.is_bereft);
   if (changes.has_all && applier_.applied() >= message.commit) applier_.note_seal(message.seal);
@@ -134,6 +137,8 @@ void GroupMember::handle_append(Now now, LinkId link, NodeIndex from, const Appe
 }
 
 void GroupMember::drop(std::vector<SharedEntry> removed, uint64_t applied, bool salvages) {
+  // A leader never removes an entry from its log.
+  DYNO_CHECK(!followers_);
   for (SharedEntry& entry : removed) {
     records_.truncate(entry->index - 1);
     owed_.truncate(entry->index - 1);
@@ -181,6 +186,7 @@ void GroupMember::handle_vote(Now now, NodeIndex from, const Vote& vote) {
 }
 
 void GroupMember::handle_status(Now now, NodeIndex from, GroupId group, const LogStatus& status) {
+  dirty_.handle_status(from, group, status);
   if (catch_up_.handle_status(from, group, status) && group == group_.id) {
     election_.handle_status(now, from, status);
   }
@@ -195,11 +201,6 @@ void GroupMember::handle_answer(Now now, const TransactionAnswer& answer) {
 void GroupMember::lose_keys() {
   reads_.drop();
   catch_up_.lack(nullptr, applier_.applied(), /*has_lost=*/true);
-}
-
-void GroupMember::lose_keys(const SlotSet& slots) {
-  reads_.drop();
-  catch_up_.lack_undone(slots, applier_.applied());
 }
 
 // --- Tenures ------------------------------------------------------------------------------------
@@ -218,6 +219,8 @@ void GroupMember::take_part(Now now) {
   }
   if (followers_ || !election_.leads()) return;
   end_tenure();
+  DYNO_CHECK(log_.last_term() < election_.term());
+  leader_ = links_.self;
   followers_.emplace(now, group_, links_, log_, election_.term());
   tenure_ = Tenure::begin(group_, election_.term(), log_.last() + 1, context_.shared);
   tenures_.push_back(tenure_);
@@ -235,6 +238,7 @@ void GroupMember::end_tenure() {
 
 void GroupMember::append_own(std::vector<SharedEntry> entries) {
   for (SharedEntry& entry : entries) {
+    DYNO_CHECK(entry->is_own);
     owed_.add(*entry);
     log_.append(std::move(entry));
   }
@@ -278,14 +282,25 @@ void GroupMember::decide_tenures() {
   std::erase_if(tenures_, [](const SharedTenure& tenure) { return tenure->is_decided(); });
 }
 
-void GroupMember::dissolve(Now now) {
+std::vector<SharedEntry> GroupMember::dissolve(Now now) {
   election_.step_down(now);
   take_part(now);
   end_tenure();
+  std::vector<SharedEntry> left = applier_.rejected();
   for (uint64_t index = log_.base() + 1; index <= log_.last(); ++index) {
-    records_.erase(*log_.at(index));
+    const SharedEntry& entry = log_.at(index);
+    const bool may_name = !dirty_.empty() && entry->is_own && !entry->records.empty();
+    may_name ? left.push_back(entry) : records_.erase(*entry);
   }
+  records_.truncate(log_.base());
   records_.erase_all();
+  return left;
+}
+
+bool GroupMember::is_clean() const {
+  const auto is_settled = [](const SharedTenure& each) { return each->is_committed(each->last()); };
+  return served_ == nullptr && !applier_.has_rejected() && !cleanup_.has_deposed() &&
+         std::ranges::all_of(tenures_, is_settled);
 }
 
 // --- Leading ------------------------------------------------------------------------------------
@@ -307,9 +322,9 @@ void GroupMember::hand_over(Now now, const Facts& facts) {
   has_heir_ = heir != nullptr;
   // Its own links may keep its lease alive while it is of use to nobody else.
   const auto reaches = [this](NodeIndex node) { return !links_.peers[node].cannot_reach; };
-  const bool is_of_use = catch_up_.may_serve() &&
-                         std::cmp_greater_equal(std::ranges::count_if(group_.members, reaches),
-                                                group_.quorum(links_.topology));
+  const bool is_of_use =
+      is_whole() && std::cmp_greater_equal(std::ranges::count_if(group_.members, reaches),
+                                           group_.quorum(links_.topology));
   const uint16_t rank = is_of_use ? links_.peers[links_.self].rank : LogLinks::kNoRank;
   if (!handover_) {
     const bool may_go = now.mono_us >= stays_until_us_ || rank == LogLinks::kNoRank;
@@ -345,6 +360,13 @@ bool GroupMember::has_no_transactions() const {
          context_.shared.drafts().of(group_.id).empty();
 }
 
+// What the witness lacks is not trimmed, so the log may grow only by so much without it.
+bool GroupMember::has_witness() const {
+  const uint64_t witnessed = followers_->witnessed();
+  return witnessed >= tenure_->first() &&
+         log_.bytes_between(witnessed, commit_) <= context_.kept_bytes_max;
+}
+
 void GroupMember::lead(Now now, const Facts& facts) {
   if (now.mono_us - kUnheardUs > followers_->heard_us()) {
     election_.step_down(now);
@@ -352,10 +374,10 @@ void GroupMember::lead(Now now, const Facts& facts) {
   }
   if (!catch_up_.lacks_committed()) term_with_keys_ = tenure_->term();
   // Locks that were granted in an earlier tenure have not kept out the other leaders.
-  const bool is_ready = catch_up_.may_serve() && applier_.applied() >= tenure_->first() &&
+  const bool is_ready = is_whole() && applier_.applied() >= tenure_->first() && has_witness() &&
                         facts.is_filled && !facts.has_ended &&
                         (served_ == nullptr || served_ == tenure_);
-  settled_[group_.place_of(links_.self)] = catch_up_.is_whole() ? applier_.applied() : 0;
+  settled_[group_.place_of(links_.self)] = is_whole() ? applier_.applied() : 0;
   for (const Followers::Follower& each : followers_->all()) {
     settled_[group_.place_of(each.node)] = each.is_whole ? each.applied : 0;
   }
@@ -372,6 +394,8 @@ void GroupMember::lead(Now now, const Facts& facts) {
   serving_ = is_ready && followers_ && !handover_ ? tenure_ : nullptr;
   if (followers_) followers_->allow_reads(serving_ != nullptr);
   if (serving_ == nullptr) return;
+  // Its keys have all that any leader has committed, and nothing that one has lost.
+  DYNO_CHECK(serving_->is_leading() && commit_ >= serving_->first() && applier_.is_clean());
   if (!std::exchange(has_inherited_, true)) serving_->inherit(applier_.outcomes());
   served_ = serving_;
 }
@@ -379,8 +403,7 @@ void GroupMember::lead(Now now, const Facts& facts) {
 // --- A turn -------------------------------------------------------------------------------------
 
 void GroupMember::advance(Now now, const Facts& facts, std::vector<SharedEntry>* committed) {
-  const bool may_serve =
-      catch_up_.is_whole() && links_.peers[links_.self].rank != LogLinks::kNoRank;
+  const bool may_serve = is_whole() && links_.peers[links_.self].rank != LogLinks::kNoRank;
   if (!facts.is_announced && facts.is_idle && serving_ == nullptr) served_ = nullptr;
   election_.handle_timeout(now, may_serve);
   take_part(now);
@@ -390,28 +413,23 @@ void GroupMember::advance(Now now, const Facts& facts, std::vector<SharedEntry>*
   // Its drafts are about to be undone, and a late command would build on what is left of their
   // keys.
   if (!followers_ && !context_.shared.drafts().of(group_.id).empty()) end_tenure();
-  has_moved_ |= cleanup_.look(followers_ ? tenure_.get() : nullptr);
+  has_moved_ |= cleanup_.advance(now, followers_ ? tenure_.get() : nullptr);
   save(now);
-  cleanup_.undo();
   if (followers_) {
     const uint64_t stored =
         followers_->stored_by_readers(now, followers_->stored_by_majority(records_.stored()));
     if (stored >= tenure_->first()) commit_ = std::max(commit_, stored);
   }
-  for (const SharedEntry& entry : applier_.undo(now, committed)) {
-    records_.erase(*entry);
-    undone_ += entry->frames.empty() ? 0 : 1;
-  }
+  undo(now, committed);
   open_.read_through(commit_);
-  std::ranges::move(applier_.apply(now, commit_), std::back_inserter(*committed));
+  const uint64_t through = facts.awaits_former ? applier_.applied() : commit_;
+  std::ranges::move(applier_.apply(now, through), std::back_inserter(*committed));
   decide_tenures();
   if (!catch_up_.is_whole()) {
     const bool has_log =
-        !election_.kept().has_forgotten && !applier_.has_rejected() && !cleanup_.is_undoing();
+        !election_.kept().has_forgotten && !applier_.has_rejected() && !facts.awaits_former;
     catch_up_.advance(now, {election_.leads(), has_log && facts.is_filled, facts.former});
-    if (catch_up_.is_whole()) receiver_.hurry();
   }
-  cleanup_.close();
   resolve(now);
   keep_read_lease(now, facts);
   followers_ ? lead(now, facts) : answer_leader(now);
@@ -419,11 +437,28 @@ void GroupMember::advance(Now now, const Facts& facts, std::vector<SharedEntry>*
   send_votes();
   log_.trim(std::max(log_.base(), trimmed()));
   owed_.settle(std::min(settled_by_all(), applier_.applied()));
+  DYNO_CHECK(log_.base() <= applier_.applied() && applier_.applied() <= commit_);
+  DYNO_CHECK(followers_.has_value() == election_.leads());
+}
+
+// A before-image may have writes of a rejected entry, so drafts come first. Only a
+// leader can tell that the others have begun anew.
+bool GroupMember::may_undo() const {
+  return !cleanup_.may_roll_back() && (dirty_.empty() || leader_ != kNoNode);
+}
+
+void GroupMember::undo(Now now, std::vector<SharedEntry>* committed) {
+  if (!may_undo()) return;
+  for (const SharedEntry& entry : applier_.undo(now, committed)) {
+    records_.erase(*entry);
+    undone_ += entry->frames.empty() ? 0 : 1;
+  }
+  cleanup_.close();
 }
 
 void GroupMember::keep_read_lease(Now now, const Facts& facts) {
-  const bool has_led = served_ != nullptr || !tenures_.empty() || applier_.has_rejected() ||
-                       cleanup_.is_undoing() || cleanup_.has_deposed();
+  const bool has_led =
+      served_ != nullptr || !tenures_.empty() || applier_.has_rejected() || cleanup_.has_deposed();
   const bool is_sound = facts.may_read && facts.is_filled && !facts.has_ended && !has_led &&
                         catch_up_.is_whole() && log_.last_term() == election_.term() &&
                         links_.peers[links_.self].rank != LogLinks::kNoRank;
@@ -460,10 +495,13 @@ void GroupMember::answer_leader(Now now) {
   const uint64_t stored =
       is_planted(PlantedFault::kAcksBeforeSync) ? log_.last() : records_.stored();
   if (stored < log_.last() && now.mono_us - answered_us_ >= kAnswerUs) receiver_.hurry();
+  // The leader relies on it as a witness, so no late command or draft may soil its keys afterwards.
+  const bool is_whole = this->is_whole() && served_ == nullptr && !cleanup_.has_deposed();
+  if (std::exchange(has_told_whole_, is_whole) != is_whole) receiver_.hurry();
   std::optional<Appended> answer = receiver_.take_answer(stored, applier_.applied());
   // It has promised nothing to a leader since it has voted for another.
   if (!answer || answer->term != election_.term()) return;
-  answer->is_whole = catch_up_.is_whole();
+  answer->is_whole = is_whole;
   answer->rank = links_.peers[links_.self].rank;
   answer->reads_asked_us = reads_.ask(now);
   answered_us_ = now.mono_us;
@@ -480,9 +518,22 @@ uint64_t GroupMember::settled_by_all() const {
   return least;
 }
 
+// A witness that had to skip entries would no longer be whole.
+uint64_t GroupMember::settled_by_witness() const {
+  if (followers_) return followers_->witnessed();
+  if (is_whole() && is_clean()) return UINT64_MAX - 1;
+  uint64_t most = 0;
+  for (size_t i = 0; i < settled_.size(); ++i) {
+    const NodeIndex node = group_.members[i];
+    if (node != links_.self && node != leader_) most = std::max(most, settled_[i]);
+  }
+  return most;
+}
+
 uint64_t GroupMember::first_needed() const {
   if (applier_.has_rejected() || cleanup_.has_deposed()) return log_.base() + 1;
-  return is_planted(PlantedFault::kTrimsOpen) ? UINT64_MAX : open_.first_needed();
+  const uint64_t open = is_planted(PlantedFault::kTrimsOpen) ? UINT64_MAX : open_.first_needed();
+  return std::min(open, settled_by_witness() + 1);
 }
 
 uint64_t GroupMember::trimmed() const {
@@ -493,8 +544,9 @@ uint64_t GroupMember::trimmed() const {
 }
 
 int64_t GroupMember::next_timeout() const {
-  int64_t next = std::min({election_.next_timeout(), applier_.next_timeout(),
+  int64_t next = std::min({election_.next_timeout(), cleanup_.next_timeout(),
                            catch_up_.next_timeout(), records_.next_timeout()});
+  next = std::min({next, applier_.next_timeout(), may_undo() ? applier_.next_undo_us() : kNever});
   if (followers_) next = std::min(next, followers_->next_timeout());
   if (resolver_) next = std::min(next, resolver_->next_timeout());
   return handover_ ? std::min(next, handover_->until_us) : next;
@@ -512,6 +564,7 @@ void GroupMember::summarize(SharedLogs::Summary* summary) const {
     Stamp& owed = summary->owed.try_emplace(node, oldest).first->second;
     owed = std::min(owed, oldest);
   }
+  if (!dirty_.empty()) summary->dirty.push_back(dirty_.slots());
   summary->undecided.insert(summary->undecided.end(), tenures_.begin(), tenures_.end());
 }
 
@@ -533,11 +586,11 @@ int64_t GroupMember::expiry_limit_ms(Now now) const {
 LogStatus GroupMember::status() const {
   return {.term = election_.term(),
           .has_forgotten = election_.kept().has_forgotten,
-          .is_whole = catch_up_.is_whole(),
+          .is_whole = is_whole(),
           .has_lost = catch_up_.has_lost(),
           .applied = applier_.applied(),
           .seal = applier_.seal(),
-          .losses = catch_up_.losses()};
+          .losses = catch_up_.losses() + dirty_.additions()};
 }
 
 Lead GroupMember::lead() const {
@@ -562,6 +615,8 @@ std::string GroupMember::describe() const {
   if (applier_.seal() != 0) text += ", sealed";
   if (election_.kept().has_forgotten) text += ", has forgotten";
   if (!catch_up_.is_whole()) text += catch_up_.has_lost() ? ", has lost keys" : ", lacks keys";
+  if (!dirty_.empty()) text += ", has dirty keys";
+  if (followers_ && !has_witness()) text += ", has no witness";
   return text + "\n";
 }
 

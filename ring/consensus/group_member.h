@@ -9,10 +9,12 @@
 //   LogRecords    what the disk has
 //   LogApplier    what the keys have
 //   KeyCatchUp    what they lack
+//   DirtyKeys     what they must not have
 //   LeaseHolder   as a follower: whether reads are answered from them
 //   OpenTransactions, TransactionResolver, DraftCleanup    transactions over several groups
 //
-// A leader serves once it is whole, and has applied the first entry of its term. It hands over to a
+// A leader serves once it is whole, has applied the first entry of its term, and has a witness
+// (followers.h). It hands over to a
 // member with a better rank: it stops serving, and once its commands have ended and that member has
 // the whole log, it returns its lease.
 #pragma once
@@ -61,6 +63,7 @@ class GroupMember {
     uint32_t seal = 0;          // and if this is not 0, its commands have.
     bool may_read = false;      // Under a read lease.
     std::map<GroupId, LogStatus> former = {};
+    bool awaits_former = false;  // Its keys may yet be replaced for one of those.
   };
 
   // `kept` is null if the disk has nothing of the group. `is_new`: no earlier process was in it.
@@ -88,11 +91,12 @@ class GroupMember {
   void collect(const SharedTenure& tenure);
   // The node has dropped its data.
   void lose_keys();
-  // It is about to forget some keys of these slots.
-  void lose_keys(const SlotSet& slots);
+  // Its keys may have these frames, which a group that has ended did not commit.
+  void reject(std::string_view frames, bool is_stored) { applier_.reject(frames, is_stored); }
   [[nodiscard]] KeyCatchUp& catch_up() { return catch_up_; }
-  // The group has ended for all its members.
-  void dissolve(Now now);
+  // The group has ended for all its members. Returns the entries that it leaves on disk, since they
+  // name keys that are still dirty.
+  [[nodiscard]] std::vector<SharedEntry> dissolve(Now now);
 
   // Does all that is due. Appends the own entries that have turned out to be committed.
   void advance(Now now, const Facts& facts, std::vector<SharedEntry>* committed);
@@ -107,6 +111,9 @@ class GroupMember {
 
   [[nodiscard]] const Group& group() const { return group_; }
   [[nodiscard]] LogStatus status() const;
+  [[nodiscard]] const DirtyKeys& dirty() const { return dirty_; }
+  // Its keys have no write that may yet have to be undone, and get none.
+  [[nodiscard]] bool is_clean() const;
   // The tenure in which it runs commands; null: it does not.
   [[nodiscard]] const SharedTenure& serving() const { return serving_; }
   // The last in which it has, until the commands that it has begun there have ended.
@@ -132,6 +139,7 @@ class GroupMember {
     Vote vote;
   };
 
+  [[nodiscard]] bool is_whole() const { return catch_up_.is_whole() && applier_.is_clean(); }
   [[nodiscard]] Election::Kept restore(KeptLog* kept, bool is_new);
   void restore_tenures();
   // Follows what the election has decided.
@@ -143,9 +151,12 @@ class GroupMember {
   // last copy of any key, and of entries that it does not know to be committed.
   void drop(std::vector<SharedEntry> removed, uint64_t applied, bool salvages);
   void decide_tenures();
+  [[nodiscard]] bool may_undo() const;
+  void undo(Now now, std::vector<SharedEntry>* committed);
   void resolve(Now now);
   // No transaction is open in its log, or on its way there. REQUIRES: it leads.
   [[nodiscard]] bool has_no_transactions() const;
+  [[nodiscard]] bool has_witness() const;
   void lead(Now now, const Facts& facts);
   [[nodiscard]] const Followers::Follower* find_heir(Now now) const;
   void hand_over(Now now, const Facts& facts);
@@ -154,6 +165,7 @@ class GroupMember {
   void send_votes();
   void answer_leader(Now now);
   [[nodiscard]] uint64_t settled_by_all() const;
+  [[nodiscard]] uint64_t settled_by_witness() const;
   [[nodiscard]] uint64_t first_needed() const;
   [[nodiscard]] uint64_t trimmed() const;
 
@@ -164,6 +176,7 @@ class GroupMember {
   uint64_t commit_ = 0;
   LogRecords records_;
   KeyCatchUp catch_up_;
+  DirtyKeys dirty_;
   LogApplier applier_;
   OwedWrites owed_;
   OpenTransactions open_{log_};
@@ -185,7 +198,9 @@ class GroupMember {
   std::optional<Handover> handover_;
   int64_t stays_until_us_ = 0;     // After a handover has failed.
   std::vector<uint64_t> settled_;  // See Append.
+  NodeIndex leader_ = kNoNode;     // The last from which it has got those.
   LinkId leader_link_ = 0;
+  bool has_told_whole_ = false;
   int64_t answered_us_ = 0;
   int64_t leader_ms_ = INT64_MIN;  // The log has all that the leader had at this time.
   std::vector<HeldVote> votes_;

@@ -4,7 +4,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "ring/consensus/transaction_records.h"
+#include "protocol/check.h"
 #include "ring/core/planted_fault.h"
 
 namespace dyno {
@@ -17,43 +17,49 @@ constexpr int64_t kMergeAgainUs = kMicrosPerMs;
 }  // namespace
 
 void LogApplier::begin_at(uint64_t applied, uint32_t seal) {
+  DYNO_CHECK(log_.base() <= applied && applied <= log_.last());
   applied_ = applied;
   seal_ = seal;
   merged_bytes_ = 0;
   doubted_ = log_.last();
 }
 
-bool LogApplier::merge(Now now, const LogEntry& entry, size_t* bytes_left) {
-  while (merged_bytes_ < entry.frames.size()) {
+bool LogApplier::merge(Now now, const LogEntry& entry, size_t* merged_bytes, size_t* bytes_left) {
+  while (*merged_bytes < entry.frames.size()) {
     if (*bytes_left == 0) {
       due_us_ = now.mono_us;
       return false;
     }
-    const std::string_view frames = std::string_view(entry.frames).substr(merged_bytes_);
+    const std::string_view frames = std::string_view(entry.frames).substr(*merged_bytes);
     const EntryStore::Committed done = store_.apply_committed(frames, entry.stamp, *bytes_left);
-    merged_bytes_ += done.taken;
+    DYNO_CHECK(done.taken <= frames.size());
+    *merged_bytes += done.taken;
     *bytes_left -= std::min(*bytes_left, done.taken);
     if (!done.unmerged.empty()) {
       SlotSet slots;
       slots.insert_tokens(done.unmerged);
-      catch_up_.lack(&slots, entry.index, /*has_lost=*/true);
+      catch_up_.lack(&slots, std::max(entry.index, applied_), /*has_lost=*/true);
     }
     if (done.has_to_wait) {
       due_us_ = now.mono_us + kMergeAgainUs;
       return false;
     }
   }
+  *merged_bytes = 0;
   return true;
 }
 
 std::vector<SharedEntry> LogApplier::apply(Now now, uint64_t commit) {
+  // An entry is trimmed only after it is applied, and applied only after it is committed.
+  DYNO_CHECK(log_.base() <= applied_ && applied_ <= commit && commit <= log_.last());
   std::vector<SharedEntry> own;
-  if (has_rejected()) return own;
+  if (is_paused()) return own;
   due_us_ = kNever;
   for (size_t bytes_left = kTurnBytes; applied_ < commit; ++applied_) {
     const SharedEntry& entry = log_.at(applied_ + 1);
+    DYNO_CHECK(entry->index == applied_ + 1);
     const bool is_in_keys = entry->is_own && entry->index > doubted_;
-    if (!is_in_keys && !merge(now, *entry, &bytes_left)) break;
+    if (!is_in_keys && !merge(now, *entry, &merged_bytes_, &bytes_left)) break;
     merged_bytes_ = 0;
     note_seal(entry->seal);
     outcomes_.add(*entry);
@@ -63,42 +69,79 @@ std::vector<SharedEntry> LogApplier::apply(Now now, uint64_t commit) {
 }
 
 void LogApplier::reject(SharedEntry entry) {
-  reject(entry->frames + withheld_frames({&entry, 1}));
-  rejected_.back().entry = std::move(entry);
+  DYNO_CHECK(entry->is_own);
+  reject(entry->frames, /*is_stored=*/true);
+  rejected_.push_back({std::move(entry)});
+  due_us_ = 0;
 }
 
-void LogApplier::reject(std::string frames) {
-  const SlotSet slots = store_.slots_in(frames);
-  if (!slots.empty() && !is_planted(PlantedFault::kKeepsRejected)) {
-    catch_up_.lack_undone(slots, std::max(applied_, log_.base()));
+void LogApplier::reject(std::string_view frames, bool is_stored) {
+  if (is_planted(PlantedFault::kKeepsRejected)) return;
+  dirty_.add(frames);
+  if (store_.has_flush(frames) || is_planted(PlantedFault::kForgetsBeforeCopy)) {
+    catch_up_.lack(nullptr, applied_, /*has_lost=*/true);
   }
-  rejected_.push_back({nullptr, std::move(frames)});
-  due_us_ = 0;
+  if (is_stored) return;
+  rejected_.push_back({std::make_shared<LogEntry>(LogEntry{.frames = std::string(frames)})});
 }
 
 void LogApplier::salvage(SharedEntry entry) {
   outcomes_.doubt_before(entry->index);
-  rejected_.push_back({std::move(entry), {}, /*is_salvaged=*/true});
-  merged_bytes_ = 0;
+  rejected_.push_back({std::move(entry), /*is_salvaged=*/true});
   due_us_ = 0;
+}
+
+std::vector<SharedEntry> LogApplier::rejected() const {
+  std::vector<SharedEntry> entries;
+  for (const Rejected& each : rejected_) {
+    if (each.entry->index != 0) entries.push_back(each.entry);
+  }
+  return entries;
+}
+
+bool LogApplier::clean_keys(Now now) {
+  const std::shared_ptr<const SlotSet> slots = dirty_.slots();
+  const DirtyKeys::Outcome outcome = dirty_.advance(now, log_.base());
+  if (outcome == DirtyKeys::Outcome::kWaits) return false;
+  begin_at(applied_, seal_);
+  replayed_ = std::min(replayed_, dirty_.take_copied_at());
+  remerged_bytes_ = 0;
+  if (outcome == DirtyKeys::Outcome::kReplaced) {
+    // A flush that is undone takes along what has been applied since.
+    if (!catch_up_.is_whole()) catch_up_.lack(slots.get(), applied_, /*has_lost=*/false);
+    return true;
+  }
+  // Their writes take effect after all, and are joined with what the others have left.
+  for (Rejected& each : rejected_) each.is_salvaged |= !store_.has_flush(each.entry->frames);
+  outcomes_.doubt_before(log_.last() + 1);
+  catch_up_.lack(slots.get(), applied_, /*has_lost=*/true);
+  return true;
+}
+
+bool LogApplier::replay(Now now) {
+  if (replayed_ < log_.base()) {
+    // The log has skipped entries since, so the keys are not whole anyway.
+    replayed_ = log_.base();
+    remerged_bytes_ = 0;
+  }
+  for (size_t bytes_left = kTurnBytes; replayed_ < applied_; ++replayed_) {
+    if (!merge(now, *log_.at(replayed_ + 1), &remerged_bytes_, &bytes_left)) return false;
+  }
+  if (std::exchange(replayed_, kNoReplay) != kNoReplay) remerged_bytes_ = 0;
+  return true;
 }
 
 std::vector<SharedEntry> LogApplier::undo(Now now, std::vector<SharedEntry>* committed) {
   std::vector<SharedEntry> undone;
-  // Each new actor puts the process a tenth of a second ahead of the next one's first.
-  bool has_new_actor = false;
-  for (; has_rejected(); rejected_.pop_front()) {
-    auto& [entry, frames, is_salvaged] = rejected_.front();
+  if ((!dirty_.empty() && !clean_keys(now)) || !replay(now)) return undone;
+  for (; !rejected_.empty(); rejected_.pop_front()) {
+    auto& [entry, is_salvaged] = rejected_.front();
     if (size_t bytes_left = kTurnBytes; is_salvaged) {
-      if (!merge(now, *entry, &bytes_left)) break;
+      if (!merge(now, *entry, &remerged_bytes_, &bytes_left)) break;
       if (entry->is_own && !entry->frames.empty()) committed->push_back(entry);
-    } else if (!frames.empty() && !is_planted(PlantedFault::kKeepsRejected) &&
-               !store_.undo(frames, std::exchange(has_new_actor, true))) {
-      due_us_ = now.mono_us + kMergeAgainUs;
-      break;
     }
     begin_at(applied_, seal_);
-    if (entry != nullptr) undone.push_back(std::move(entry));
+    if (entry->index != 0) undone.push_back(std::move(entry));
   }
   return undone;
 }

@@ -1,8 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Keeps a member's keys in step with its log. It merges committed entries, in order. A merge cannot
-// be taken back, so the keys of the member's own entries that have left the log are forgotten
-// whole, and pulled again (catch_up.h).
+// Keeps a member's keys in step with its log. It merges committed entries, in order. When an entry
+// of the member's own has left the log, it has the keys of that entry replaced (dirty_keys.h).
 #pragma once
 
 #include <algorithm>
@@ -11,6 +10,7 @@
 #include <vector>
 
 #include "ring/consensus/catch_up.h"
+#include "ring/consensus/dirty_keys.h"
 #include "ring/consensus/entry_log.h"
 #include "ring/consensus/outcomes.h"
 #include "ring/core/entry_store.h"
@@ -20,8 +20,8 @@ namespace dyno {
 
 class LogApplier {
  public:
-  LogApplier(const EntryLog& log, EntryStore& store, KeyCatchUp& catch_up)
-      : log_(log), store_(store), catch_up_(catch_up) {}
+  LogApplier(const EntryLog& log, EntryStore& store, KeyCatchUp& catch_up, DirtyKeys& dirty)
+      : log_(log), store_(store), catch_up_(catch_up), dirty_(dirty) {}
 
   [[nodiscard]] uint64_t applied() const { return applied_; }
   [[nodiscard]] uint32_t seal() const { return seal_; }
@@ -39,34 +39,54 @@ class LogApplier {
   // Does a turn's share of the work. Returns the own entries that it has passed.
   [[nodiscard]] std::vector<SharedEntry> apply(Now now, uint64_t commit);
 
-  // Tells `catch_up` at once. The disk must have that before undo().
+  // One of its own has left the log. The disk must keep it until undo() has returned it, and have
+  // what this tells `catch_up` before undo().
   void reject(SharedEntry entry);
-  // The same for frames that the keys have, and no entry.
-  void reject(std::string frames);
+  // The same for frames that the keys may have, and no entry. Unless the disk `is_stored` with the
+  // keys, memory has them and the disk does not.
+  void reject(std::string_view frames, bool is_stored);
   // It has left the log too, but may have been committed, and is merged.
   void salvage(SharedEntry entry);
-  [[nodiscard]] bool has_rejected() const { return !rejected_.empty(); }
+  [[nodiscard]] bool has_rejected() const { return !rejected_.empty() || !is_clean(); }
+  // The keys have the entries that are applied, and no others.
+  [[nodiscard]] bool is_clean() const { return dirty_.empty() && replayed_ == kNoReplay; }
+  // Those that undo() has yet to return.
+  [[nodiscard]] std::vector<SharedEntry> rejected() const;
   // Returns the entries that are undone, or salvaged. Those of its own that are salvaged count as
   // committed.
   [[nodiscard]] std::vector<SharedEntry> undo(Now now, std::vector<SharedEntry>* committed);
 
-  [[nodiscard]] int64_t next_timeout() const { return due_us_; }
+  // For apply(), and for undo().
+  [[nodiscard]] int64_t next_timeout() const { return is_paused() ? kNever : due_us_; }
+  [[nodiscard]] int64_t next_undo_us() const {
+    return !dirty_.empty() ? dirty_.next_timeout() : has_rejected() ? due_us_ : kNever;
+  }
 
  private:
+  static constexpr uint64_t kNoReplay = UINT64_MAX;
+
   struct Rejected {
-    SharedEntry entry;
-    std::string frames;  // To be undone.
+    SharedEntry entry;  // Its index is 0 if it has never been in a log.
     bool is_salvaged = false;
   };
 
   // False: it has to go on later.
-  [[nodiscard]] bool merge(Now now, const LogEntry& entry, size_t* bytes_left);
+  [[nodiscard]] bool merge(Now now, const LogEntry& entry, size_t* merged_bytes,
+                           size_t* bytes_left);
+  [[nodiscard]] bool is_paused() const {
+    return dirty_.empty() ? has_rejected() : dirty_.is_swapping();
+  }
+  [[nodiscard]] bool replay(Now now);
+  [[nodiscard]] bool clean_keys(Now now);
 
   const EntryLog& log_;
   EntryStore& store_;
   KeyCatchUp& catch_up_;
+  DirtyKeys& dirty_;
   uint64_t applied_ = 0;
-  size_t merged_bytes_ = 0;  // Of the next entry.
+  size_t merged_bytes_ = 0;        // Of the next entry.
+  uint64_t replayed_ = kNoReplay;  // Keys that were replaced have the entries up to this one.
+  size_t remerged_bytes_ = 0;      // Of the next of those, or of the first that is salvaged.
   uint32_t seal_ = 0;
   uint64_t doubted_ = 0;  // Own entries up to here are merged like others.
   std::deque<Rejected> rejected_;

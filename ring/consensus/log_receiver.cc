@@ -5,6 +5,8 @@
 #include <iterator>
 #include <utility>
 
+#include "protocol/check.h"
+
 namespace dyno {
 namespace {
 
@@ -65,6 +67,7 @@ bool LogReceiver::add_pieces(const Append& message, uint64_t* commit, Changes* c
       if (piece.is_last) {
         partial_->outcomes = piece.outcomes;
         truncate(index - 1, commit, changes);
+        DYNO_CHECK(log_.last() == index - 1);
         log_.append(std::exchange(partial_, nullptr));
       }
     }
@@ -83,6 +86,8 @@ LogReceiver::Changes LogReceiver::receive(const Append& message, uint64_t applie
     partial_.reset();
     is_urgent_ = true;
   }
+  DYNO_CHECK(log_.base() <= applied && applied <= *commit && *commit <= log_.last());
+  const uint64_t committed = *commit;
   Changes changes;
   const bool follows = message.before == 0 || (message.before_term != 0 &&
                                                log_.term_at(message.before) == message.before_term);
@@ -94,6 +99,8 @@ LogReceiver::Changes LogReceiver::receive(const Append& message, uint64_t applie
   }
   matched_ = std::min(matched_, log_.last());
   *commit = std::max(*commit, std::min(message.commit, matched_));
+  // A committed entry leaves the log only in a way that the member is told of.
+  DYNO_CHECK(*commit <= log_.last() && (*commit >= committed || changes.reset_at));
   changes.has_all = is_accepted && matched_ >= first_last_;
   is_urgent_ |= !is_accepted || !answer_.is_accepted || message.pieces.empty() ||
                 partial_ != nullptr || matched_ == answer_.stored;
@@ -104,6 +111,7 @@ LogReceiver::Changes LogReceiver::receive(const Append& message, uint64_t applie
 }
 
 std::optional<Appended> LogReceiver::take_answer(uint64_t stored, uint64_t applied) {
+  DYNO_CHECK(stored <= log_.last());
   stored = std::min(stored, matched_);
   // What was merged is told with the next entries, if the disk is at work on some.
   const bool is_news =

@@ -1,6 +1,7 @@
 ring_sources += files(
   'catch_up.cc',
   'consensus.cc',
+  'dirty_keys.cc',
   'draft.cc',
   'draft_cleanup.cc',
   'election.cc',
@@ -20,6 +21,7 @@ ring_sources += files(
   'participant.cc',
   'receipt.cc',
   'shared_logs.cc',
+  'status_poll.cc',
   'tenure.cc',
   'transaction_records.cc',
   'transaction_resolver.cc',

@@ -63,6 +63,12 @@ LockStanding Participant::standing(int64_t now_us, uint32_t epoch) const {
   return standing;
 }
 
+std::shared_ptr<BeforeImages> Participant::images(EntryStore& store) {
+  const std::lock_guard lock(mutex_);
+  if (images_ == nullptr) images_ = store.keep_images();
+  return images_;
+}
+
 SharedDraft Participant::draft_in(const Tenure& tenure) {
   const std::lock_guard lock(mutex_);
   const auto is_it = [&](const Joined& each) { return each.tenure.get() == &tenure; };

@@ -8,6 +8,7 @@
 
 #include <cstdint>
 #include <map>
+#include <memory>
 #include <mutex>
 #include <span>
 #include <string>
@@ -50,6 +51,8 @@ class Participant {
   [[nodiscard]] bool is_intact(const Tenures* tenures) const;
   [[nodiscard]] LockStanding standing(int64_t now_us, uint32_t epoch) const;
 
+  // Of what its commands overwrite. The first call makes them.
+  [[nodiscard]] std::shared_ptr<BeforeImages> images(EntryStore& store);
   // Opens one if there is none. REQUIRES: it has joined the tenure.
   [[nodiscard]] SharedDraft draft_in(const Tenure& tenure);
   // What its commands have published waits for its commit.
@@ -87,6 +90,7 @@ class Participant {
   const LockPin pin_;
   mutable std::mutex mutex_;  // Guards what follows.
   std::vector<Joined> joined_;
+  std::shared_ptr<BeforeImages> images_;
   std::map<std::pair<int, std::string>, Expiry> deadlines_;
 };
 

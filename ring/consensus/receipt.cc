@@ -73,7 +73,7 @@ void Receipt::add(const Receipt& other) {
 
 Receipt::Fate Receipt::fate() const {
   bool is_pending = false;
-  bool has_failed = false;
+  bool has_failed = has_seen_dirty_;
   bool may_have_effect = has_lasting_effect_;
   for (const Claim& claim : claims_) {
     const Tenure& tenure = *claim.tenure;

@@ -14,6 +14,7 @@
 
 namespace dyno {
 
+class BeforeImages;
 class Draft;
 class Participant;
 
@@ -34,7 +35,8 @@ class Receipt {
     claims_.clear();
     drafts_.clear();
     participant_ = nullptr;
-    has_lasting_effect_ = false;
+    images_ = nullptr;
+    has_lasting_effect_ = has_seen_dirty_ = false;
   }
   [[nodiscard]] const SharedTenures& tenures() const { return tenures_; }
   // Not 0: the next write is the first of a request with this ticket.
@@ -42,19 +44,27 @@ class Receipt {
   // Not null: what the commands write and publish is withheld, in the drafts of this one.
   [[nodiscard]] Participant* participant() const { return participant_; }
   void withhold_in(Participant* participant) { participant_ = participant; }
+  // Not null: they may come to be withheld, so what they overwrite is kept in these.
+  [[nodiscard]] const std::shared_ptr<BeforeImages>& images() const { return images_; }
+  void keep_images_in(std::shared_ptr<BeforeImages> images) { images_ = std::move(images); }
   // Nothing is to be waited for.
-  [[nodiscard]] bool empty() const { return claims_.empty() && drafts_.empty(); }
+  [[nodiscard]] bool empty() const {
+    return claims_.empty() && drafts_.empty() && !has_seen_dirty_;
+  }
   [[nodiscard]] bool has_written() const;
 
   void note_written(Tenure& tenure, uint64_t index);
   // They have done something that cannot be undone, since it is in no log.
   void note_lasting_effect() { has_lasting_effect_ = true; }
+  [[nodiscard]] bool has_lasting_effect() const { return has_lasting_effect_; }
   // The commands have used keys with these tokens, or any if there are none. `now_us` is later.
   void note_read(std::span<const Token> tokens, int64_t now_us);
   void note_read(Tenure& tenure, uint64_t index, int64_t now_us);
   // The same without a lease: for state that is passed on.
   void note_seen(Tenure& tenure, uint64_t index);
   void note_seen(std::shared_ptr<const Draft> draft) { drafts_.push_back(std::move(draft)); }
+  // Keys with writes that were not committed (dirty_keys.h).
+  void note_seen_dirty() { has_seen_dirty_ = true; }
   // Some entry so far may have written for them, as for a pop that has waited.
   void note_served(std::span<const Token> tokens);
   // REQUIRES: the same tenures.
@@ -76,8 +86,10 @@ class Receipt {
   std::vector<Claim> claims_;
   std::vector<std::shared_ptr<const Draft>> drafts_;
   Participant* participant_ = nullptr;
+  std::shared_ptr<BeforeImages> images_;
   uint64_t ticket_ = 0;
   bool has_lasting_effect_ = false;
+  bool has_seen_dirty_ = false;
 };
 
 }  // namespace dyno

@@ -60,6 +60,13 @@ Receipt SharedLogs::receipt_for(std::span<const TokenRange> ranges) const {
   const std::vector<SharedDraft> drafts = drafts_.all();
   std::unique_lock lock(mutex_);
   receipt.begin(std::make_shared<const Tenures>(Tenures{summary_.undecided}));
+  for (const std::shared_ptr<const SlotSet>& dirty : summary_.dirty) {
+    for (const TokenRange& range : ranges) {
+      for (uint32_t slot = slot_of(range.first); slot <= slot_of(range.last); ++slot) {
+        if (dirty->contains(static_cast<SlotIndex>(slot))) receipt.note_seen_dirty();
+      }
+    }
+  }
   lock.unlock();
   for (const SharedDraft& draft : drafts) {
     if (draft->touches(ranges) && !is_planted(PlantedFault::kExportsDrafts))

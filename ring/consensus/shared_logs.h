@@ -30,6 +30,7 @@ class SharedLogs final : public Tenure::Keeper {
     std::map<NodeIndex, Stamp> owed;
     Stamp unshipped = kNoLimit;
     std::vector<SharedTenure> undecided;  // Those of which the keys may have uncommitted writes.
+    std::vector<std::shared_ptr<const SlotSet>> dirty;  // See dirty_keys.h.
   };
 
   // `is_durable`: somebody calls take_records().

@@ -33,7 +33,9 @@ std::string withheld_frames(std::span<const SharedEntry> entries) {
     if (!entry->is_own) continue;
     for_each_record(entry->records, [&](const TransactionRecord& record) {
       if (record.kind == RecordKind::kWrote) withheld[record.id] += record.frames;
-      if (record.kind == RecordKind::kDecided || record.kind == RecordKind::kCommitted) {
+      const bool is_undone = record.kind == RecordKind::kEnded && record.stamp != 0;
+      if (record.kind == RecordKind::kDecided || record.kind == RecordKind::kCommitted ||
+          is_undone) {
         withheld.erase(record.id);
       }
     });

@@ -44,7 +44,8 @@ struct TransactionRecord {
 
   Kind kind = Kind::kEnded;
   TransactionId id;
-  Stamp stamp = 0;  // For kWrote: the oldest of its frames.
+  // For kWrote: the oldest of its frames. For kEnded, not 0: the leader's keys are rid of them.
+  Stamp stamp = 0;
   std::string_view frames = {};
   std::vector<TenureName> others = {};  // The decider for kPrepared, the participants for kDecided.
 };
@@ -52,7 +53,8 @@ struct TransactionRecord {
 // Of LogEntry::records. Ends at one that cannot be read.
 void for_each_record(std::string_view records,
                      const std::function<void(const TransactionRecord&)>& use);
-// The frames that the own entries among these have written for transactions, and not committed.
+// The frames that the own entries among these have written for transactions, and neither
+// committed nor undone.
 [[nodiscard]] std::string withheld_frames(std::span<const SharedEntry> entries);
 
 // The transactions that the committed entries of a log have begun, and not ended.

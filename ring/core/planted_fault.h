@@ -83,6 +83,8 @@ enum class PlantedFault : uint8_t {
   kRepeatsBlindly,       // A write in doubt runs again, whatever the log has.
   kIgnoresSeal,          // A new group serves before the former one has ended.
   kKeepsRejected,        // A deposed leader keeps the writes that were not committed.
+  kForgetsBeforeCopy,    // Or forgets their keys before it has their copies.
+  kServesAlone,          // A leader serves although no other member is whole.
   kDecidesUnprepared,    // A transaction is decided although a participant has not prepared it.
   kInheritsNoLocks,      // A new leader leaves the keys of prepared transactions unlocked.
   kForgetsDecisions,     // A decision is forgotten before all participants have finished.

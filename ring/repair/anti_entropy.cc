@@ -122,6 +122,17 @@ uint64_t AntiEntropy::demand_slots(NodeIndex node, const SlotSet& slots) {
   return fetch(node, {});
 }
 
+void AntiEntropy::demand_copy(NodeIndex node, const std::shared_ptr<KeyCopy>& copy) {
+  if (!peers_.contains(node)) {
+    copy->is_damaged = true;
+    return;
+  }
+  Peer& peer = peers_.at(node);
+  // The copy of another group goes on, and this one follows it.
+  if (peer.pull && peer.pull->round.demand().copies.empty()) abort({}, peer);
+  peer.wanted.copies.push_back(copy);
+}
+
 void AntiEntropy::peer_seen(NodeIndex node, uint32_t incarnation) {
   auto found = peers_.find(node);
   if (found == peers_.end() || !is_later_incarnation(incarnation, found->second.incarnation))
@@ -167,9 +178,10 @@ void AntiEntropy::start(Now now, NodeIndex node, Peer& peer) {
   }
   const PullRound::Context context{topology_, self_,    options_, store_, merges_,
                                    outbox_,   next_id_, damage_,  counts_};
-  peer.pull.emplace(
-      Running{PullRound(context, node, peer.budget, std::exchange(peer.wanted, {}), busy),
-              watermark_, peer.last_ticket, peer.supply});
+  PullDemand demand = peer.wanted.take_next();
+  const uint64_t ticket = demand.copies.empty() ? peer.last_ticket : peer.ended_ticket;
+  peer.pull.emplace(Running{PullRound(context, node, peer.budget, std::move(demand), busy),
+                            watermark_, ticket, peer.supply});
   drive(now, node, [now](PullRound& round) { round.handle_timeout(now); });
 }
 

@@ -99,6 +99,8 @@ class AntiEntropy {
   [[nodiscard]] uint64_t fetch(NodeIndex node, const SlotSet& slots);
   // Likewise, but only those whose digests differ.
   [[nodiscard]] uint64_t demand_slots(NodeIndex node, const SlotSet& slots);
+  // Fills the copy, ahead of all other pulls. It may be dropped at any time.
+  void demand_copy(NodeIndex node, const std::shared_ptr<KeyCopy>& copy);
   [[nodiscard]] bool has_fetched(NodeIndex node, uint64_t ticket) const {
     const auto found = peers_.find(node);
     return found != peers_.end() && found->second.ended_ticket >= ticket;

@@ -15,11 +15,21 @@ void PullDemand::add_earlier(const PullDemand& earlier) {
   dirty.insert(earlier.dirty.begin(), earlier.dirty.end());
   slots.merge(earlier.slots);
   fetched.merge(earlier.fetched);
+  copies.insert(copies.begin(), earlier.copies.begin(), earlier.copies.end());
+}
+
+PullDemand PullDemand::take_next() {
+  std::erase_if(copies, [](const auto& copy) { return copy.expired(); });
+  if (copies.empty()) return std::exchange(*this, {});
+  PullDemand next{.copies = {copies.front()}};
+  copies.erase(copies.begin());
+  return next;
 }
 
 PullRound::PullRound(const Context& context, NodeIndex peer, PullBudget& budget, PullDemand demand,
                      std::span<const SlotIndex> busy)
-    : demand_(std::move(demand)),
+    : copy_(demand.copies.empty() ? nullptr : demand.copies.front().lock()),
+      demand_(std::move(demand)),
       is_background_(demand_.empty()),
       budget_(budget),
       damage_(context.damage),
@@ -28,15 +38,17 @@ PullRound::PullRound(const Context& context, NodeIndex peer, PullBudget& budget,
       throttle_(budget),
       comparer_(context.slots, is_background_, busy, context.counts),
       lister_(context.slots),
-      puller_(context.merges, context.counts) {
+      puller_(copy_ != nullptr ? *copy_ : context.merges, context.counts) {
   SlotSet slots = demand_.slots;
   for (const auto& [lane, dirty] : demand_.dirty) slots.merge(dirty.slots);
   const SlotSet* compared = is_background_ || demand_.all ? nullptr : &slots;
   std::deque<SlotChunk> chunks = shared_chunks(context.topology, context.self, peer, compared);
   stagger_chunks(context.topology, context.self, peer, &chunks);
   for (SlotChunk& chunk : chunks) comparer_.add(std::move(chunk));
-  if (demand_.fetched.empty()) return;
-  chunks = shared_chunks(context.topology, context.self, peer, &demand_.fetched);
+  if (copy_ != nullptr) copy_->states.clear();
+  const SlotSet& listed = copy_ != nullptr ? copy_->slots : demand_.fetched;
+  if (listed.empty()) return;
+  chunks = shared_chunks(context.topology, context.self, peer, &listed);
   for (const SlotChunk& chunk : chunks) lister_.add(chunk);
 }
 
@@ -51,6 +63,7 @@ void PullRound::ask_next(Now now) {
     const std::optional<int64_t> pause_us = comparer_.begin_next_look();
     if (pause_us) resume_us_ = now.mono_us + *pause_us;
     if (!pause_us) state_ = State::kEnded;
+    if (!pause_us && copy_ != nullptr) copy_->is_complete = true;
   }
 }
 
@@ -99,6 +112,7 @@ void PullRound::handle_list(Now now, uint64_t id, const ListAnswer& answer) {
       state_ = State::kFailed;
       return;
     }
+    if (copy_ != nullptr) wanted->hashes = copy_->among(answer.keys);
     puller_.add(std::move(*wanted));
     throttle_.note_answer(answer.keys.size() * sizeof(ListedKey), /*states=*/0);
     if (questions_.empty()) throttle_.adapt_lists();
@@ -140,6 +154,7 @@ bool PullRound::note_damage(SlotIndex slot, std::string_view extensions) {
   Damaged damaged;
   if (!read_extension(extensions, kDamagedTag, &damaged) || !damaged.is_damaged) return false;
   if (is_planted(PlantedFault::kTrustsDamaged)) return false;
+  if (copy_ != nullptr) copy_->is_damaged = true;
   damage_.reported.insert(slot);
   if (damaged.has_omitted) damage_.omitted.insert(slot);
   // Nothing relies on a background pull, and a fetch goes to all replicas anyway.

@@ -6,8 +6,10 @@
 // passes what was pulled before. An answer that is broken or late fails the pull.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <map>
+#include <memory>
 #include <optional>
 #include <span>
 #include <string_view>
@@ -23,6 +25,7 @@
 #include "ring/core/slot_store.h"
 #include "ring/core/topology.h"
 #include "ring/repair/anti_entropy_options.h"
+#include "ring/repair/key_copy.h"
 #include "ring/repair/key_lister.h"
 #include "ring/repair/pull_budget.h"
 #include "ring/repair/pull_questions.h"
@@ -38,11 +41,16 @@ struct PullDemand {
   std::map<uint16_t, SlotsDirty> dirty;  // What streams have skipped, by lane; the latest.
   SlotSet slots;
   SlotSet fetched;  // They are listed even if their digests are equal.
+  // Each gets a pull of its own, unless its owner has dropped it.
+  std::vector<std::weak_ptr<KeyCopy>> copies;
 
   [[nodiscard]] bool empty() const {
-    return !all && dirty.empty() && slots.empty() && fetched.empty();
+    return !all && dirty.empty() && slots.empty() && fetched.empty() &&
+           std::ranges::all_of(copies, [](const auto& copy) { return copy.expired(); });
   }
   void add_earlier(const PullDemand& earlier);
+  // What one pull covers: the first copy, or else all.
+  [[nodiscard]] PullDemand take_next();
 };
 
 // The slots of which peers have said that they cannot read some keys.
@@ -50,7 +58,7 @@ struct PeerDamage {
   SlotSet reported;
   SlotSet omitted;  // See Damaged::has_omitted.
   SlotSet doubted;  // In a demanded pull that was more than a fetch.
-  SlotSet undone;   // Not by peers: this node has forgotten some of their keys.
+  SlotSet undone;   // Not by peers: this node has replaced some of their keys.
   bool is_fetching_doubted = false;
 };
 
@@ -108,6 +116,7 @@ class PullRound {
   // Returns whether the extensions tell of any.
   bool note_damage(SlotIndex slot, std::string_view extensions);
 
+  const std::shared_ptr<KeyCopy> copy_;
   PullDemand demand_;
   const bool is_background_;
   PullBudget& budget_;

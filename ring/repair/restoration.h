@@ -12,7 +12,7 @@
 //   doubted     A peer has had such keys in a slot that this node had to pull from it. Until the
 //               others have been asked, this node claims no further writes. It would otherwise let
 //               the others drop their tombstones.
-//   undone      It has forgotten keys with writes that were not committed (ring/consensus/). What
+//   undone      It has replaced keys with writes that were not committed (ring/consensus/). What
 //               streams had brought of them may have reached its group's other members only later.
 //
 // An acknowledged write may survive at just one peer, so absent ones are waited for. A doubt waits

@@ -11,6 +11,7 @@ namespace dyno {
 OrderRun::Next OrderRun::admit(const Place& place, bool is_late, Outbox::Run* run) {
   if (is_admitted_) return Next::kRun;
   participant_ = nullptr;
+  images_ = nullptr;
   verdict_ = order_.verb == LockOrder::Verb::kFinish ? LockVerdict::kDone : LockVerdict::kGone;
   if (verdict_ == LockVerdict::kDone || (is_late && run->write)) return Next::kConclude;
   const std::optional<LockVerdict> verdict =
@@ -28,6 +29,9 @@ OrderRun::Next OrderRun::admit(const Place& place, bool is_late, Outbox::Run* ru
     return Next::kConclude;
   }
   if (verdict_ != LockVerdict::kDone || run->context.empty()) return Next::kConclude;
+  if (participant_ != nullptr && (writes() || order_.may_end)) {
+    images_ = participant_->images(place.store);
+  }
   // A step that has waited for the disk must still have its locks.
   is_admitted_ = order_.verb != LockOrder::Verb::kStep;
   return Next::kRun;
@@ -80,6 +84,7 @@ std::vector<SharedDraft> OrderRun::end(const Place& place, const Outbox::Run& ru
 
 std::string OrderRun::conclude(const Place& place, const Outbox::Run& run, std::string_view replies,
                                Receipt* receipt, std::vector<Frame>* frames) {
+  receipt->keep_images_in(images_ = nullptr);
   if (verdict_ != LockVerdict::kDone) return with_verdict(verdict_, place.self, {});
   if (order_.may_end) {
     place.table.release(place.now_us, order_);

@@ -50,9 +50,8 @@ class OrderRun {
   [[nodiscard]] Next admit(const Place& place, bool is_late, Outbox::Run* run);
   // The commands are about to write with this receipt.
   void begin(Receipt* receipt) const {
-    // One that only reads may remove keys that have expired, which needs no decision.
-    const bool writes = order_.verb != LockOrder::Verb::kLock && order_.is_exclusive;
-    receipt->withhold_in(writes ? participant_.get() : nullptr);
+    receipt->withhold_in(writes() ? participant_.get() : nullptr);
+    receipt->keep_images_in(images_);
   }
   // For LockOrder::may_end: the commands need more keys. What they have written is withheld, if
   // they still have their slots.
@@ -64,6 +63,10 @@ class OrderRun {
                                      std::vector<Frame>* frames);
 
  private:
+  // One that only reads may remove keys that have expired, which needs no decision.
+  [[nodiscard]] bool writes() const {
+    return order_.verb != LockOrder::Verb::kLock && order_.is_exclusive;
+  }
   [[nodiscard]] bool take_part(const Place& place, const Outbox::Run& run);
   // The drafts that it has committed.
   [[nodiscard]] std::vector<SharedDraft> end(const Place& place, const Outbox::Run& run,
@@ -73,6 +76,7 @@ class OrderRun {
   LockVerdict verdict_ = LockVerdict::kGone;
   bool is_admitted_ = false;
   std::shared_ptr<Participant> participant_;
+  std::shared_ptr<BeforeImages> images_;  // The participant's, if the commands may write.
 };
 
 }  // namespace dyno

@@ -121,6 +121,7 @@ foreach name : [
   'ring_takeover',
   'ring_tls',
   'ring_tracking',
+  'ring_undo',
   'ring_wait',
   'ring_waiters',
   'ring_wan',

@@ -51,10 +51,6 @@ struct ToldEntries final : EntryMerger {
     if (listener.applied) listener.applied(frames, false);
     return EntryMerger::apply_committed(frames, stamp, bytes_max);
   }
-  bool undo(std::string_view frames, bool keeps_actor) override {
-    if (keeps_actor) std::ranges::for_each(tokens_in(frames), listener.aborted);
-    return EntryMerger::undo(frames, keeps_actor);
-  }
 
   const StoreListener& listener;
 };

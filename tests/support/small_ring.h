@@ -92,10 +92,25 @@ class RegisterStore : public StoreClock,
     for (const Frame& frame : split(frames, 0)) tokens->push_back(frame.tokens.front());
     return true;
   }
-  bool undo(std::string_view frames, bool /*keeps_actor*/) override {
+  // No transaction runs here.
+  std::shared_ptr<BeforeImages> keep_images() override { return nullptr; }
+  Rollback roll_back(BeforeImages&, Tokens) override { return Rollback::kGivenUp; }
+  Keys keys_in(std::string_view frames, Tokens) override {
+    Keys keys;
+    for (const Token token : tokens_in(frames)) {
+      keys.slots.insert(slot_of(token));
+      keys.hashes.push_back(token);
+    }
+    return keys;
+  }
+  bool undo_flushes(std::string_view, Tokens) override { return true; }
+  bool forget_keys(std::string_view frames, Tokens) override {
     for (const Frame& frame : split(frames, 0))
       registers.erase(frame.bytes.substr(0, frame.bytes.find('=')));
     return true;
+  }
+  size_t apply_copy(std::string_view states, size_t bytes_max) override {
+    return apply_committed(states, 0, bytes_max).taken;
   }
   Applied merge(std::string_view frames, const std::set<std::string>& never) {
     Applied applied;

@@ -6,9 +6,30 @@
 #include <mutex>
 
 #include "engine/replica/delta/delta.h"
+#include "engine/replica/undo_log.h"
 #include "ring/replication/joined_frames.h"
 
 namespace dyno {
+namespace {
+
+struct UndoImages final : BeforeImages {
+  explicit UndoImages(Replica& of) : replica(of), log(std::make_shared<UndoLog>(of)) {}
+
+  void listen(bool listens) override { log->listen(listens); }
+  void store(std::string_view frames) override {
+    if (replica.log() == nullptr) return;
+    std::vector<std::string_view> each;
+    while (!frames.empty()) each.push_back(take_frame(&frames));
+    replica.log()->append(each);
+  }
+  void release(std::span<const TokenRange> ranges) override { log->release(ranges); }
+  void give_up() override { log->give_up(); }
+
+  Replica& replica;
+  const std::shared_ptr<UndoLog> log;
+};
+
+}  // namespace
 
 EntryStore::Committed EntryMerger::apply_committed(std::string_view frames, Stamp stamp,
                                                    size_t bytes_max) {
@@ -70,40 +91,93 @@ bool EntryMerger::list_tokens(std::string_view frames, std::vector<Token>* token
   return has_no_flush;
 }
 
-bool EntryMerger::undo_flushes(std::string_view frames) {
-  RangeSet kept = {kAllTokens};
+// --- Undoing ------------------------------------------------------------------------------------
+
+std::shared_ptr<BeforeImages> EntryMerger::keep_images() {
+  return std::make_shared<UndoImages>(replica_);
+}
+
+EntryStore::Rollback EntryMerger::roll_back(BeforeImages& images, Tokens ranges) {
+  const RangeSet apart = without(context_.topology().node(context_.self()).held, ranges);
+  UndoLog& log = *static_cast<UndoImages&>(images).log;
+  const UndoLog::Rollback rollback = log.roll_back(ranges, apart, context_.unix_ms());
+  if (rollback == UndoLog::Rollback::kDone) return Rollback::kDone;
+  return rollback == UndoLog::Rollback::kGoesOn ? Rollback::kGoesOn : Rollback::kGivenUp;
+}
+
+void EntryMerger::for_each_delta(std::string_view frames, Tokens ranges,
+                                 const std::function<void(const Delta&)>& visit) const {
   std::vector<Delta> deltas;
   while (!frames.empty()) {
     if (!read_frame(take_frame(&frames), &deltas).empty()) continue;
     for (const Delta& delta : deltas) {
-      if (is_flush(delta)) kept = without(kept, flush_of(delta).ranges);
+      const Token token = replica_.keyspace().hash(delta.key).token;
+      const RangeSet own = is_flush(delta) ? flush_of(delta).ranges : RangeSet{{token, token}};
+      if (intersect(ranges, own)) visit(delta);
     }
   }
-  if (kept == RangeSet{kAllTokens}) return true;
+}
+
+EntryStore::Keys EntryMerger::keys_in(std::string_view frames, Tokens ranges) {
+  Keys keys;
+  for_each_delta(frames, ranges, [&](const Delta& delta) {
+    keys.has_flush |= is_flush(delta);
+    if (is_flush(delta)) return;
+    keys.slots.insert(replica_.keyspace().hash(delta.key).slot());
+    keys.hashes.push_back(replica_.hash().key(delta.db, delta.key));
+  });
+  return keys;
+}
+
+bool EntryMerger::undo_flushes(std::string_view frames, Tokens ranges) {
+  std::vector<Flush> flushes;
+  for_each_delta(frames, ranges, [&](const Delta& delta) {
+    if (is_flush(delta)) flushes.push_back(flush_of(delta));
+  });
+  if (flushes.empty()) return true;
+  if (taken_.is_taken(0)) return false;
+  RangeSet kept = {kAllTokens};
+  {
+    const std::lock_guard lock(replica_.keyspace().slot(0).lock);
+    for (const Flush& flush : flushes) {
+      for (const TokenRange& range : intersected(flush.ranges, ranges)) {
+        for (const FlushMap::Piece& piece : replica_.flushes().pieces(flush.db, range)) {
+          if (piece.stamp == flush.stamp) kept = without(kept, {&piece.range, 1});
+        }
+      }
+    }
+  }
   // Several groups may be at it.
-  const auto first = without({&kAllTokens, 1}, kept).front().first;
-  if (!flushed_.try_emplace(first, replica_).first->second.erase_some(context_.unix_ms(), kept))
-    return false;
-  flushed_.erase(first);
+  const Token first = ranges.front().first;
+  const bool is_done =
+      kept == RangeSet{kAllTokens} ||
+      flushed_.try_emplace(first, replica_).first->second.erase_some(context_.unix_ms(), kept);
+  if (is_done && flushed_.erase(first) != 0) replica_.become_new_actor();
+  return is_done;
+}
+
+bool EntryMerger::forget_keys(std::string_view frames, Tokens ranges) {
+  if (taken_.awaits_any_of(frames)) return false;
+  replica_.become_new_actor();
+  for_each_delta(frames, ranges, [&](const Delta& delta) {
+    if (is_flush(delta)) return;
+    const SlotIndex slot = replica_.keyspace().hash(delta.key).slot();
+    const std::lock_guard lock(replica_.keyspace().slot(slot).lock);
+    replica_.forget_key(slot, delta.db, delta.key);
+    if (replica_.log() != nullptr) replica_.log()->replace_key(slot, delta.db, delta.key, {});
+  });
   return true;
 }
 
-bool EntryMerger::undo(std::string_view frames, bool keeps_actor) {
-  Keyspace& keyspace = replica_.keyspace();
-  if (!undo_flushes(frames) || taken_.awaits_any_of(frames)) return false;
-  if (!keeps_actor) replica_.become_new_actor();
-  std::vector<Delta> deltas;
-  while (!frames.empty()) {
-    if (!read_frame(take_frame(&frames), &deltas).empty()) continue;
-    for (const Delta& delta : deltas) {
-      if (is_flush(delta)) continue;
-      const SlotIndex slot = keyspace.hash(delta.key).slot();
-      const std::lock_guard lock(keyspace.slot(slot).lock);
-      replica_.forget_key(slot, delta.db, delta.key);
-      if (replica_.log() != nullptr) replica_.log()->replace_key(slot, delta.db, delta.key, {});
-    }
+size_t EntryMerger::apply_copy(std::string_view states, size_t bytes_max) {
+  size_t merged = 0;
+  while (!states.empty() && merged < bytes_max) {
+    const std::string_view frame = take_frame(&states);
+    const MergeStore::Refusal refusal = merger_.apply_state(frame).refusal;
+    if (refusal != MergeStore::Refusal::kNone && refusal != MergeStore::Refusal::kBroken) break;
+    merged += frame.size();
   }
-  return true;
+  return merged;
 }
 
 }  // namespace dyno

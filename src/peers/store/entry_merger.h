@@ -5,7 +5,9 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <map>
+#include <memory>
 #include <optional>
 #include <string_view>
 #include <vector>
@@ -33,13 +35,20 @@ class EntryMerger : public EntryStore {
                                           size_t bytes_max) override;
   [[nodiscard]] std::vector<Frame> split(std::string_view frames, Stamp stamp) override;
   [[nodiscard]] bool list_tokens(std::string_view frames, std::vector<Token>* tokens) override;
-  [[nodiscard]] bool undo(std::string_view frames, bool keeps_actor) override;
+  [[nodiscard]] std::shared_ptr<BeforeImages> keep_images() override;
+  [[nodiscard]] Rollback roll_back(BeforeImages& images, Tokens ranges) override;
+  [[nodiscard]] Keys keys_in(std::string_view frames, Tokens ranges) override;
+  [[nodiscard]] bool undo_flushes(std::string_view frames, Tokens ranges) override;
+  [[nodiscard]] bool forget_keys(std::string_view frames, Tokens ranges) override;
+  [[nodiscard]] size_t apply_copy(std::string_view states, size_t bytes_max) override;
   void limit_expiry(int64_t unix_ms) override { replica_.keyspace().limit_expiry(unix_ms); }
 
  private:
   // Nothing for a flush.
   [[nodiscard]] std::optional<Token> token_of_frame(std::string_view frame) const;
-  [[nodiscard]] bool undo_flushes(std::string_view frames);
+  // Calls visit() for the deltas of keys in the ranges, and for flushes that overlap them.
+  void for_each_delta(std::string_view frames, Tokens ranges,
+                      const std::function<void(const Delta&)>& visit) const;
 
   Replica& replica_;
   const StoreContext& context_;

@@ -147,7 +147,7 @@ bool CrossOwner::may_try_at_owner(const Job& job) const {
 }
 
 void CrossOwner::note_deadlock(const Job& job) const {
-  // Undoing costs as much as the values are large.
+  // Each deadlock costs a wait, a rollback and another run.
   constexpr int64_t kTurnsUs = 10'000 * kMicrosPerMs;
   for (const QueuedCommand& command : job.commands) {
     if ((command.spec->flags & kRunsScript) == 0) continue;

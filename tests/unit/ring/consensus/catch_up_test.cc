@@ -69,7 +69,8 @@ struct Keys : LogParts {
   AntiEntropy repair{topology, 0, {}, store, store, repairs};
   KeyCatchUp catch_up{group, links, repair, 100};
   KeyCatchUp::Facts facts{.may_pull = true};
-  LogApplier applier{log, store, catch_up};
+  DirtyKeys dirty{group, links, store, repair, 200};
+  LogApplier applier{log, store, catch_up, dirty};
 };
 
 TEST_CASE_FIXTURE(
@@ -147,21 +148,6 @@ TEST_CASE_FIXTURE(Keys, "much is merged in several turns") {
   for (int i = 0; i < 2; ++i) append_entry(log, 1, "a=" + std::string(300'000, 'x') + "@256;");
   (void)applier.apply(now, 2);
   CHECK((applier.applied() == 1 && applier.next_timeout() == now.mono_us));
-}
-
-TEST_CASE_FIXTURE(Keys, "the keys of a rejected entry are forgotten before anything is merged") {
-  append_entry(log, 1, "a=kept@256;", /*is_own=*/true);
-  append_entry(log, 1, "a=lost@512;b=lost@512;", /*is_own=*/true);
-  (void)store.apply_state(log.at(2)->frames);
-  applier.reject(log.truncate(1).front());
-  CHECK((!catch_up.is_whole() && catch_up.has_lost() && !repair.damage().undone.empty()));
-  (void)applier.apply(now, 1);
-  CHECK(applier.applied() == 0);
-  std::vector<SharedEntry> committed;
-  CHECK(applier.undo(now, &committed).size() == 1);
-  CHECK(committed.empty());
-  (void)applier.apply(now, 1);
-  CHECK((store.registers.size() == 1 && store.registers["a"].value == "kept"));
 }
 
 }  // namespace

@@ -5,6 +5,7 @@
 
 #include <doctest/doctest.h>
 
+#include "ring/core/planted_fault.h"
 #include "tests/support/log_parts.h"
 #include "tests/support/model_record_disk.h"
 #include "tests/support/small_ring.h"
@@ -44,12 +45,21 @@ struct Restarted : LogParts {
     advance();
   }
   // Node 1 answers the last message.
-  void acknowledge(uint64_t stored) {
+  void acknowledge(uint64_t stored, bool is_whole = true) {
     pass(Followers::kHeartbeatUs);
     advance();
     const Message last = take(outbox.to_nodes[1]).back();
     const auto append = last.as<Append>();
-    member->handle_appended(now, 1, {append.term, append.sent_us, append.serial, true, stored});
+    member->handle_appended(now, 1,
+                            {append.term,
+                             append.sent_us,
+                             append.serial,
+                             true,
+                             stored,
+                             {},
+                             stored,
+                             is_whole,
+                             LogLinks::kNoRank});
     advance();
   }
   void win() {
@@ -84,15 +94,35 @@ TEST_CASE_FIXTURE(Restarted,
   CHECK(fate_of_export() == Receipt::Fate::kConfirmed);
 }
 
-TEST_CASE_FIXTURE(Restarted, "an entry that another leader replaces is undone") {
+TEST_CASE_FIXTURE(Restarted,
+                  "the keys of an entry that another leader replaces stay, and are not passed on") {
   member->handle_append(
       now, kLink, 1,
       {.term = 3, .before = 1, .before_term = 1, .commit = 2, .pieces = {{.term = 3}}});
   advance();
-  CHECK((store.registers.empty() && committed.empty() && member->undone() == 1));
+  CHECK((store.registers.size() == 1 && committed.empty() && member->undone() == 0));
   const auto answer = take_one(outbox.to_links[kLink], MessageKind::kAppended).as<Appended>();
   CHECK((answer.is_accepted && answer.stored == 2 && !answer.is_whole));
-  CHECK(!read_logs(disk.records()).at(group.id).state.is_whole);
+  CHECK((!member->status().is_whole && !member->status().has_lost));
+  CHECK(fate_of_export() == Receipt::Fate::kVoid);
+}
+
+TEST_CASE_FIXTURE(Restarted, "a leader serves only beside a whole follower") {
+  win();
+  acknowledge(3, /*is_whole=*/false);
+  CHECK((committed.size() == 1 && member->serving() == nullptr));
+  SUBCASE("until that denies it") {
+    acknowledge(3);
+    CHECK(member->serving() != nullptr);
+    acknowledge(3, /*is_whole=*/false);
+    CHECK(member->serving() == nullptr);
+  }
+  SUBCASE("unless that mistake is planted") {
+    plant(PlantedFault::kServesAlone);
+    advance();
+    plant(PlantedFault::kNone);
+    CHECK(member->serving() != nullptr);
+  }
 }
 
 TEST_CASE_FIXTURE(

@@ -27,7 +27,9 @@ TEST_CASE("a flush of some tokens is not taken for the write of a key") {
   write_flush({.db = 0, .stamp = 1, .ranges = {{0, StoreNode::kMiddle - 1}}}, &frame);
   const std::string_view bytes = frame.finish();
   CHECK(f.store().entries.has_flush(bytes));
-  CHECK(f.store().entries.slots_in(bytes).size() == kSlotCount);
+  const TokenRange others{StoreNode::kMiddle, kAllTokens.last};
+  CHECK(f.store().entries.keys_in(bytes, {&kAllTokens, 1}).has_flush);
+  CHECK(f.store().entries.keys_in(bytes, {&others, 1}).empty());
 }
 
 TEST_CASE("a committed entry is merged in turns, and waits for values on disk") {
@@ -129,7 +131,7 @@ TEST_CASE("keys that are undone leave no trace, and become what another member h
     const Version committed = f.version("k");
     const std::string dump = f.node("DUMP k");
     (void)f.node(then);
-    CHECK(f.store().entries.undo(entry_of(f.node), /*keeps_actor=*/false));
+    CHECK(f.store().entries.forget_keys(entry_of(f.node), {&kAllTokens, 1}));
     CHECK(is_nothing(f.version("k")));
     CHECK(f.node("EXISTS k other") == ":1\r\n");
     f.node.pull(follower);
@@ -137,6 +139,27 @@ TEST_CASE("keys that are undone leave no trace, and become what another member h
     CHECK(f.node("DUMP k") == dump);
     CHECK(f.node.damaged_slot() == -1);
   }
+}
+
+TEST_CASE("a flush is undone only where it is the latest") {
+  StoreNode f;
+  ReplicaNode elsewhere(2);
+  const std::string key = f.key("k", true);
+  (void)f.node("FLUSHALL");
+  const std::string own = entry_of(f.node);
+  (void)f.node("SET " + key + " v");
+  RingStore store = f.store();
+  const auto undo = [&](std::string_view frames) {
+    while (!store.entries.undo_flushes(frames, {&kAllTokens, 1})) {
+    }
+  };
+  // The disk never got it.
+  elsewhere.client.now_ms += 1;
+  (void)elsewhere("FLUSHALL");
+  undo(entry_of(elsewhere));
+  CHECK(f.node("GET " + key) == "$1\r\nv\r\n");
+  undo(own);
+  CHECK((f.node("EXISTS " + key) == ":0\r\n" && f.node.replica.flushed(0, key) == 0));
 }
 
 }  // namespace

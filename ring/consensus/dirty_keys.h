@@ -1,0 +1,96 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// A member's keys that have writes which were not committed. A leader runs a command before its
+// entry is committed, so it has such *dirty* keys when a later leader's log lacks that entry. A
+// merge cannot be taken back, so the keys are replaced by copies from a whole member:
+//
+//   ask     until a whole member has applied all that this one's log has trimmed
+//   copy    its states of the keys, which are set aside (ring/repair/key_copy.h)
+//   check   that it has stayed whole meanwhile
+//   swap    only now are the keys forgotten, and the copies merged
+//
+// Entries are applied meanwhile, since the leader may need this member to commit what the copy
+// waits for. LogApplier merges those again that the copy may lack.
+//
+// A leader serves only while another member is whole (followers.h), so there is such a member
+// unless it has lost its data. If all members answer twice that they are not whole, the dirty keys
+// may be the last copies, and are *kept*.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <memory>
+#include <set>
+#include <string>
+#include <string_view>
+#include <utility>
+
+#include "ring/consensus/status_poll.h"
+#include "ring/core/entry_store.h"
+#include "ring/repair/anti_entropy.h"
+
+namespace dyno {
+
+class DirtyKeys {
+ public:
+  enum class Outcome : uint8_t { kWaits, kReplaced, kKept };
+
+  DirtyKeys(const Group& group, const LogLinks& links, EntryStore& store, AntiEntropy& repair,
+            uint64_t draw)
+      : group_(group), links_(links), store_(store), repair_(repair), poll_(links, draw) {}
+
+  [[nodiscard]] bool empty() const { return slots_ == nullptr; }
+  // Null if there are none. No other node may get their state.
+  [[nodiscard]] const std::shared_ptr<const SlotSet>& slots() const { return slots_; }
+  [[nodiscard]] const std::string& frames() const { return frames_; }
+  // How often some were added.
+  [[nodiscard]] uint64_t additions() const { return additions_; }
+
+  // The keys of the frames that are the group's; for a flush, all.
+  void add(std::string_view frames);
+  // The others have begun anew without this member, so they do not have what it has.
+  void keep();
+  void handle_status(NodeIndex from, GroupId group, const LogStatus& status) {
+    (void)poll_.handle(from, group, status);
+  }
+  // Goes on as far as it can. After another outcome than kWaits there are none. A flush is taken
+  // back in either case, and leaves no key. `base` is that of the log. REQUIRES: !empty().
+  [[nodiscard]] Outcome advance(Now now, uint64_t base);
+  // Nothing must be applied meanwhile.
+  [[nodiscard]] bool is_swapping() const { return step_ >= Step::kForgetting; }
+  // The keys that have been replaced since the last call have the entries up to this one.
+  [[nodiscard]] uint64_t take_copied_at() { return std::exchange(copied_at_, UINT64_MAX); }
+  [[nodiscard]] int64_t next_timeout() const;
+
+ private:
+  enum class Step : uint8_t { kAsking, kCopying, kChecking, kForgetting, kMerging };
+
+  void begin(Step step);
+  [[nodiscard]] bool is_usable(NodeIndex node) const;
+  void choose(uint64_t base);
+  void await_copy(Now now);
+  void check(uint64_t base);
+  void begin_swap();
+  [[nodiscard]] bool swap(Now now);
+
+  const Group& group_;
+  const LogLinks& links_;
+  EntryStore& store_;
+  AntiEntropy& repair_;
+  StatusPoll poll_;
+  std::string frames_;
+  std::shared_ptr<const SlotSet> slots_;
+  uint64_t additions_ = 0;
+  Step step_ = Step::kAsking;
+  // The source of the copy or, without one, all members; with what they have said of their losses.
+  std::map<NodeIndex, uint64_t> asked_;
+  std::set<NodeIndex> damaged_;
+  std::shared_ptr<KeyCopy> copy_;  // Null: the keys are to be kept.
+  uint64_t source_applied_ = 0;
+  uint64_t copied_at_ = UINT64_MAX;
+  size_t covered_bytes_ = 0;  // Of the frames: the copy has their keys.
+  size_t merged_bytes_ = 0;   // Of the copy.
+  int64_t swap_us_ = 0;
+};
+
+}  // namespace dyno
