@@ -8,6 +8,7 @@
 
 #include "engine/base/system_clock.h"
 #include "engine/maintenance/evictor.h"
+#include "ring/consensus/leaders.h"
 #include "src/clients/channels.h"
 #include "src/peers/host/lane_log.h"
 #include "src/peers/members/catalog_keeper.h"
@@ -495,6 +496,10 @@ void LaneDriver::renew_figures() {
   }
   for (const auto& [node, link] : own_links_) {
     figures.hint_bytes += static_cast<int64_t>(link->output_memory_bytes());
+  }
+  // The logs are long only while a member lacks their entries, and no eviction shortens them.
+  if (lane_->number() == 0 && view_ && view_->leaders) {
+    figures.hint_bytes += static_cast<int64_t>(view_->leaders->log_bytes);
   }
   for (NodeIndex node = 0; node < figures.peers.size(); ++node) {
     figures.peers[node].linked = lane_->is_linked(node);
