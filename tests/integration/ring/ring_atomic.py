@@ -19,7 +19,7 @@ import local_ring
 from judged_ring import JudgedRing
 from resp_client import Closed, Error, encode
 from ring_leaders import led_ring
-from tally import ALLOWANCE, heavy, until
+from tally import ALLOWANCE, PATIENCE, heavy, until
 
 ACCOUNTS = ["account%d" % i for i in range(8)]
 LISTS = ["list%d" % i for i in range(4)]
@@ -135,6 +135,26 @@ class Bank:
         self.pool.shutdown()
 
 
+def check_books(test, ring, bank):
+    for name in "ring_lock_holders", "ring_open_transactions":
+        until(lambda name=name: total(ring, name) == 0, "no " + name)
+    with ring.client(ring.nodes[0]) as client:
+        ids = {name: set(map(int, client.must("SMEMBERS", ids_of(name)))) for name in ACCOUNTS}
+        balances = dict.fromkeys(ACCOUNTS, 0)
+        for number, (source, target, amount, outcome) in bank.transfers.items():
+            is_applied = number in ids[source]
+            test.assertEqual(number in ids[target], is_applied, (number, outcome))
+            if outcome != b"UNKNOWN":
+                test.assertEqual(is_applied, outcome == b"done", (number, outcome))
+            balances[source] -= amount * is_applied
+            balances[target] += amount * is_applied
+        found = map(int, client.must("MGET", *ACCOUNTS))
+        test.assertEqual(list(found), list(balances.values()))
+        items = [item for name in LISTS for item in client.must("LRANGE", name, 0, -1)]
+        test.assertEqual(sorted(items), sorted(ITEMS))
+    ring.assert_equal(ACCOUNTS + LISTS + list(map(ids_of, ACCOUNTS)))
+
+
 class Kills(unittest.TestCase):
     def suffer(self, kills, mode):
         dice = random.Random(kills)
@@ -158,26 +178,7 @@ class Kills(unittest.TestCase):
             print("%d kills: %s; longest wait %.2f s" % (kills, dict(outcomes), bank.longest_wait))
             if mode != "durable":
                 self.assertLess(bank.longest_wait, 2 * ALLOWANCE)
-            self.check_books(ring, bank)
-
-    def check_books(self, ring, bank):
-        for name in "ring_lock_holders", "ring_open_transactions":
-            until(lambda name=name: total(ring, name) == 0, "no " + name)
-        with ring.client(ring.nodes[0]) as client:
-            ids = {name: set(map(int, client.must("SMEMBERS", ids_of(name)))) for name in ACCOUNTS}
-            balances = dict.fromkeys(ACCOUNTS, 0)
-            for number, (source, target, amount, outcome) in bank.transfers.items():
-                is_applied = number in ids[source]
-                self.assertEqual(number in ids[target], is_applied, (number, outcome))
-                if outcome != b"UNKNOWN":
-                    self.assertEqual(is_applied, outcome == b"done", (number, outcome))
-                balances[source] -= amount * is_applied
-                balances[target] += amount * is_applied
-            found = map(int, client.must("MGET", *ACCOUNTS))
-            self.assertEqual(list(found), list(balances.values()))
-            items = [item for name in LISTS for item in client.must("LRANGE", name, 0, -1)]
-            self.assertEqual(sorted(items), sorted(ITEMS))
-        ring.assert_equal(ACCOUNTS + LISTS + list(map(ids_of, ACCOUNTS)))
+            check_books(self, ring, bank)
 
     def test_in_memory(self):
         self.suffer(3, "off")
@@ -273,10 +274,14 @@ class Undone(unittest.TestCase):
     def test_a_script_whose_node_is_killed_leaves_no_trace(self):
         script = SPIN + """redis.call('APPEND', KEYS[1], 'more') redis.call('DEL', KEYS[2])
             redis.call('SET', KEYS[3], 'new') spin(100)"""
-        with JudgedRing(nodes=2, mode="durable") as ring:
+        ring = JudgedRing(nodes=2, mode="durable")
+        entry, other = ring.nodes[-1], ring.nodes[-2]
+        # A slow machine takes longer than the default to store or to return the large values.
+        for node in ring.others([entry]):
+            node.command = ["env", "DYNO_RING_TIMEOUT=%ds" % PATIENCE]
+        with ring:
             ring.await_ready()
             (a, new), (b,) = ring.keys_of(ring.nodes[0], 2), ring.keys_of(ring.nodes[1], 1)
-            entry, other = ring.nodes[-1], ring.nodes[-2]
             large = b"x" * (20 << 20)
             for key in a, b:
                 self.assertEqual(ring.call(other, "SET", key, large), b"OK")
