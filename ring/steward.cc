@@ -24,6 +24,7 @@ Steward::Steward(const Topology& topology, NodeIndex self, uint32_t incarnation,
       levels_(options.levels),
       members_(topology_, self, {incarnation, options.claim.draw}, options.absence),
       pace_(topology_, self, options.mesh),
+      reachability_(topology_, self, members_.detector),
       addresses_(topology_, self, {incarnation, options.claim.draw}, options.claim),
       clocks_(topology_, self, options.may_leave_dc, members_),
       data_(topology_, self, options.anti_entropy.age, store.clock.clock(), members_),
@@ -65,6 +66,7 @@ void Steward::install(Now now, SharedDocument document) {
   progress_.follow(*before);
   members_.follow(now);
   pace_.follow();
+  reachability_.follow();
   addresses_.follow();
   const bool gains = !without(topology_.node(self_).ranges, before->node(self_).ranges).empty();
   if (gains) actor_lease_.begin_anew(store_.clock.clock());
@@ -200,7 +202,8 @@ bool Steward::is_answer(MessageKind kind) {
   return kind == MessageKind::kHeartbeatAnswer || kind == MessageKind::kRangesAnswer ||
          kind == MessageKind::kDigestsAnswer || kind == MessageKind::kListAnswer ||
          kind == MessageKind::kPullAnswer || kind == MessageKind::kAddresses ||
-         ChangeControl::is_answer(kind) || Consensus::is_answer(kind);
+         kind == MessageKind::kLeads || ChangeControl::is_answer(kind) ||
+         Consensus::is_answer(kind);
 }
 
 Handled Steward::handle_answer(Now now, NodeIndex from, const PeerMessage& message) {
@@ -209,8 +212,14 @@ Handled Steward::handle_answer(Now now, NodeIndex from, const PeerMessage& messa
   if (ChangeControl::is_answer(message.kind)) return changes_.handle_answer(now, from, message);
   if (Consensus::is_answer(message.kind)) return consensus_.handle(now, 0, from, message);
   switch (message.kind) {
-    case MessageKind::kHeartbeatAnswer:
-      return take_heartbeat_answer(now, from, message);
+    case MessageKind::kHeartbeatAnswer: {
+      const size_t cut_off = reachability_.cut_off_count();
+      const Handled handled = take_heartbeat_answer(now, from, message);
+      if (reachability_.cut_off_count() > cut_off) make_view();
+      return handled;
+    }
+    case MessageKind::kLeads:
+      return consensus_.handle(now, 0, from, message);
     case MessageKind::kAddresses:
       if (!addresses_.take(message.body)) return Handled::kBroken;
       make_view();
@@ -276,6 +285,7 @@ Handled Steward::take_heartbeat_answer(Now now, NodeIndex from, const PeerMessag
   members_.detector.handle_answer(now, from, head);
   members_.reports.heard(from, head.stamp, head.complete, answer.known.stamp);
   primacy_.heard(from, head, answer.primary);
+  reachability_.heard_cut_off(now, answer.cut_off);
   // A clock that is too far ahead is not followed; the detector measures by how much.
   (void)store_.clock.observe(head.stamp);
   members_.reports.heard(from, answer.standing);
@@ -295,6 +305,7 @@ Handled Steward::answer_heartbeat(Now now, NodeIndex from, const PeerMessage& me
   note_presence(now, from);
   members_.detector.asked(now, from);
   pace_.heard(from, heartbeat.pace);
+  reachability_.heard_unreached(now, from, std::move(heartbeat.unreached));
   primacy_.set_sparse(from, heartbeat.pace.is_sparse);
   if (heartbeat.pace.has_news && members_.detector.is_linked(from)) {
     send_heartbeat(now, from, /*is_urgent=*/false);
@@ -307,11 +318,12 @@ Handled Steward::answer_heartbeat(Now now, NodeIndex from, const PeerMessage& me
   head.unix_ms = now.unix_ms;
   write_heartbeat(MessageKind::kHeartbeatAnswer, message.id, from, head, out);
   addresses_.tell(from, /*is_brief=*/pace_.is_sparse(from), out);
+  if (members_.detector.is_overdue(from)) consensus_.answer_with_leads(out);
   return Handled::kDone;
 }
 
 void Steward::write_heartbeat(MessageKind kind, uint64_t id, NodeIndex to, const Heartbeat& head,
-                              std::string* out, bool is_urgent, Pace pace) const {
+                              std::string* out, bool is_urgent, Pace pace) {
   const Completeness& completeness = data_.completeness;
   FullHeartbeat own{
       .head = head,
@@ -327,6 +339,11 @@ void Steward::write_heartbeat(MessageKind kind, uint64_t id, NodeIndex to, const
       .standing = progress_.standing(),
       .pace = pace};
   own.primary.is_urgent = is_urgent;
+  if (kind == MessageKind::kHeartbeat) {
+    own.unreached = reachability_.tell_unreached(to);
+  } else {
+    own.cut_off = reachability_.cut_off_from(to);
+  }
   if (levels_ != nullptr) own.levels = {levels_->read.change(), levels_->write.change()};
   own.head.stamp = store_.clock.clock();
   own.head.state = static_cast<uint8_t>(own_state());
@@ -390,6 +407,7 @@ std::vector<Consensus::Committed> Steward::advance(Now now) {
 
 void Steward::look_at_all(Now now) {
   members_.detector.handle_timeout(now);
+  reachability_.look(now);
   pace_.set_time(now);
   primacy_.set_time(now);
   handoff_.set_time(now);
@@ -463,7 +481,10 @@ void Steward::look_at_peers(Now now) {
     data_.rate_donor(node);
     repairs_.note_supply(node);
     members_.detector.set_slow(node, pace_.is_slow(node));
-    if (members_.detector.is_due(now, node)) send_heartbeat(now, node, /*is_urgent=*/false);
+    const bool has_news = members_.detector.is_linked(node) && reachability_.has_news_for(node);
+    if (has_news || members_.detector.is_due(now, node)) {
+      send_heartbeat(now, node, /*is_urgent=*/false);
+    }
   }
 }
 
@@ -548,9 +569,8 @@ void Steward::make_view(bool wants_marks) {
   if (view->awaits_handoff && !view->is_handoff_late) primacy_.hurry(Primacy::Hurry::kForRequests);
   primacy_.decide(view.get());
   const bool may_lead = own_state() == NodeState::kNormal && !view->is_handoff_late;
-  if (consensus_.decide(view.get(), may_lead ? primacy_.own_rank() : LogLinks::kNoRank)) {
-    ++resignations_;
-  }
+  const uint16_t rank = LogLinks::rank_of(primacy_.own_rank(), reachability_.cut_off_count());
+  if (consensus_.decide(view.get(), may_lead ? rank : LogLinks::kNoRank)) ++resignations_;
   view->resignations = resignations_;
   pace_.note_own({own_state(), primacy_.is_candidate(),
                   levels_ != nullptr ? levels_->read.change() : 0,

@@ -52,6 +52,7 @@
 #include "ring/membership/membership.h"
 #include "ring/membership/own_state.h"
 #include "ring/membership/primacy.h"
+#include "ring/membership/reachability.h"
 #include "ring/repair/data_claims.h"
 #include "ring/repair/data_status.h"
 #include "ring/repair/repair_scheduler.h"
@@ -192,7 +193,7 @@ class Steward {
                                          std::string* out);
   // Adds what this node reports about itself to `head`, and writes the message.
   void write_heartbeat(MessageKind kind, uint64_t id, NodeIndex to, const Heartbeat& head,
-                       std::string* out, bool is_urgent = false, Pace pace = {}) const;
+                       std::string* out, bool is_urgent = false, Pace pace = {});
   void send_heartbeat(Now now, NodeIndex to, bool is_urgent);
   // Heartbeats and a view ahead of their time, while requests wait for a primary.
   void hurry(Now now);
@@ -222,6 +223,7 @@ class Steward {
   Outbox outbox_;
   Membership members_;
   HeartbeatPace pace_;
+  Reachability reachability_;
   Admission admission_;
   AddressGossip addresses_;
   ClockFence clocks_;

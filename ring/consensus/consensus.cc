@@ -260,6 +260,11 @@ void Consensus::tell_leads(NodeIndex to) {
   if (!leads.groups.empty()) (void)links_.send(to, MessageKind::kLeads, 0, leads);
 }
 
+void Consensus::answer_with_leads(std::string* out) const {
+  Leads leads = own_leads();
+  if (!leads.groups.empty()) write_message(MessageKind::kLeads, 0, leads, out, kSkip);
+}
+
 bool Consensus::is_question(MessageKind kind) {
   return kind >= MessageKind::kAppend && kind <= MessageKind::kTransactionAnswer &&
          !is_answer(kind);
@@ -475,7 +480,6 @@ bool Consensus::decide(View* view, uint16_t own_rank) {
   look_at_peers();
   for (size_t node = 0; node < links_.peers.size(); ++node) {
     links_.peers[node].rank = view->nodes[node].primary_rank;
-    links_.peers[node].cannot_reach = view->nodes[node].cannot_reach;
     view->nodes[node].lacks_logs = links_.peers[node].is_old;
   }
   links_.peers[links_.self].rank = own_rank;

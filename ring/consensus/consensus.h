@@ -61,6 +61,8 @@ class Consensus {
   [[nodiscard]] Handled handle(Now now, LinkId link, NodeIndex from, const PeerMessage& message);
   // Appends what goes with a heartbeat.
   void tell_leads(NodeIndex to);
+  // The same with an answer, for a node that gets no heartbeats of this one.
+  void answer_with_leads(std::string* out) const;
 
   // Call it at the end of each turn of lane 0. Returns the own entries that have been committed:
   // they must be in the streams to other holders before the lane sends a watermark.

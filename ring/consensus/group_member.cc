@@ -17,7 +17,9 @@ constexpr int64_t kUnheardUs = 1000 * kMicrosPerMs;
 constexpr int64_t kHeirSilenceUs = 250 * kMicrosPerMs;
 constexpr uint64_t kHeirLagBytes = uint64_t{1} << 20;
 constexpr int64_t kHandoverUs = 1000 * kMicrosPerMs;
+// Between two handovers of a leader that can serve: all nodes, or only some.
 constexpr int64_t kStaysUs = 5000 * kMicrosPerMs;
+constexpr int64_t kStaysInCutUs = 1000 * kMicrosPerMs;
 // A follower whose disk is slow answers so often, for the leader's lease.
 constexpr int64_t kAnswerUs = 50 * kMicrosPerMs;
 // Between reading the clock for a command and writing its entry.
@@ -317,34 +319,41 @@ const Followers::Follower* GroupMember::find_heir(Now now) const {
   return heir;
 }
 
+uint16_t GroupMember::rank_as_heir() const {
+  const auto is_up = [this](NodeIndex node) {
+    return node == links_.self || links_.peers[node].is_up;
+  };
+  const bool has_majority = std::cmp_greater_equal(std::ranges::count_if(group_.members, is_up),
+                                                   group_.quorum(links_.topology));
+  return has_majority ? links_.peers[links_.self].rank : LogLinks::kNoRank;
+}
+
 void GroupMember::hand_over(Now now, const Facts& facts) {
   const Followers::Follower* heir = find_heir(now);
   has_heir_ = heir != nullptr;
-  // Its own links may keep its lease alive while it is of use to nobody else.
-  const auto reaches = [this](NodeIndex node) { return !links_.peers[node].cannot_reach; };
-  const bool is_of_use =
-      is_whole() && std::cmp_greater_equal(std::ranges::count_if(group_.members, reaches),
-                                           group_.quorum(links_.topology));
-  const uint16_t rank = is_of_use ? links_.peers[links_.self].rank : LogLinks::kNoRank;
+  const uint16_t rank = is_whole() ? links_.peers[links_.self].rank : LogLinks::kNoRank;
   if (!handover_) {
-    const bool may_go = now.mono_us >= stays_until_us_ || rank == LogLinks::kNoRank;
-    if (heir != nullptr && heir->rank < rank && may_go && !facts.has_ended) {
-      handover_ = {heir->node, now.mono_us + kHandoverUs};
-    }
+    if (heir == nullptr || heir->rank >= rank || facts.has_ended) return;
+    const bool is_for_cut = LogLinks::is_better_connected(heir->rank, rank);
+    const bool stays = now.mono_us - (is_for_cut ? kStaysInCutUs : kStaysUs) < handed_over_us_;
+    if (stays && rank != LogLinks::kNoRank) return;
+    handover_ = {heir->node, now.mono_us + kHandoverUs, is_for_cut};
     // The lanes have yet to learn that it has stopped serving.
-    if (serving_ != nullptr || !handover_) return;
+    if (serving_ != nullptr) return;
   }
   const auto to = std::ranges::find(followers_->all(), handover_->to, &Followers::Follower::node);
+  const bool is_done =
+      served_ == nullptr || (handover_->is_for_cut && !tenure_->has_lease_at(now.mono_us));
   if (now.mono_us >= handover_->until_us || !links_.peers[to->node].is_linked) {
     handover_.reset();
-    stays_until_us_ = now.mono_us + kStaysUs;
-  } else if (served_ == nullptr && std::min(to->stored, commit_) == tenure_->last() &&
+    handed_over_us_ = now.mono_us;
+  } else if (is_done && std::min(to->stored, commit_) == tenure_->last() &&
              now.mono_us >= followers_->reads_until_us()) {
     TakeOver order{election_.term()};
     const NodeIndex node = to->node;
     election_.step_down(now);
     take_part(now);
-    stays_until_us_ = now.mono_us + kStaysUs;
+    handed_over_us_ = now.mono_us;
     (void)links_.send(node, MessageKind::kTakeOver, group_.id, order);
   }
 }
@@ -381,7 +390,9 @@ void GroupMember::lead(Now now, const Facts& facts) {
   for (const Followers::Follower& each : followers_->all()) {
     settled_[group_.place_of(each.node)] = each.is_whole ? each.applied : 0;
   }
-  if (const int64_t lease_us = followers_->lease_us(); !tenure_->has_lease_at(lease_us - 1)) {
+  const bool keeps_lease = !handover_ || !handover_->is_for_cut;
+  if (const int64_t lease_us = followers_->lease_us();
+      keeps_lease && !tenure_->has_lease_at(lease_us - 1)) {
     has_moved_ = true;
     tenure_->extend_lease(lease_us);
   }
@@ -502,7 +513,7 @@ void GroupMember::answer_leader(Now now) {
   // It has promised nothing to a leader since it has voted for another.
   if (!answer || answer->term != election_.term()) return;
   answer->is_whole = is_whole;
-  answer->rank = links_.peers[links_.self].rank;
+  answer->rank = rank_as_heir();
   answer->reads_asked_us = reads_.ask(now);
   answered_us_ = now.mono_us;
   links_.answer(leader_link_, MessageKind::kAppended, group_.id, *answer);

@@ -133,6 +133,9 @@ class GroupMember {
   struct Handover {
     NodeIndex to = kNoNode;
     int64_t until_us = kNever;
+    // Some nodes cannot reach this one, and so cannot end their transactions. The lease is left to
+    // run out, and their locks with it.
+    bool is_for_cut = false;
   };
   struct HeldVote {
     LinkId link = 0;
@@ -159,6 +162,8 @@ class GroupMember {
   [[nodiscard]] bool has_witness() const;
   void lead(Now now, const Facts& facts);
   [[nodiscard]] const Followers::Follower* find_heir(Now now) const;
+  // What it tells the leader. It has none while it could not get a majority of votes.
+  [[nodiscard]] uint16_t rank_as_heir() const;
   void hand_over(Now now, const Facts& facts);
   void keep_read_lease(Now now, const Facts& facts);
   void save(Now now);
@@ -196,9 +201,9 @@ class GroupMember {
   uint64_t salvaged_term_ = 0;   // Tenures up to this one have had their entries salvaged.
   uint64_t term_with_keys_ = 0;  // The last in which it, or one of its voters, has lost none.
   std::optional<Handover> handover_;
-  int64_t stays_until_us_ = 0;     // After a handover has failed.
-  std::vector<uint64_t> settled_;  // See Append.
-  NodeIndex leader_ = kNoNode;     // The last from which it has got those.
+  int64_t handed_over_us_ = INT64_MIN;  // When the last one has ended, or failed.
+  std::vector<uint64_t> settled_;       // See Append.
+  NodeIndex leader_ = kNoNode;          // The last from which it has got those.
   LinkId leader_link_ = 0;
   bool has_told_whole_ = false;
   int64_t answered_us_ = 0;

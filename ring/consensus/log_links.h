@@ -3,6 +3,8 @@
 // What the parts of a group's log know of the other members, and how they reach them.
 #pragma once
 
+#include <algorithm>
+#include <cstddef>
 #include <cstdint>
 #include <vector>
 
@@ -17,7 +19,6 @@ struct LogPeer {
   bool is_up = false;
   bool is_old = false;         // Its version keeps no logs. It gets writes through its streams.
   bool is_given_up = false;    // Or removed.
-  bool cannot_reach = false;   // It answers, but cannot send this node its clients' commands.
   bool is_distrusted = false;  // For long: nothing is pulled from it (ring/repair/completeness.h).
   uint16_t rank = UINT16_MAX;
 
@@ -29,6 +30,16 @@ struct LogPeer {
 struct LogLinks {
   // Of a node that is not to lead. Otherwise the smallest rank is preferred.
   static constexpr uint16_t kNoRank = UINT16_MAX;
+  // Each node that cannot reach a member weighs more than any order of the racks.
+  static constexpr size_t kRanksPerCut = 2 * (kRacksMax + 1);
+
+  [[nodiscard]] static uint16_t rank_of(uint16_t primary_rank, size_t cut_off_nodes) {
+    const size_t cuts = std::min(cut_off_nodes, kNoRank / kRanksPerCut - 1);
+    return static_cast<uint16_t>(cuts * kRanksPerCut + primary_rank);
+  }
+  [[nodiscard]] static bool is_better_connected(uint16_t rank, uint16_t than) {
+    return than != kNoRank && rank / kRanksPerCut < than / kRanksPerCut;
+  }
 
   // False if there is no link.
   bool send(NodeIndex to, MessageKind kind, GroupId group, auto& body) const {

@@ -6,6 +6,14 @@
 
 namespace dyno {
 
+int64_t FailureDetector::Peer::silence_us(int64_t now_us) const {
+  return is_paused ? 0 : now_us - heard_us - traffic_us;
+}
+
+int64_t FailureDetector::Peer::silence_max_us() const {
+  return std::max(kSilenceLeastUs, kIntervals * interval_us);
+}
+
 FailureDetector::FailureDetector(const Topology& topology, NodeIndex self)
     : self_(self), peers_(topology.nodes().size()) {}
 
@@ -110,12 +118,16 @@ void FailureDetector::handle_timeout(Now now) {
       peer.asked_us = now.mono_us;
       continue;
     }
-    int64_t silence_us = now.mono_us - peer.heard_us - peer.traffic_us;
-    bool silent =
-        !peer.is_paused && silence_us > std::max(kSilenceLeastUs, kIntervals * peer.interval_us);
+    bool silent = peer.silence_us(now.mono_us) > peer.silence_max_us();
     bool cut = !peer.linked && now.mono_us - peer.linkless_since_us > kLinklessUs;
     if (silent || cut) peer.state = NodeState::kDown;
   }
+}
+
+bool FailureDetector::is_overdue(NodeIndex node) const {
+  const Peer& peer = peers_[node];
+  return peer.state == NodeState::kDown ||
+         peer.silence_us(looked_us_) >= peer.silence_max_us() * 2 / 3;
 }
 
 std::vector<ClockVote::Voter> FailureDetector::voters() const {

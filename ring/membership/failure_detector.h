@@ -68,6 +68,8 @@ class FailureDetector {
   [[nodiscard]] int64_t heard_us(NodeIndex node) const {
     return peers_[node].heard_us + peers_[node].traffic_us;
   }
+  // The peer is down, or has been silent for two thirds of the time that this takes.
+  [[nodiscard]] bool is_overdue(NodeIndex node) const;
   // The peer is up, but its own link to this node is not: its writes do not arrive.
   [[nodiscard]] bool cannot_reach(NodeIndex node) const {
     return looked_us_ - peers_[node].asked_us > kReachUs;
@@ -90,6 +92,9 @@ class FailureDetector {
 
  private:
   struct Peer {
+    [[nodiscard]] int64_t silence_us(int64_t now_us) const;
+    [[nodiscard]] int64_t silence_max_us() const;
+
     NodeState state = NodeState::kDown;
     bool linked = false;
     bool is_slow = false;

@@ -13,9 +13,11 @@ bool FullHeartbeat::read(std::string_view body) {
   return take(kMissingTag, &missing) && take(kHorizonsTag, &horizons) && take(kBirthTag, &birth) &&
          take(kSoundUntilTag, &until) && take(kKnownNearTag, &known) && take(kGapsTag, &gaps) &&
          take(kLevelsTag, &levels) && take(kPrimaryTag, &primary) &&
-         take(kStandingTag, &standing) && take(kPaceTag, &pace) && gaps.gaps.size() <= kNodesMax &&
-         horizons.nodes.size() <= kNodesMax + 1 && missing.nodes.size() <= kNodesMax &&
-         missing.ordered.size() <= kNodesMax;
+         take(kStandingTag, &standing) && take(kPaceTag, &pace) &&
+         take(kUnreachedTag, &unreached) && take(kCutOffTag, &cut_off) &&
+         unreached.nodes.size() <= kNodesMax && cut_off.nodes.size() <= kNodesMax &&
+         gaps.gaps.size() <= kNodesMax && horizons.nodes.size() <= kNodesMax + 1 &&
+         missing.nodes.size() <= kNodesMax && missing.ordered.size() <= kNodesMax;
 }
 
 void FullHeartbeat::write(MessageKind kind, uint64_t id, bool is_near, std::string* out) {
@@ -30,6 +32,8 @@ void FullHeartbeat::write(MessageKind kind, uint64_t id, bool is_near, std::stri
   append_extension(kPrimaryTag, primary, &extensions);
   append_extension(kStandingTag, standing, &extensions);
   if (pace.is_sparse || pace.has_news) append_extension(kPaceTag, pace, &extensions);
+  if (!unreached.nodes.empty()) append_extension(kUnreachedTag, unreached, &extensions);
+  if (!cut_off.nodes.empty()) append_extension(kCutOffTag, cut_off, &extensions);
   Heartbeat body = head;
   body.extensions = extensions;
   write_message(kind, id, body, out);

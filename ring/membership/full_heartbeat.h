@@ -9,6 +9,7 @@
 
 #include "protocol/change_messages.h"
 #include "protocol/peer_message.h"
+#include "protocol/reach_messages.h"
 
 namespace dyno {
 
@@ -29,7 +30,9 @@ struct FullHeartbeat {
   LevelChanges levels;
   PrimaryReport primary = {};
   Standing standing = {};
-  Pace pace = {};  // Not in answers.
+  Pace pace = {};           // Not in answers.
+  NodeList unreached = {};  // Likewise.
+  NodeList cut_off = {};    // Only in answers.
 };
 
 }  // namespace dyno

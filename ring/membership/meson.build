@@ -13,6 +13,7 @@ ring_sources += files(
   'own_state.cc',
   'peer_reports.cc',
   'primacy.cc',
+  'reachability.cc',
   'ring_identity.cc',
   'ring_version.cc',
 )

@@ -160,12 +160,13 @@ void Transaction::lock_parts() {
     return lock;
   };
   const auto ended = [this](LockReply reply) { end_attempt(std::move(reply)); };
-  const auto busy = std::ranges::find(rest, busy_node_, &Part::node);
-  if (busy == rest.end() || rest.size() == 1 || has_turn_) {
+  auto slow = std::ranges::find_if(rest, [this](const Part* part) { return awaits_leader(*part); });
+  if (slow == rest.end()) slow = std::ranges::find(rest, busy_node_, &Part::node);
+  if (slow == rest.end() || rest.size() == 1 || has_turn_) {
     return begin_round(rest, first_order(rest.size() == 1), /*has_work=*/true, ended);
   }
-  const Parts first = {*busy};
-  rest.erase(busy);
+  const Parts first = {*slow};
+  rest.erase(slow);
   begin_round(first, first_order(true), /*has_work=*/true,
               [this, rest, ended, lock = first_order(false)](LockReply reply) {
                 if (reply.verdict != LockVerdict::kDone) return ended(std::move(reply));
@@ -224,6 +225,17 @@ NodeIndex Transaction::runner_of(Token token) const {
   if (const NodeIndex former = awaited_owner(node, token); former != kNoNode) return former;
   const auto detour = detours_.find(node);
   return detour == detours_.end() ? node : detour->second;
+}
+
+bool Transaction::awaits_leader(const Part& part) const {
+  if (!is_atomic_) return false;
+  const Leaders& leaders = *host_.leaders();
+  const uint16_t dc = host_.topology().serving_dc(host_.self());
+  return std::ranges::any_of(part.keys, [&](const RequestKey& key) {
+    const size_t group = leaders.groups->find(dc, key.token);
+    return group != Groups::kNone && leaders.by_group[group].node == kNoNode &&
+           leaders.by_group[group].has_majority;
+  });
 }
 
 NodeIndex Transaction::awaited_owner(NodeIndex owner, Token token) const {
@@ -354,7 +366,14 @@ void Transaction::answered(const std::shared_ptr<Round>& round, Part* part, cons
 void Transaction::extend(std::vector<RequestKey> keys, Then then) {
   if (extended_.size() < kExtendedKeysMax)
     extended_.insert(extended_.end(), keys.begin(), keys.end());
-  lock_further(place(keys), lock_order(/*is_patient=*/false), std::move(then));
+  std::vector<Part> parts = place(keys);
+  const auto waits = [this](const Part& part) { return awaits_leader(part); };
+  if (!has_written_ && std::ranges::any_of(parts, waits)) {
+    // The next attempt waits for that leader before it locks anything.
+    return host_.call_at(
+        0, [then = std::move(then), error = failure(std::string(kNoLocks))] { then(error); });
+  }
+  lock_further(std::move(parts), lock_order(/*is_patient=*/false), std::move(then));
 }
 
 void Transaction::extend_to_nodes(const std::vector<Owner>& nodes, bool writes, Then then) {

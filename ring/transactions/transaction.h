@@ -136,6 +136,9 @@ class Transaction : public std::enable_shared_from_this<Transaction> {
   // Groups the keys that are not locked yet.
   [[nodiscard]] std::vector<Part> place(const std::vector<RequestKey>& keys);
   [[nodiscard]] NodeIndex runner_of(Token token) const;
+  // This node knows no leader of some keys, so a request for their locks would be parked. In a
+  // partial cut that may last, while other nodes could use the keys that it has locked.
+  [[nodiscard]] bool awaits_leader(const Part& part) const;
   // The former owner of the token, if its handoff to `owner` waits for this very transaction.
   [[nodiscard]] NodeIndex awaited_owner(NodeIndex owner, Token token) const;
   [[nodiscard]] LockOrder order(LockOrder::Verb verb) const;

@@ -99,6 +99,7 @@ foreach name : [
   'ring_leaders',
   'ring_level_table',
   'ring_levels',
+  'ring_partial_cuts',
   'ring_locks',
   'ring_min_replicas',
   'ring_one_server',

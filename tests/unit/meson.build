@@ -174,6 +174,7 @@ unit_names = [
   'ring/membership/own_state',
   'ring/membership/peer_reports',
   'ring/membership/primacy',
+  'ring/membership/reachability',
   'ring/membership/ring_version',
   'ring/repair/anti_entropy',
   'ring/repair/bootstrap',

@@ -150,6 +150,77 @@ TEST_CASE_FIXTURE(Story, "a follower that is cut off disturbs no leader when it 
   CHECK((leader() == 0 && stewards[0]->view()->leaders->elections == 1));
 }
 
+// Begins `phase_ms` into the period of the heartbeats. Returns how long a write at `client` takes.
+int64_t delay_ms(int64_t phase_ms, NodeIndex client, const std::function<void(Story&)>& fault) {
+  Story story;
+  story.pass(1000 + phase_ms);
+  fault(story);
+  const int64_t began_ms = story.now.unix_ms;
+  CHECK(story.command(client, "a=new") == "0 OK");
+  return story.now.unix_ms - began_ms;
+}
+
+TEST_CASE("a partial cut delays a write no longer than a full one") {
+  const auto silence = [](Story& story, NodeIndex node) {
+    story.hold(0, node);
+    story.hold(node, 0);
+  };
+  std::function<void(Story&)> partial;
+  SUBCASE("nobody can dial the leader") {
+    partial = [](Story& story) {
+      for (const NodeIndex node : {1, 2}) story.bar(node, 0);
+    };
+  }
+  SUBCASE("one follower cannot") {
+    partial = [](Story& story) { story.bar(1, 0); };
+  }
+  SUBCASE("both links between them break") {
+    partial = [](Story& story) { story.cut(0, 1); };
+  }
+  SUBCASE("they fall silent") {
+    partial = [&](Story& story) { silence(story, 1); };
+  }
+  SUBCASE("in one direction") {
+    partial = [](Story& story) { story.hold(0, 1); };
+  }
+  const auto full = [&](Story& story) {
+    for (const NodeIndex node : {1, 2}) silence(story, node);
+  };
+  int64_t partial_ms = 0;
+  int64_t full_ms = 0;
+  for (int64_t phase_ms = 0; phase_ms < 100; phase_ms += 10) {
+    partial_ms = std::max(partial_ms, delay_ms(phase_ms, 1, partial));
+    full_ms = std::max(full_ms, delay_ms(phase_ms, 1, full));
+  }
+  CHECK(partial_ms <= full_ms);
+}
+
+TEST_CASE_FIXTURE(Story, "the member that all reach leads for as long as a cut lasts") {
+  pass(1000);
+  cut(0, 1);
+  REQUIRE(comes_to_lead(2));
+  CHECK_FALSE(pass_until([&] { return leader() != 2; }));
+  for (const NodeIndex node : {0, 1, 2}) CHECK(ask(node, "a=new", Level::kDcQuorum) == "0 OK");
+  heal();
+  CHECK(comes_to_lead(0));
+}
+
+TEST_CASE_FIXTURE(Story,
+                  "a node that nobody can dial finds the leader, and does not get its place") {
+  pass(1000);
+  for (const NodeIndex node : {1, 2}) bar(node, 0);
+  REQUIRE(comes_to_lead(1));
+  CHECK(command(0, "a=new") == "0 OK");
+  CHECK_FALSE(pass_until([&] { return leader() != 1; }));
+}
+
+TEST_CASE_FIXTURE(Story, "a node that can dial nobody is handed nothing") {
+  pass(1000);
+  for (const NodeIndex node : {1, 2}) bar(0, node);
+  REQUIRE(comes_to_lead(1));
+  CHECK_FALSE(pass_until([&] { return leader() != 1; }));
+}
+
 TEST_CASE_FIXTURE(Story, "a leader hands over without waiting for its lease, and gets it back") {
   pass(200);
   stewards[0]->wish(NodeState::kLeaving);

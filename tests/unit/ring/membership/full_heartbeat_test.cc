@@ -55,7 +55,15 @@ TEST_CASE("what the receiver does not use is left out") {
 
 TEST_CASE("lists that are longer than any ring are refused") {
   Example link;
-  link.sent.missing.nodes.resize(kNodesMax + 1);
+  SUBCASE("missing") {
+    link.sent.missing.nodes.resize(kNodesMax + 1);
+  }
+  SUBCASE("unreached") {
+    link.sent.unreached.nodes.resize(kNodesMax + 1);
+  }
+  SUBCASE("cut off") {
+    link.sent.cut_off.nodes.resize(kNodesMax + 1);
+  }
   CHECK_FALSE(link.carry(MessageKind::kHeartbeat, /*is_near=*/false));
 }
 
