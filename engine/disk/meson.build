@@ -2,6 +2,7 @@ engine_sources += files(
   'cold_value.cc',
   'log_damage.cc',
   'record.cc',
+  'restore_detector.cc',
   'rocks_data_file.cc',
   'rocks_disk_trial.cc',
   'rocks_journal.cc',

@@ -1,8 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "engine/disk/rocks_store.h"
 
-#include <sys/stat.h>
-
 #include <rocksdb/snapshot.h>
 #include <rocksdb/utilities/checkpoint.h>
 #include <rocksdb/write_batch.h>
@@ -16,6 +14,7 @@
 #include <utility>
 #include <vector>
 
+#include "engine/disk/restore_detector.h"
 #include "engine/disk/rocks_disk_trial.h"
 #include "engine/disk/rocks_options.h"
 #include "engine/disk/rocks_status.h"
@@ -233,14 +232,6 @@ std::string RocksStore::get(std::string_view name, std::string* bytes) {
   return {};
 }
 
-// RocksDB writes that file once, and a copy of it has a later change time.
-std::string RocksStore::copy_mark() const {
-  struct stat file {};
-  if (::stat((options_.path + "/IDENTITY").c_str(), &file) != 0) return {};
-  return std::to_string(file.st_ino) + " " + std::to_string(file.st_ctim.tv_sec) + "." +
-         std::to_string(file.st_ctim.tv_nsec);
-}
-
 std::string RocksStore::get_passing(std::vector<std::pair<std::string, std::string>>* records) {
   const auto take = [records](int, std::string_view name, std::string_view bytes) {
     if (name.starts_with(RecordKey::kPassingPrefix)) records->emplace_back(name, bytes);
@@ -368,7 +359,7 @@ std::string RocksStore::snapshot(const std::string& path, const std::function<vo
   if (why.empty() && journal.file_count() >= kPageFilesMax) why = journal.settle();
   // If the failure has stopped the database, this shows it in log_failure().
   if (!why.empty()) (void)journal.sync();
-  return why;
+  return why.empty() ? RestoreDetector(path).note_restored() : why;
 }
 
 std::string RocksStore::compact() {

@@ -183,8 +183,6 @@ class RocksStore {
 
   // Reads one of the other records; `bytes` is empty if there is none.
   [[nodiscard]] std::string get(std::string_view name, std::string* bytes);
-  // Stays the same while the files do, and differs for each copy of them; empty: it is not known.
-  [[nodiscard]] std::string copy_mark() const;
   // The names and contents of all records with RecordKey::kPassingPrefix.
   [[nodiscard]] std::string get_passing(std::vector<std::pair<std::string, std::string>>* records);
   // Reads the records of several keys at once. Sets `failure` for each that could not be read; a

@@ -5,6 +5,8 @@
 #include <utility>
 
 #include "protocol/contains.h"
+#include "ring/consensus/rollback_guard.h"
+#include "ring/core/planted_fault.h"
 
 namespace dyno {
 namespace {
@@ -40,13 +42,17 @@ Consensus::Consensus(const Topology& topology, NodeIndex self, uint64_t draw,
                .repair = repair,
                .shared = shared,
                .draw = draw},
+      rollbacks_(std::make_unique<RollbackGuard>(links_, draw)),
       groups_(std::make_shared<const Groups>(topology)),
       serving_(std::make_shared<const Tenures>()),
       ending_(serving_) {}
 
+Consensus::~Consensus() = default;
+
 void Consensus::use_disk(RecordDisk& disk, const Records& records) {
   context_.disk = &disk;
   kept_ = read_logs(records);
+  rollbacks_->use_disk(disk, records);
 }
 
 // --- Groups -------------------------------------------------------------------------------------
@@ -54,6 +60,8 @@ void Consensus::use_disk(RecordDisk& disk, const Records& records) {
 void Consensus::begin(Now now) {
   if (std::exchange(has_begun_, true)) return;
   find_groups(now, {}, /*is_new=*/false);
+  const auto remembers = [](const auto& each) { return !each.second->status().has_forgotten; };
+  rollbacks_->begin(now, std::ranges::any_of(members_, remembers));
   // Their groups have ended while this node was away.
   for (auto& [id, log] : std::exchange(kept_, {})) {
     std::string doubtful = withheld_frames(log.entries);
@@ -235,6 +243,7 @@ void Consensus::link_up(NodeIndex node, uint16_t version) {
   links_.peers[node].is_linked = true;
   links_.peers[node].is_old = version < kPeerVersion2;
   for (const auto& [id, member] : members_) member->link_up(node);
+  rollbacks_->link_up(node);
   tell_leads(node);
 }
 
@@ -256,8 +265,21 @@ Leads Consensus::own_leads() const {
 }
 
 void Consensus::tell_leads(NodeIndex to) {
-  Leads leads = own_leads();
-  if (!leads.groups.empty()) (void)links_.send(to, MessageKind::kLeads, 0, leads);
+  const std::string news = rollbacks_->take_news(to);
+  WithExtensions<Leads> leads{own_leads(), news};
+  if (leads.body.groups.empty() && news.empty()) return;
+  (void)links_.send(to, MessageKind::kLeads, 0, leads);
+}
+
+Handled Consensus::look_for_rollback(Now now, LinkId link, NodeIndex from,
+                                     std::string_view extensions) {
+  using enum RollbackGuard::Finding;
+  const RollbackGuard::Finding finding = rollbacks_->handle(now, link, from, extensions);
+  if (finding == kRolledBack && !is_planted(PlantedFault::kForgetfulVotes)) {
+    for (const auto& [id, member] : members_) member->forget(now);
+    if (options_.note_rollback) options_.note_rollback(from);
+  }
+  return finding == kBrokenMessage ? Handled::kBroken : Handled::kDone;
 }
 
 void Consensus::answer_with_leads(std::string* out) const {
@@ -278,16 +300,19 @@ bool Consensus::is_answer(MessageKind kind) {
 Handled Consensus::handle(Now now, LinkId link, NodeIndex from, const PeerMessage& message) {
   begin(now);
   if (message.kind == MessageKind::kLeads) {
-    return with_body<Leads>(message, [&](Leads& leads) {
-      has_news_ |= !are_same_terms(leads_[from], leads);
-      leads_[from] = std::move(leads);
-    });
+    WithExtensions<Leads> leads;
+    if (!read_body(message.body, &leads)) return Handled::kBroken;
+    has_news_ |= !are_same_terms(leads_[from], leads.body);
+    leads_[from] = std::move(leads.body);
+    return look_for_rollback(now, link, from, leads.extensions);
   }
   if (message.kind == MessageKind::kLogStatus) {
-    return with_body<LogStatus>(message, [&](const LogStatus& status) {
-      for (const auto& [id, member] : members_)
-        member->handle_status(now, from, message.id, status);
-    });
+    WithExtensions<LogStatus> status;
+    if (!read_body(message.body, &status)) return Handled::kBroken;
+    if (message.id == 0) return look_for_rollback(now, link, from, status.extensions);
+    for (const auto& [id, member] : members_)
+      member->handle_status(now, from, message.id, status.body);
+    return Handled::kDone;
   }
   GroupMember* member = find(message.id);
   if (member == nullptr) return Handled::kDone;
@@ -407,6 +432,7 @@ std::vector<Consensus::Committed> Consensus::advance(Now now, const Facts& facts
     if (!member->is_clean() && may_elect(group)) unclean.push_back(&group);
   }
   bool has_moved = !orphans.empty();
+  uint64_t progress = 0;
   std::vector<SharedEntry> entries;
   for (const auto& [id, member] : members_) {
     const auto is_same = [id = id](const SharedTenure& each) { return each->group().id == id; };
@@ -425,7 +451,10 @@ std::vector<Consensus::Committed> Consensus::advance(Now now, const Facts& facts
     has_moved |= member->take_moved();
     const SharedTenure& tenure = member->serving();
     has_news_ |= tenure != nullptr ? !contains(serving_->all, tenure) : own.is_announced;
+    const LogStatus status = member->status();
+    progress += status.term + status.applied;
   }
+  rollbacks_->advance(now, progress);
   // Its members may have written records.
   is_due_ |= context_.shared.has_written();
   publish(now);

@@ -9,9 +9,11 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <memory>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "ring/consensus/group_member.h"
@@ -22,8 +24,12 @@
 
 namespace dyno {
 
+class RollbackGuard;
+
 struct ConsensusOptions {
   uint64_t kept_bytes_max = uint64_t{64} << 20;  // See MemberContext; of all groups together.
+  // Is told which node has shown that this one's disk has gone back in time. May be empty.
+  std::function<void(NodeIndex)> note_rollback = {};
 };
 
 class Consensus {
@@ -42,6 +48,7 @@ class Consensus {
   Consensus(const Topology& topology, NodeIndex self, uint64_t draw,
             const ConsensusOptions& options, const Membership& members, EntryStore& store,
             StoreClock& clock, AntiEntropy& repair, SharedLogs& shared, Outbox& outbox);
+  ~Consensus();
 
   // The node is durable, and has these records. Before anything else.
   void use_disk(RecordDisk& disk, const Records& records);
@@ -95,6 +102,8 @@ class Consensus {
   [[nodiscard]] bool has_ended(GroupId id) const { return groups_->find(id) == Groups::kNone; }
   [[nodiscard]] Handled handle_in(GroupMember& member, Now now, LinkId link, NodeIndex from,
                                   const PeerMessage& message);
+  [[nodiscard]] Handled look_for_rollback(Now now, LinkId link, NodeIndex from,
+                                          std::string_view extensions);
   // The aborted drafts of groups that have ended while this node was deposed. It rolls them back,
   // and returns those that are to be closed.
   [[nodiscard]] std::vector<SharedDraft> take_orphans();
@@ -111,6 +120,7 @@ class Consensus {
   const Membership& membership_;
   LogLinks links_;
   MemberContext context_;
+  const std::unique_ptr<RollbackGuard> rollbacks_;
   std::map<GroupId, KeptLog> kept_;  // Until it has begun.
   // What the disk keeps of groups that have ended, while it may name dirty keys.
   std::map<GroupId, std::vector<SharedEntry>> ended_;

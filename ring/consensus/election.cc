@@ -54,6 +54,13 @@ void Election::step_down(Now now) {
   has_waited_ = false;
 }
 
+void Election::forget(Now now) {
+  kept_.has_forgotten = true;
+  knows_term_ = false;
+  terms_.clear();
+  step_down(now);
+}
+
 void Election::promise(int64_t until_us) {
   promised_us_ = std::max(promised_us_, until_us);
   due_us_ = std::max(due_us_, promised_us_);

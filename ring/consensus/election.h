@@ -57,6 +57,8 @@ class Election {
   // See GroupMember.
   void note_busy(Now now, NodeIndex node);
   void note_whole_log() { kept_.has_forgotten = false; }
+  // What it has started with has turned out to be outdated.
+  void forget(Now now);
   [[nodiscard]] Vote handle_ballot(Now now, NodeIndex from, const Ballot& ballot);
   void handle_vote(Now now, NodeIndex from, const Vote& vote);
   void handle_take_over(Now now, const TakeOver& order);

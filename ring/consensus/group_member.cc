@@ -200,6 +200,13 @@ void GroupMember::handle_answer(Now now, const TransactionAnswer& answer) {
   applier_.doubt_own();
 }
 
+void GroupMember::forget(Now now) {
+  election_.forget(now);
+  take_part(now);
+  votes_.clear();
+  lose_keys();
+}
+
 void GroupMember::lose_keys() {
   reads_.drop();
   catch_up_.lack(nullptr, applier_.applied(), /*has_lost=*/true);

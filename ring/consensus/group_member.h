@@ -89,6 +89,8 @@ class GroupMember {
   void handle_answer(Now now, const TransactionAnswer& answer);
   // One of its tenures has new entries.
   void collect(const SharedTenure& tenure);
+  // The node's disk has gone back in time.
+  void forget(Now now);
   // The node has dropped its data.
   void lose_keys();
   // Its keys may have these frames, which a group that has ended did not commit.

@@ -20,6 +20,7 @@ ring_sources += files(
   'outcomes.cc',
   'participant.cc',
   'receipt.cc',
+  'rollback_guard.cc',
   'shared_logs.cc',
   'status_poll.cc',
   'tenure.cc',

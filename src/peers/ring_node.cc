@@ -81,6 +81,13 @@ std::string name_in(const View& view, NodeIndex node) {
   return place.dc + ":" + place.rack + ":" + (*view.addresses)[node].dialed.front().text();
 }
 
+void warn_of_rollback(const Log& log, const std::string& evidence) {
+  log.write(LogLevel::kWarning,
+            "the data on disk has gone back in time, as after a restore: until this node has "
+            "caught up, its vote counts only if all replicas are up",
+            {{"evidence", evidence}});
+}
+
 // A spare has all that it will get, but needs a data center with keys. A node that has left is to
 // get no further clients.
 bool has_its_ranges(const Topology& topology, NodeIndex self) {
@@ -183,6 +190,9 @@ RingNode::RingNode(RingContext context, RingMembership membership, int lanes)
   }
   steward.anti_entropy.wan_bytes_per_second = context_.config.ring.wan_rate.load();
   steward.anti_entropy.move_bytes_per_second = context_.config.ring.move_rate.load();
+  steward.consensus.note_rollback = [this](NodeIndex node) {
+    warn_of_rollback(context_.log, name_in(*steward_->view(), node) + " remembers a later state");
+  };
   steward.settings = [this] { return membership_.settings; };
   const int64_t window_s = context_.config.ring.hint_window_s.load();
   if (window_s != 0) steward.absence.window_us = window_s * 1000 * kMicrosPerMs;
@@ -232,6 +242,7 @@ void RingNode::begin_with(const Storage::Kept& kept) {
   steward_->expect_readers();
   if (kept.lacks_writes) steward_->await_all_donors();
   if (!kept.has_data) return;
+  if (!kept.restore_evidence.empty()) warn_of_rollback(context_.log, kept.restore_evidence);
   if (kept.has_holes) steward_->note_holes();
   steward_->note_early_flush(kept.early_flush);
   steward_->begin(kept.known.complete, kept.known.horizon, kept.known.lineage);

@@ -38,6 +38,7 @@
 namespace dyno {
 
 class Client;
+class RestoreDetector;
 class Spill;
 
 // The configured size of something besides the data, limited to 1/`part` of memory.maxmemory.
@@ -131,12 +132,13 @@ class Storage {
     std::string ring;  // See RingIdentity::begin(), also for what follows.
     int64_t flushed_ms = 0;
     bool has_data_aside = false;
+    std::string restore_evidence;  // See RestoreDetector.
   };
   [[nodiscard]] const Kept& kept() const { return kept_; }
   // Those of ring/consensus/log_records.h, as the start has found them.
   [[nodiscard]] Records take_log_records() { return std::exchange(log_records_, {}); }
   // Differs for a copy of the data, such as a snapshot that was put back.
-  [[nodiscard]] const std::string& copy_mark() const { return copy_mark_; }
+  [[nodiscard]] const std::string& copy_mark() const;
   // Soon removes deleted data from the files, which compaction would otherwise do in time.
   void compact_soon() { compact_soon_.store(true); }
   // The same, once the disk has all that was erased so far.
@@ -170,6 +172,7 @@ class Storage {
   [[nodiscard]] std::string check_identity();
   [[nodiscard]] std::string read_clock_and_flushes();
   [[nodiscard]] std::string open_ring_records();
+  void renew_witness();
   // Sets `lacks_ranges` if the data is from before the node gained some.
   [[nodiscard]] std::string check_member(bool was_in_ring, bool* lacks_ranges);
   void add_epoch(const Topology& topology, NodeIndex self, RocksStore::Batch* batch);
@@ -223,7 +226,7 @@ class Storage {
   SlotHeat heat_;
   Kept kept_;
   Records log_records_;
-  std::string copy_mark_;
+  std::unique_ptr<RestoreDetector> restores_;
   Tombstones evicted_;  // Of forget_evicted().
   std::atomic<bool> compact_soon_{false};
   std::atomic<uint64_t> compacts_at_{UINT64_MAX};  // A position of the log.

@@ -9,6 +9,7 @@
 #include <utility>
 
 #include "engine/disk/folder.h"
+#include "engine/disk/restore_detector.h"
 #include "src/os/process_memory.h"
 #include "src/storage/given_up_keys.h"
 #include "src/storage/storage.h"
@@ -50,7 +51,11 @@ std::string Storage::open_store(RocksStore::Options options) {
       .begin = [this](RocksStore::Batch* added) { return begin_salvage(added); },
       .give_up = [&](const RecordKey& key) { given_up.add(key); },
       .keep_path = keeps ? Scrubber::new_keep_path(damaged_path()) : ""};
+  auto restores = std::make_unique<RestoreDetector>(options.path);
+  if (std::string why = restores->inspect(); !why.empty()) return why;
   if (std::string why = store_.open(options, &salvager); !why.empty()) return why;
+  restores_ = std::move(restores);
+  restores_->begin();
   if (!has_replicas() || is_asked) store_.note_repaired();
   kept_.lacks_writes = store_.lacks_writes();
   log_repairs(options.path, salvager.keep_path, given_up.count());

@@ -8,6 +8,7 @@
 #include <string>
 
 #include "engine/commands/swap_keeper.h"
+#include "engine/disk/restore_detector.h"
 #include "engine/disk/store_folder.h"
 #include "protocol/number.h"
 #include "ring/repair/former_replicas.h"
@@ -39,7 +40,8 @@ RangeSet founded_ranges(RingDocument document, NodeIndex self) {
 std::string Storage::open_ring_records() {
   static_assert(kLogRecordPrefix == RecordKey::kPassingPrefix);
   if (std::string why = store_.get_passing(&log_records_); !why.empty()) return why;
-  copy_mark_ = store_.copy_mark();
+  renew_witness();
+  if (has_replicas()) kept_.restore_evidence = restores_->evidence();
   RocksStore::Batch batch;
   std::string founded;
   if (std::string why = store_.get(record_names::kFounder, &founded); !why.empty()) return why;
@@ -79,6 +81,19 @@ std::string Storage::open_ring_records() {
     add_lineage(kept_.known.lineage, &batch);
   }
   return store_.write(batch, true);
+}
+
+const std::string& Storage::copy_mark() const {
+  return restores_->mark();
+}
+
+// A single node has promised nothing to others.
+void Storage::renew_witness() {
+  if (is_alone() || log_->is_failing()) return;
+  if (const std::string why = restores_->renew(log_->appended()); !why.empty()) {
+    context_.log.write(LogLevel::kWarning, "a restore of these files might go unnoticed",
+                       {{"error", why}});
+  }
 }
 
 // A node whose ring.seeds were forgotten would take writes that the ring never gets, or undoes.

@@ -108,6 +108,7 @@ foreach name : [
   'ring_process',
   'ring_queues',
   'ring_restart',
+  'ring_rollback',
   'ring_rot',
   'ring_salvage',
   'ring_scope',

@@ -247,6 +247,28 @@ TEST_CASE("durable nodes that all restart have a write that no follower had merg
   CHECK(story.command(1, "a?") == "0 new");
 }
 
+TEST_CASE("a member whose disk is behind a peer's memory of it elects nobody who lacks a write") {
+  Story story(/*is_durable=*/true);
+  story.pass(500);
+  const ModelRecordDisk snapshot = story.disks[1];
+  const auto registers = story.stores[1]->registers;
+  REQUIRE(story.command(0, "b=seen") == "0 OK");
+  story.pass(500);
+  story.isolate(2);
+  REQUIRE(story.command(0, "a=new") == "0 OK");
+  story.isolate(0);
+  story.disks[1] = snapshot;
+  story.stores[1]->registers = registers;
+  for (const NodeIndex node : {1, 2}) story.start(node, 2);
+  story.join(1, 2);
+  CHECK(
+      !story.pass_until([&] { return story.leader() != kNoNode && story.leader() != 0; }, 60'000));
+  story.heal();
+  CHECK(story.comes_to_lead(0));
+  CHECK(story.all_get("a", "new"));
+  CHECK(story.pass_until([&] { return story.stewards[1]->consensus().is_sound(); }));
+}
+
 TEST_CASE_FIXTURE(Story, "nodes without disks that all restart begin anew") {
   for (const NodeIndex node : {0, 1, 2}) isolate(node);
   for (const NodeIndex node : {0, 1, 2}) restart_empty(node);
