@@ -108,6 +108,7 @@ needed = [
   ['boost', ['>=1.81'], 'libboost-dev, or libboost1.81-dev on Debian 12'],
   ['stemmer', [], 'libstemmer-dev'],
   ['utf8proc', [], 'libutf8proc-dev'],
+  ['liblz4', [], 'liblz4-dev'],
   ['libzstd', [], 'libzstd-dev'],
   # Only the C++ build of Lua raises errors as exceptions, which run destructors on their way to
   # pcall; the C build jumps over them.

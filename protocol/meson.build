@@ -1,6 +1,7 @@
 dyno_protocol = static_library(
   'dyno_protocol',
   'compression.cc',
+  'decompressor.cc',
   'glob.cc',
   'json_writer.cc',
   'number.cc',
@@ -11,7 +12,7 @@ dyno_protocol = static_library(
   'token.cc',
   include_directories: root,
   implicit_include_directories: false,
-  dependencies: [xxhash_dep, zstd_dep],
+  dependencies: [xxhash_dep, zstd_dep, libraries['liblz4']],
 )
 protocol_dep = declare_dependency(link_with: dyno_protocol, include_directories: root, dependencies: xxhash_dep)
 

@@ -67,8 +67,12 @@ std::optional<std::string_view> checked_object(std::string_view payload) {
   const uint16_t version = version_of_payload(payload);
   uint64_t checksum;
   std::memcpy(&checksum, trailer.data() + kVersionBytes, sizeof(checksum));
-  if (version > kRdbVersionRedisMax && version != kRdbVersionValkey) return std::nullopt;
-  if (checksum != crc64(payload.substr(0, payload.size() - 8))) return std::nullopt;
+  if (version >= kRdbVersionValkey && is_later_type_of_valkey(static_cast<uint8_t>(payload[0]))) {
+    return std::nullopt;
+  }
+  // Redis 8 leaves the checksum out of what it passes to replicas, as for HIMPORT.
+  const bool is_unsummed = checksum == 0 && version >= kRdbVersionTimed;
+  if (!is_unsummed && checksum != crc64(payload.substr(0, payload.size() - 8))) return std::nullopt;
   return payload.substr(0, payload.size() - kTrailerBytes);
 }
 

@@ -13,7 +13,8 @@ namespace dyno {
 
 // Appends the version and the checksum, which make a payload of an object.
 void seal_payload(std::string* object, uint16_t version);
-// The object of a payload whose version and checksum are right.
+// The object of a payload whose checksum is right. Any version is tried, unless it gives the type
+// another meaning than rdb_load.h does.
 [[nodiscard]] std::optional<std::string_view> checked_object(std::string_view payload);
 
 // REQUIRES: it has a checked_object().

@@ -7,6 +7,7 @@
 #include <cstdlib>
 #include <cstring>
 #include <unordered_set>
+#include <utility>
 
 #include "engine/keyspace/name_hash.h"
 #include "engine/types/data_type.h"
@@ -228,6 +229,13 @@ class Loader {
         return timed_hash();
       case kRdbHashTimedListpack:
         return timed_listpack();
+      case kRdbHashCompactListpack:
+      case kRdbHashCompact:
+        return compact_hash(type == kRdbHashCompactListpack);
+      case kRdbSetTimedListpack:
+        return lasting_set_listpack();
+      case kRdbSetTimed:
+        return lasting_set();
       default:
         return false;
     }
@@ -370,6 +378,55 @@ class Loader {
       elements[2 * i + 1] = elements[3 * i + 1];
     }
     elements.resize(2 * fields);
+    return true;
+  }
+
+  // All fields come first, and then their values.
+  bool compact_hash(bool has_packed_values) {
+    uint64_t form = 0;
+    if (!plain_length(&form) || form > 1) return false;
+    if (!(form == 0 ? blob(Type::kHash, 1, read_listpack) : strings(Type::kHash, 1))) return false;
+    const std::vector<std::string_view> fields = std::exchange(value_.elements, {});
+    value_.elements.reserve(2 * fields.size());
+    size_t count = 0;
+    const auto add_value = [&](std::string_view text) {
+      value_.elements.insert(value_.elements.end(), {fields[count], text});
+    };
+    std::string_view bytes;
+    if (!has_packed_values) {
+      for (; count < fields.size() && string(&bytes); ++count) add_value(bytes);
+      return count == fields.size();
+    }
+    bool has_id = false;
+    const auto add_item = [&](const BlobItem& item) {
+      if (!std::exchange(has_id, true)) return;
+      if (count < fields.size()) add_value(item.is_integer ? keep(item.integer) : item.text);
+      ++count;
+    };
+    return string(&bytes) && read_listpack(bytes, add_item) && count == fields.size();
+  }
+
+  // A set keeps these two encodings after its members have lost their TTLs.
+  bool lasting_set() {
+    uint64_t minimum = 0;
+    uint64_t count = 0;
+    if (!number(8, false, &minimum) || !begin(Type::kSet, 1, &count)) return false;
+    for (uint64_t i = 0; i < count; ++i) {
+      uint64_t ttl = 0;
+      if (!plain_length(&ttl) || ttl != 0 || !add_string()) return false;
+    }
+    return true;
+  }
+  bool lasting_set_listpack() {
+    uint64_t minimum = 0;
+    if (!number(8, false, &minimum) || !blob(Type::kSet, 2, read_listpack)) return false;
+    auto& elements = value_.elements;
+    if (elements.size() % 2 != 0) return false;
+    for (size_t i = 0; i < elements.size() / 2; ++i) {
+      if (elements[2 * i + 1] != "0") return false;
+      elements[i] = elements[2 * i];
+    }
+    elements.resize(elements.size() / 2);
     return true;
   }
 

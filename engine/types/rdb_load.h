@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// A value as RESTORE reads it: the object format of Redis' RDB files, versions 1 to 14, and of
-// Valkey's version 80: every encoding of Dyno's types that a Redis has written.
+// A value as RESTORE reads it: the object format of Redis' RDB files, versions 1 to 17, and of
+// Valkey's versions 80 and 81: every encoding of Dyno's types that one of them has written.
 //
 //   object   := type:u8 body
 //   string   := length byte[length] | c0 i8 | c1 i16 | c2 i32 | c3 packed:length size:length lzf
@@ -18,11 +18,17 @@
 //             | minimum:u64 length (ttl:length string string)*
 //                                                     type 24; ttl - 1 ms after minimum
 //             | minimum:u64 blob                      type 25; field value deadline-or-0 ...
+//             | fields blob                           type 29, a compact hash; an ID and the values
+//             | fields string*                        type 31; a value for each field
+//             | minimum:u64 blob                      type 34, a set; member deadline-or-0 ...
+//             | minimum:u64 length (ttl:length string)*      type 35, a set
 //             | see stream/rdb_stream.h               types 15, 19, 21, 26, 27
 //             | see rdb_module.h                      type 7
+//   fields   := 0:length blob | 1:length length string*
 //
-// Anything else is refused: nothing is read past the payload, every length is checked against what
-// is left before it is used, members are distinct, scores are numbers.
+// Anything else is refused, and so is a set in which a member has a TTL. Nothing is read past the
+// payload, every length is checked against what is left before it is used, members are distinct,
+// scores are numbers.
 #pragma once
 
 #include <cstdint>
@@ -55,8 +61,7 @@ struct RdbValue {
   OwnedEntry entry;  // In place of all these, for a type that has parts (rdb_ops.h).
 };
 
-// The latest formats that have been compared with this reader: of Redis 8.8 and of Valkey 9.1.
-inline constexpr uint16_t kRdbVersionRedisMax = 14;
+// The first of Valkey's own versions. Those below are of Redis.
 inline constexpr uint16_t kRdbVersionValkey = 80;
 
 inline constexpr uint8_t kRdbString = 0;
@@ -78,8 +83,19 @@ inline constexpr uint8_t kRdbSetListpack = 20;
 inline constexpr uint8_t kRdbHashTimedValkey = 22;
 inline constexpr uint8_t kRdbHashTimed = 24;
 inline constexpr uint8_t kRdbHashTimedListpack = 25;
+inline constexpr uint8_t kRdbHashCompactListpack = 29;
+inline constexpr uint8_t kRdbHashCompact = 31;
+inline constexpr uint8_t kRdbSetTimedListpack = 34;
+inline constexpr uint8_t kRdbSetTimed = 35;
+// From here on, a byte in the place of a type begins something else than a key.
+inline constexpr uint8_t kRdbFirstOpcode = 0xe0;
 
-// The release candidates of Redis 7.4 wrote the last two as 22 and 23, without the minimum. Returns
+// Valkey numbers its later types by itself, so they are not those that Redis has at these numbers.
+[[nodiscard]] constexpr bool is_later_type_of_valkey(uint8_t type) {
+  return type > kRdbHashTimedValkey && type < kRdbFirstOpcode;
+}
+
+// The release candidates of Redis 7.4 wrote 24 and 25 as 22 and 23, without the minimum. Returns
 // today's type for one of theirs, whose body then has to begin with kRdbAbsentMinimum.
 [[nodiscard]] constexpr std::optional<uint8_t> type_of_candidate(uint8_t type, int version) {
   if (version != 12 || (type != 22 && type != 23)) return std::nullopt;

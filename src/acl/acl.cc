@@ -9,6 +9,7 @@
 #include "protocol/words.h"
 #include "src/acl/secrets.h"
 #include "src/clients/client.h"
+#include "src/config/acl_roles.h"
 #include "src/config/config_file.h"
 #include "src/config/text_file.h"
 
@@ -33,6 +34,25 @@ std::string unseen_in(std::string_view line) {
     if (blank_length(line) > 1) return "; the line has a no-break space or another unusual blank";
   }
   return "";
+}
+
+struct AclLine {
+  size_t number;
+  std::string_view text;
+};
+
+// Those that are neither empty nor comments.
+std::vector<AclLine> acl_lines(std::string_view rest) {
+  std::vector<AclLine> lines;
+  for (size_t number = 1; !rest.empty(); ++number) {
+    // Files that were joined have one each.
+    if (rest.starts_with(kByteOrderMark)) rest.remove_prefix(kByteOrderMark.size());
+    const std::string_view line = rest.substr(0, rest.find('\n'));
+    rest.remove_prefix(std::min(line.size() + 1, rest.size()));
+    const size_t first = line.find_first_not_of(kBlanks);
+    if (first != line.npos && line[first] != '#') lines.push_back({number, line});
+  }
+  return lines;
 }
 
 std::string joined_rules(std::span<const std::string_view> rules) {
@@ -185,24 +205,37 @@ std::optional<std::string> Acl::read(const std::string& text,
                                      std::map<std::string, AclRules>* found,
                                      std::map<std::string, std::string>* written) const {
   if (is_utf16(text)) return config_.client.acl_file.get() + ": " + std::string(kSaveAsUtf8);
-  std::string_view rest = text;
-  for (size_t number = 1; !rest.empty(); ++number) {
-    // Files that were joined have one each.
-    if (rest.starts_with(kByteOrderMark)) rest.remove_prefix(kByteOrderMark.size());
-    const size_t end = std::min(rest.find('\n'), rest.size());
-    const std::string_view line = rest.substr(0, end);
-    const std::vector<std::string_view> words = plain_words(line, kBlanks);
-    rest.remove_prefix(std::min(end + 1, rest.size()));
-    if (words.empty() || words.front().starts_with('#')) continue;
-    const std::string where = config_.client.acl_file.get() + ":" + std::to_string(number) + ": ";
-    if (words.front() != "user" || words.size() < 2 || !may_be_name(words[1])) {
-      return where + "expected a line as ACL LIST has them, 'user name rule ...'" + unseen_in(line);
+  const auto refusal = [this](const AclLine& line, const std::string& why) {
+    return config_.client.acl_file.get() + ":" + std::to_string(line.number) + ": " + why +
+           unseen_in(line.text);
+  };
+  // A user may come before its roles.
+  AclRoles roles;
+  std::vector<AclLine> users;
+  for (const AclLine& line : acl_lines(text)) {
+    const std::vector<std::string_view> words = plain_words(line.text, kBlanks);
+    if ((words[0] != "user" && words[0] != "role") || words.size() < 2 || !may_be_name(words[1])) {
+      return refusal(line, "expected a line as ACL LIST has them, 'user name rule ...'");
     }
+    if (words[0] == "user") {
+      users.push_back(line);
+      continue;
+    }
+    const std::span rules = std::span(words).subspan(2);
+    std::string why = roles.define(words[1], rules);
+    if (why.empty()) why = AclRules(commands_).apply(rules);
+    if (!why.empty()) return refusal(line, why);
+  }
+  for (const AclLine& line : users) {
+    const std::vector<std::string_view> words = plain_words(line.text, kBlanks);
     const auto [at, is_new] = found->emplace(words[1], AclRules(commands_, opens_channels()));
-    if (!is_new) return where + "user '" + at->first + "' was defined before";
-    const std::string why = at->second.apply(std::span(words).subspan(2));
-    if (!why.empty()) return where + why + unseen_in(line);
-    (*written)[at->first] = joined_rules(std::span(words).subspan(2));
+    if (!is_new) return refusal(line, "user '" + at->first + "' was defined before");
+    std::vector<std::string> expanded(words.begin() + 2, words.end());
+    std::string why = roles.expand(&expanded);
+    const std::vector<std::string_view> rules(expanded.begin(), expanded.end());
+    if (why.empty()) why = at->second.apply(rules);
+    if (!why.empty()) return refusal(line, why);
+    (*written)[at->first] = joined_rules(rules);
   }
   return std::nullopt;
 }

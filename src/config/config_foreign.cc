@@ -81,7 +81,9 @@ void ConfigTable::load_flags(const CommandLine& line, ConfigLoad& load) {
   load_translation(load.redis.end_source(config_, load.places), load);
   load.redis.note_expectations(config_, load.places);
   load_translation(load.redis.end_all(config_, load.places), load);
-  config_.client.users = load.redis.users();
+  Translation of_users;
+  config_.client.users = load.redis.users(of_users);
+  load_translation(of_users, load);
   if (!line.florida_url.empty() && config_.ring.pool.empty() && load.errors.empty()) {
     load.errors += "flag --florida-url: expected a dynomite.yml too, with this node's place\n";
   }

@@ -30,7 +30,6 @@ constexpr IgnoredFlag kIgnoredFlags[] = {
     {"rdb-del-sync-files", "", "no"},
     {"rdb-save-incremental-fsync", "", "yes"},
     {"rdbchecksum", "", "yes"},
-    {"rdbcompression", "", "yes"},
     {"repl-disable-tcp-nodelay", "", "no"},
     {"repl-diskless-sync", "", "yes"},
     {"replica-ignore-maxmemory", "slave-ignore-maxmemory", "yes"},
@@ -90,6 +89,7 @@ void add_ignored_rows(std::vector<ConfigRow>& rows) {
     ignored(row.name, row.old_name, shape, row.value);
   }
   const ConfigShape text{.kind = ConfigKind::kText};
+  ignored("rdbcompression", "", text, "yes");
   ignored("repl-diskless-load", "", text, "disabled");
   ignored("sanitize-dump-payload", "", text, "yes");
 }

@@ -1,5 +1,6 @@
 # Sources of src/config/.
 dyno_config_sources += files(
+  'acl_roles.cc',
   'certificate_names.cc',
   'certificates.cc',
   'command_line.cc',

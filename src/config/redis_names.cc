@@ -13,12 +13,17 @@ namespace {
 
 constexpr std::string_view kOfSeveralWords =
     "bind client-output-buffer-limit ignore-warnings latency-tracking-info-percentiles loadmodule "
-    "oom-score-adj-values rdma-bind rename-command replicaof save shutdown-on-sigint "
+    "oom-score-adj-values rdma-bind rename-command replicaof role save shutdown-on-sigint "
     "shutdown-on-sigterm slaveof tls-protocols user";
 
 constexpr std::string_view kMeaningless =
     "active-defrag-cycle-us always-show-logo aof-disable-auto-gc aof-load-corrupt-tail-max-size "
     "array-slice-size array-sparse-kmax array-sparse-kmin availability-zone "
+    "bgsave-default-method bitmap-default-roaring forkless-infrastructure-enabled forkless-policy "
+    "hash-max-template-entries hash-min-template-entries hash-rdb-load-max-template-entries "
+    "hash-rdb-load-min-template-entries hash-rdb-load-template-disassembly-threshold "
+    "off-cpu-tracking priority-preemptive-poll-interval-us repl-compression "
+    "repl-compression-max-latency repl-throttling-enabled "
     "commandlog-large-reply-max-len commandlog-large-request-max-len commandlog-reply-larger-than "
     "commandlog-request-larger-than crash-log-enabled crash-memcheck-enabled disable-thp "
     "dual-channel-replication-enabled enable-module-command "

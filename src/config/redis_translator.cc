@@ -17,7 +17,7 @@ constexpr std::string_view kSaveRulesOfRedis = "3600 1 300 100 60 10000";
 
 constexpr std::string_view kTranslatedNames[] = {
     "appenddirname", "appendfilename", "appendonly", "bind",       "include",  "logfile", "pidfile",
-    "port",          "save",           "supervised", "unixsocket", "tls-port", "user"};
+    "port",          "save",           "supervised", "unixsocket", "tls-port", "user",    "role"};
 
 // The setting that a directive with a path stands for, or nothing.
 std::string_view setting_of_path(std::string_view name) {
@@ -114,13 +114,8 @@ void RedisTranslator::read(const RedisDirective& directive, Translation& out) {
     out.refuse(place, name, words.empty() ? "expected a value behind it" : kExpectedOneWord);
   } else if (RedisListen::takes(name)) {
     listen_.read(directive, out);
-  } else if (name == "user") {
-    // A flag may have all in one argument. A selector in brackets is put together again later.
-    std::vector<std::string> all = words;
-    if (const auto parts = plain_words(text); words.size() == 1 && !parts.empty()) {
-      all.assign(parts.begin(), parts.end());
-    }
-    users_.push_back({place, all.front(), {all.begin() + 1, all.end()}});
+  } else if (name == "user" || name == "role") {
+    read_user_or_role(directive, out);
   } else if (name == "rename-command") {
     read_renaming(directive, out);
   } else if (name == "supervised") {
@@ -140,6 +135,27 @@ void RedisTranslator::read(const RedisDirective& directive, Translation& out) {
          .words = takes_several_words(name) && !words.empty() ? 1 : words.size()});
     if (!path.empty() && !text.empty()) paths_.push_back({place, std::string(path), text});
   }
+}
+
+void RedisTranslator::read_user_or_role(const RedisDirective& directive, Translation& out) {
+  // A flag may have all in one argument. A selector in brackets is put together again later.
+  std::vector<std::string_view> all(directive.words.begin(), directive.words.end());
+  if (const auto parts = plain_words(all.front()); all.size() == 1 && !parts.empty()) all = parts;
+  if (directive.name == "user") {
+    users_.push_back({directive.place, std::string(all.front()), {all.begin() + 1, all.end()}});
+  } else if (const std::string why = roles_.define(all.front(), std::span(all).subspan(1));
+             !why.empty()) {
+    out.refuse(directive.place, directive.name, why);
+  }
+}
+
+std::vector<ConfiguredUser> RedisTranslator::users(Translation& out) const {
+  std::vector<ConfiguredUser> all = users_;
+  for (ConfiguredUser& user : all) {
+    const std::string why = roles_.expand(&user.rules);
+    if (!why.empty()) out.refuse(user.place, "user", why);
+  }
+  return all;
 }
 
 void RedisTranslator::read_renaming(const RedisDirective& directive, Translation& out) {

@@ -10,6 +10,7 @@
 #include <string_view>
 #include <vector>
 
+#include "src/config/acl_roles.h"
 #include "src/config/config.h"
 #include "src/config/redis_conf.h"
 #include "src/config/redis_listen.h"
@@ -40,10 +41,12 @@ class RedisTranslator {
   // Sets what `config` has beside its settings. REQUIRES: end_all() is not applied yet.
   void note_expectations(Config& config, const ConfigPlaces& places) const;
 
-  [[nodiscard]] const std::vector<ConfiguredUser>& users() const { return users_; }
+  // With the rules of their roles.
+  [[nodiscard]] std::vector<ConfiguredUser> users(Translation& out) const;
 
  private:
   void read(const RedisDirective& directive, Translation& out);
+  void read_user_or_role(const RedisDirective& directive, Translation& out);
   void read_renaming(const RedisDirective& directive, Translation& out);
   // False if the directive is none of theirs.
   [[nodiscard]] bool read_persistence(const RedisDirective& directive, Translation& out);
@@ -69,6 +72,7 @@ class RedisTranslator {
   std::optional<std::string> cluster_enabled_;  // Likewise a place.
   std::vector<TranslatedSetting> paths_;        // Redis takes them as relative to `dir`.
   std::vector<ConfiguredUser> users_;
+  AclRoles roles_;
   std::string renamed_;  // As client.rename_commands has them.
 };
 

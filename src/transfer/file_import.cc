@@ -71,6 +71,7 @@ uint64_t FileImport::size() const {
 
 std::string FileImport::check(Omissions& omissions, const Progress& progress) {
   const auto record = [&](const RdbRecord& each) {
+    if (each.kind == RdbRecord::Kind::kCommand) ++command_count_;
     return each.kind == RdbRecord::Kind::kForeignKey ? omissions.leave_out(each) : "";
   };
   const auto command = [this](Words) { return ++command_count_, std::string(); };
@@ -118,7 +119,7 @@ std::string FileImport::read_part(FileSource& file, uint64_t before, const Visit
     is_preamble |= record.kind == RdbRecord::Kind::kAux && record.body == "1" &&
                    (record.name == "aof-preamble" || record.name == "aof-base");
     if (std::string error = visitor.record(record); !error.empty()) return error;
-    if (!visitor.progress(before + reader.offset())) return kInterrupted;
+    if (!visitor.progress(before + reader.stored_offset())) return kInterrupted;
   }
   if (!reader.error().empty()) return reader.error();
   // redis-cli leaves an end mark in a pipe, and the end of a longer file that it has overwritten.

@@ -66,7 +66,13 @@ bool Importer::add(const RdbRecord& record) {
   }
   switch (record.kind) {
     case RdbRecord::Kind::kKey:
+      if (record.is_never_evicted) omissions_.leave_out_blessing(record.db, record.name);
       return add_key(record);
+    case RdbRecord::Kind::kCommand: {
+      const std::string db = std::to_string(record.db);
+      const std::string_view selects[] = {"SELECT", db};
+      return apply(selects) && apply(record.words);
+    }
     case RdbRecord::Kind::kLibrary:
       return add_library(record.body);
     case RdbRecord::Kind::kAux:
@@ -162,8 +168,8 @@ bool Importer::run_transaction() {
 
 bool Importer::run(Words words) {
   const CommandSpec* spec = commands_.find(words);
-  // These concern idempotent producers of streams, which RESTORE drops as well.
-  if (spec == nullptr && (is_word(words[0], "XIDMPRECORD") || is_word(words[0], "XCFGSET"))) {
+  if (is_word(words[0], "BLESS") && words.size() > 2) {
+    if (is_word(words[1], "SET")) omissions_.leave_out_blessing(db_, words[2]);
     return true;
   }
   if (spec == nullptr || spec->is_container() || !spec->has_arity(words)) {

@@ -222,6 +222,8 @@ std::string load_other(const RdbRecord& record, Omissions& omissions) {
     }
     case RdbRecord::Kind::kAux:
       return "";
+    case RdbRecord::Kind::kCommand:
+      return kRdbHasCommands;
     default:
       return omissions.leave_out(record);
   }
@@ -246,13 +248,14 @@ std::string load_in_parallel(const TransferContext& context, FileSource& file, O
       error = load_other(record, omissions);
       continue;
     }
+    if (record.is_never_evicted) omissions.leave_out_blessing(record.db, record.name);
     batch.add(record);
     if (batch.bytes.size() < kLoadBatchBytes) continue;
     const size_t count = batch.items.size();
     if (!pool.add(std::exchange(batch, {}))) break;
     batch.items.reserve(count + count / 8);
     batch.bytes.reserve(kLoadBatchBytes + kLoadBatchBytes / 8);
-    if (!progress(reader.offset())) error = kInterrupted;
+    if (!progress(reader.stored_offset())) error = kInterrupted;
   }
   static_cast<void>(pool.add(std::move(batch)));
   for (const std::string& each : {file.error(), pool.finish(), error, reader.error()}) {

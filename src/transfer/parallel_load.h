@@ -14,6 +14,10 @@
 
 namespace dyno {
 
+// The error for a file that has commands between its keys, which only a client can run. Some of
+// the keys have been loaded then.
+inline constexpr char kRdbHasCommands[] = "the file has commands between its keys";
+
 // Returns the error. `progress` gets the bytes read so far; false ends the load with an error.
 // REQUIRES: the keyspace is empty.
 [[nodiscard]] std::string load_in_parallel(const TransferContext& context, FileSource& file,

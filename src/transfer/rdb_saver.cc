@@ -23,7 +23,8 @@ bool is_other_than_rdb(const std::filesystem::path& path) {
   if (!std::filesystem::exists(path, error) || path.extension() == ".rdb") return false;
   FileSource file(path);
   return !file.error().empty() || (file.fill() && !file.unread().starts_with("REDIS") &&
-                                   !file.unread().starts_with("VALKEY"));
+                                   !file.unread().starts_with("VALKEY") &&
+                                   !file.unread().starts_with(CompressedSource::kMagic));
 }
 
 // The first field of such a file is dyno-ver.

@@ -16,6 +16,7 @@ namespace {
 
 constexpr int64_t kSignOfLifeUs = 1'000'000;
 constexpr int kStreamWaitMs = 50;
+constexpr int64_t kSourceOffsetMax = INT64_MAX / 2;
 // While the import ends, the source gets no more time than this to answer.
 constexpr int64_t kEndingPatienceUs = 3'000'000;
 
@@ -93,8 +94,8 @@ bool SourceSession::ask_for_data() {
   };
   // Valkey picks its RDB format by the version, which Redis refuses.
   if (!greets({"REPLCONF", "listening-port", port}) ||
-      !greets({"REPLCONF", "capa", "eof", "capa", "psync2", "capa", "dyno"}) ||
-      !greets({"REPLCONF", "version", "9.1.0"})) {
+      !greets({"REPLCONF", "capa", "eof", "capa", "psync2", "capa", "lz4", "capa", "dyno"}) ||
+      !greets({"REPLCONF", "version", "9.2.0"})) {
     return false;
   }
   const bool is_new = history_.empty();
@@ -114,7 +115,7 @@ bool SourceSession::ask_for_data() {
     return true;
   }
   const auto offset = words.size() >= 3 ? parse_int64(words[2]) : std::nullopt;
-  if (!offset || *offset < 0 || *offset > INT64_MAX / 2 || words[0] != "+FULLRESYNC") {
+  if (!offset || *offset < 0 || *offset > kSourceOffsetMax || words[0] != "+FULLRESYNC") {
     return link_.fail("expected Redis or Valkey to accept PSYNC; got " +
                       quoted_bytes(line.substr(0, 200)));
   }
@@ -127,9 +128,9 @@ bool SourceSession::ask_for_data() {
   }
   is_replica_ = true;
   history_.clear();
+  offset_ = *offset;
   if (!load_snapshot()) return false;
   history_ = words[1];
-  offset_ = *offset;
   return true;
 }
 
@@ -261,7 +262,7 @@ bool SourceSession::load_records() {
   RdbReader reader(link_);
   RdbRecord record;
   const auto report = [&](ImportStatus& status) {
-    status.snapshot_read_bytes = static_cast<int64_t>(reader.offset());
+    status.snapshot_read_bytes = static_cast<int64_t>(reader.stored_offset());
     status.snapshot_keys = importer.key_count();
     status.skipped = parts_.omissions.count();
     status.heard_us = link_.heard_us();
@@ -271,6 +272,11 @@ bool SourceSession::load_records() {
   if (reader.error().empty() && !begin_copy()) return false;
   for (uint64_t count = 0; has_record; has_record = reader.next(&record)) {
     if (!importer.add(record)) return false;
+    // A snapshot that Valkey makes without a fork includes the writes up to its own end.
+    if (reader.is_valkey() && record.kind == RdbRecord::Kind::kAux &&
+        record.name == "repl-offset") {
+      offset_ = std::clamp(parse_int64(record.body).value_or(0), offset_, kSourceOffsetMax);
+    }
     if (++count % 256 != 0 && record.body.size() < 4096) continue;
     parts_.status.change(report);
     keep_alive();
@@ -284,7 +290,6 @@ bool SourceSession::load_records() {
 }
 
 bool SourceSession::follow_stream() {
-  stream_origin_ = offset_ - static_cast<int64_t>(link_.offset());
   note_copy(history_);
   parts_.status.change([this](ImportStatus& status) {
     status.phase = ImportStatus::Phase::kStreaming;
@@ -293,10 +298,10 @@ bool SourceSession::follow_stream() {
     status.offset = status.read_offset = offset_;
     status.heard_us = link_.heard_us();
   });
-  CommandReader reader(link_);
+  ReplicationStream stream(link_, offset_);
   // After a diskless snapshot, the source waits for an acknowledgement. It may overlook the first.
   constexpr int64_t kAcknowledgeUs = 100'000;
-  for (int64_t acknowledged_us = 0; apply_received(reader);) {
+  for (int64_t acknowledged_us = 0; apply_received(stream);) {
     if (monotonic_us() - acknowledged_us >= kAcknowledgeUs) {
       acknowledged_us = monotonic_us();
       if (std::string loss = parts_.loss(); !loss.empty()) return give_up({std::move(loss), true});
@@ -308,7 +313,7 @@ bool SourceSession::follow_stream() {
     if (wish == Wish::kCatchUp && has_caught_up()) {
       return why_unanswered_.empty() || link_.fail(why_unanswered_);
     }
-    if (!link_.fill_within(kStreamWaitMs)) break;
+    if (!stream.receive(kStreamWaitMs)) break;
   }
   if (last_offset_ > offset_) {
     give_up({std::to_string(*last_offset_ - offset_) +
@@ -317,25 +322,24 @@ bool SourceSession::follow_stream() {
   return false;
 }
 
-bool SourceSession::apply_received(CommandReader& reader) {
+bool SourceSession::apply_received(ReplicationStream& stream) {
   Importer& importer = parts_.importer;
-  const auto place = [this] { return stream_origin_ + static_cast<int64_t>(link_.offset()); };
   parts_.status.change([&](ImportStatus& status) {
-    status.read_offset = place() + std::ssize(link_.unread());
+    status.read_offset = stream.received_offset();
     status.heard_us = link_.heard_us();
   });
   bool is_asked = false;
   int64_t reached = offset_;
-  for (Words words = reader.next(); !words.empty(); words = reader.next()) {
+  for (Words words = stream.next(); !words.empty(); words = stream.next()) {
     if (is_word(words[0], "REPLCONF")) {
       is_asked = true;
     } else if (!importer.apply(words)) {
       return false;
     }
-    if (!importer.is_in_transaction()) reached = place();
+    if (!importer.is_in_transaction()) reached = stream.offset();
   }
-  if (!reader.error().empty()) {
-    return give_up({"the stream, at offset " + std::to_string(place()) + ": " + reader.error()});
+  if (const std::string error = stream.error(); !error.empty()) {
+    return give_up({"the stream, at offset " + std::to_string(stream.offset()) + ": " + error});
   }
   if (!importer.settle()) return false;
   if (parts_.wish() == Wish::kGoOn || reached != offset_) busy_until_us_ = monotonic_us();

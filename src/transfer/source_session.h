@@ -10,9 +10,9 @@
 #include <optional>
 #include <string>
 
-#include "src/transfer/command_reader.h"
 #include "src/transfer/import_status.h"
 #include "src/transfer/importer.h"
+#include "src/transfer/replication_stream.h"
 #include "src/transfer/source_claim.h"
 #include "src/transfer/source_survey.h"
 #include "src/transfer/transfer_context.h"
@@ -61,7 +61,7 @@ class SourceSession {
   [[nodiscard]] bool load_snapshot();
   [[nodiscard]] bool load_records();
   [[nodiscard]] bool follow_stream();
-  [[nodiscard]] bool apply_received(CommandReader& reader);
+  [[nodiscard]] bool apply_received(ReplicationStream& stream);
   [[nodiscard]] bool has_caught_up();
   [[nodiscard]] std::optional<int64_t> ask_for_offset();
   [[nodiscard]] bool acknowledge();
@@ -75,9 +75,8 @@ class SourceSession {
   SourceSurvey survey_;
   std::string psync_refusal_;  // Not empty: the source accepts no replicas.
   std::string history_;
-  int64_t offset_ = 0;         // Up to which all is applied, between two transactions.
-  int64_t stream_origin_ = 0;  // The source's offset minus that of the link.
-  bool is_replica_ = false;    // The source has accepted PSYNC.
+  int64_t offset_ = 0;       // Up to which all is applied, between two transactions.
+  bool is_replica_ = false;  // The source has accepted PSYNC.
   int64_t next_sign_us_ = 0;
   int64_t catching_up_since_us_ = 0;
   int64_t busy_until_us_ = 0;           // Before this, the silence of the source does not count.

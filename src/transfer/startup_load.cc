@@ -152,16 +152,10 @@ bool StartupLoad::note_progress(uint64_t bytes) {
 std::string StartupLoad::load() {
   Omissions omissions(context_.config.import.skip_unknown, "import.skip_unknown",
                       [this](const std::string& text) { context_.warn(text); });
-  if (context_.config.storage.mode != StorageMode::kOff) {
-    if (std::string error = load_as_client(omissions); !error.empty()) return error;
-  } else {
-    FileSource file(path_);
-    total_bytes_.store(file.size());
-    const std::string error = load_in_parallel(
-        context_, file, omissions, [this](uint64_t bytes) { return note_progress(bytes); });
-    if (!error.empty()) return path_.string() + ": " + error;
-    const int64_t evicted = sum_stats([](ThreadStats& each) { return each.evicted_keys.get(); });
-    if (evicted != 0) context_.warn(eviction_warning(evicted));
+  const bool has_disk = context_.config.storage.mode != StorageMode::kOff;
+  if (std::string error = has_disk ? load_as_client(omissions) : load_into_memory(omissions);
+      !error.empty()) {
+    return error;
   }
   if (context_.is_durable()) {
     std::string why = end_restore();
@@ -177,6 +171,21 @@ std::string StartupLoad::load() {
                      {{"file", path_},
                       {"keys", std::to_string(Evictor::count_keys(/*volatile_only=*/false))},
                       {"ms", std::to_string((monotonic_us() - began_us_.load()) / 1000)}});
+  return "";
+}
+
+std::string StartupLoad::load_into_memory(Omissions& omissions) {
+  FileSource file(path_);
+  total_bytes_.store(file.size());
+  const std::string error = load_in_parallel(
+      context_, file, omissions, [this](uint64_t bytes) { return note_progress(bytes); });
+  if (error == kRdbHasCommands) {
+    has_remains_ = true;
+    return load_as_client(omissions);
+  }
+  if (!error.empty()) return path_.string() + ": " + error;
+  const int64_t evicted = sum_stats([](ThreadStats& each) { return each.evicted_keys.get(); });
+  if (evicted != 0) context_.warn(eviction_warning(evicted));
   return "";
 }
 

@@ -56,6 +56,7 @@ class StartupLoad {
   void choose_file();
   void name_unused_files(std::string_view reason) const;
   [[nodiscard]] std::string load();
+  [[nodiscard]] std::string load_into_memory(Omissions& omissions);
   [[nodiscard]] std::string load_as_client(Omissions& omissions);
   [[nodiscard]] bool note_progress(uint64_t bytes);
 

@@ -33,11 +33,13 @@ std::vector<std::string> read_records(std::string_view file, size_t piece_bytes)
   RdbReader reader(source);
   std::vector<std::string> seen;
   for (RdbRecord record; reader.next(&record);) {
-    DYNO_CHECK(record.offset < reader.offset() && reader.offset() <= file.size());
+    DYNO_CHECK(record.offset < reader.offset() && reader.stored_offset() <= file.size());
     seen.insert(seen.end(), {describe_key(record.db, record.name), std::string(record.body),
                              std::to_string(record.deadline_ms)});
     if (record.kind == RdbRecord::Kind::kKey) convert(record);
   }
+  // How much comes out before damage is noticed depends on the pieces that a decompressor gets.
+  if (file.starts_with(CompressedSource::kMagic) && !reader.error().empty()) return {"damaged"};
   seen.push_back(reader.error());
   return seen;
 }

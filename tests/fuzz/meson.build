@@ -5,6 +5,7 @@ transfer_readers = declare_dependency(
   sources: files(
     '../../src/transfer/command_reader.cc',
     '../../src/transfer/command_translator.cc',
+    '../../src/transfer/compressed_source.cc',
     '../../src/transfer/rdb_convert.cc',
     '../../src/transfer/rdb_reader.cc',
   ),

@@ -81,7 +81,7 @@ LIBRARIES = {
     r"<yaml": r"src/config/yaml_pool\.cc",
     r"<rocksdb/": r"(engine/disk|tests)/\w*rocks\w*\.(cc|h)",
     r"<(libstemmer|utf8proc)": r"engine/search/language\.cc",
-    r"<zstd": r"protocol/compression\.cc",
+    r"<(lz4|zstd)": r"protocol/(compression|decompressor)\.cc",
     r"<openssl/": r"(src/os|bench/load)/tls_stream\.cc|(src/acl/secrets|engine/script/sha1)\.cc",
     r"<(lua|lualib|lauxlib)\.h": r"engine/script/lua_\w+\.cc",
 }

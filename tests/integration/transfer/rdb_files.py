@@ -137,7 +137,7 @@ class StartTest(FileTest):
         for data, flags, message in (
             (sound[: len(sound) // 2], [], r"at offset \d+.*truncated"),
             (sound[:-1] + bytes([sound[-1] ^ 1]), [], "checksum"),
-            (rdb(header=b"REDIS0099"), [], "REDIS0099 is unknown"),
+            (rdb(b"\x63\x01x", header=b"REDIS0099"), [], "x.*type 99.*version 99"),
             (b"no database at all", [], "expected an RDB file"),
             (rdb(MODULE_KEY), [], "offset 9.*doc.*ReJSON-RM.*import.skip_unknown"),
             (rdb(b"\xfe\x10", string_key(b"k", b"v")), [], "database 16 is beyond"),

@@ -316,7 +316,7 @@ TEST_CASE_FIXTURE(Dumps, "options and errors come in Redis' order") {
   CHECK(restore_with({"n", "-1", "y"}) == "-ERR Invalid TTL value, must be >= 0\r\n");
   CHECK(restore_with({"n", "0", "y"}) == kBadChecksum);
   CHECK(restore_with({"n", "0", sealed("xyz")}) == kBadFormat);
-  CHECK(restore_with({"n", "0", sealed(std::string("\x00\x01v", 3), 15)}) == kBadChecksum);
+  CHECK(restore_with({"n", "0", sealed(std::string("\x18\x01v", 3), 82)}) == kBadChecksum);
   CHECK(restore_with({"n", "0", sealed(std::string("\x00\x01v", 3), 1)}) == kOk);
   CHECK(restore_with({"n", "1000", payload, "REPLACE"}) == kOk);
   CHECK(run("PTTL n") == ":1000\r\n");
