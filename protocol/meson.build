@@ -7,6 +7,7 @@ dyno_protocol = static_library(
   'number.cc',
   'peer_message.cc',
   'quote.cc',
+  'redis_version.cc',
   'resp_reply.cc',
   'resp_request.cc',
   'token.cc',

@@ -1,13 +1,22 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The version of Redis whose behaviour clients may count on.
+// The version of Redis that this process announces. Libraries choose their commands by it.
 #pragma once
 
+#include <optional>
+#include <string>
 #include <string_view>
 
 namespace dyno {
 
-inline constexpr std::string_view kRedisVersion = "7.2.4";
-inline constexpr int kRedisVersionNumber = 0x07'02'04;
+// The latest whose commands for the types that Dyno has are all here. 8.6 adds HOTKEYS.
+inline constexpr std::string_view kDefaultRedisVersion = "8.4.0";
+
+// "8.4.0" is 0x08'04'00. Nothing unless the text has three numbers of a byte each.
+[[nodiscard]] std::optional<int> redis_version_number(std::string_view text);
+
+[[nodiscard]] const std::string& announced_redis_version();
+// REQUIRES: it has a number, and no other thread runs yet.
+void announce_redis_version(std::string version);
 
 }  // namespace dyno

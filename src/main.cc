@@ -21,6 +21,7 @@
 #include "engine/base/limits.h"
 #include "engine/memory/span.h"
 #include "protocol/check.h"
+#include "protocol/redis_version.h"
 #include "src/admin/joining_ports.h"
 #include "src/commands/all_commands.h"
 #include "src/commands/command_page.h"
@@ -151,6 +152,7 @@ int main(int argc, char** argv) {
   for (const std::string& warning : loaded.warnings) {
     dyno::Log(config.log).write(dyno::LogLevel::kWarning, warning);
   }
+  dyno::announce_redis_version(config.server.redis_version.get());
   set_stack_of_threads();
   dyno::memory::reserve_span_range();
   std::set_terminate(explain_exception);

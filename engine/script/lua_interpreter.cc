@@ -160,9 +160,9 @@ void LuaInterpreter::push_basic_api(lua_State* lua) {
   lua_newtable(lua);
   lua_pushcfunction(lua, redis_log);
   lua_setfield(lua, -2, "log");
-  push_text(lua, kRedisVersion);
+  push_text(lua, announced_redis_version());
   lua_setfield(lua, -2, "REDIS_VERSION");
-  lua_pushinteger(lua, kRedisVersionNumber);
+  lua_pushinteger(lua, redis_version_number(announced_redis_version()).value_or(0));
   lua_setfield(lua, -2, "REDIS_VERSION_NUM");
   int level = 0;
   for (const char* name : {"LOG_DEBUG", "LOG_VERBOSE", "LOG_NOTICE", "LOG_WARNING"}) {

@@ -193,7 +193,7 @@ void add_groups(const RingNode& ring, std::string* page) {
 void add_identity(const MetricSources& sources, std::string* page) {
   MetricFamily(page, "build_info", "gauge", "1, with the build of the server.")
       .add(metric_label("version", DYNO_VERSION) + "," + metric_label("commit", source_commit()) +
-               "," + metric_label("redis_version", kRedisVersion),
+               "," + metric_label("redis_version", announced_redis_version()),
            "1");
   const RingNode* ring = sources.ring;
   MetricFamily(page, "node_info", "gauge", "1, with the place of the node if it is of a ring.")

@@ -168,7 +168,7 @@ void hello(Context& c) {
   c.reply.bulk("server");
   c.reply.bulk("redis");
   c.reply.bulk("version");
-  c.reply.bulk(kRedisVersion);
+  c.reply.bulk(announced_redis_version());
   c.reply.bulk("proto");
   c.reply.integer(version);
   c.reply.bulk("id");

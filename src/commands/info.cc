@@ -72,7 +72,7 @@ void add_server(const Info::Parts& parts, std::string* text) {
   char path[4096];
   ssize_t size = ::readlink("/proc/self/exe", path, sizeof(path));
   Section s(text, "Server");
-  s.add("redis_version", kRedisVersion);
+  s.add("redis_version", announced_redis_version());
   s.add("redis_git_sha1", "00000000");
   s.add("redis_git_dirty", int64_t{0});
   s.add("redis_build_id", DYNO_VERSION);
@@ -214,7 +214,10 @@ void add_stats(const Info::Parts& parts, std::string* text) {
   s.add_number("expired_stale_perc", "%.2f", 0);
   s.add("expired_time_cap_reached_count",
         over_threads(parts.threads, &NetworkStats::hurried_expiries));
-  s.add("expired_hash_fields", sum_stats([](ThreadStats& t) { return t.expired_fields.get(); }));
+  const int64_t expired_fields = sum_stats([](ThreadStats& t) { return t.expired_fields.get(); });
+  s.add("expired_hash_fields", expired_fields);
+  s.add("expired_subkeys", expired_fields);  // The name in Redis,
+  s.add("expired_fields", expired_fields);   // and that in Valkey.
   s.add("evicted_keys", sum_stats([](ThreadStats& t) { return t.evicted_keys.get(); }));
   s.add("evicted_clients", st.clients_over_memory_limit.load());
   s.add("keyspace_hits", sum_stats([](ThreadStats& t) { return t.keyspace_hits.get(); }));
@@ -412,7 +415,7 @@ std::string Info::sentinel_text(const Client& client, Args names) const {
   std::string lines;
   if (wanted("server")) {
     Section s(&lines, "Server");
-    s.add("redis_version", kRedisVersion);
+    s.add("redis_version", announced_redis_version());
     s.add("redis_mode", "sentinel");
     s.add("server_name", "dyno");
     s.add("run_id", parts_.run_id);

@@ -116,7 +116,7 @@ void module_list(Context& c) {
 }
 
 void lolwut(Context& c) {
-  c.reply.verbatim("Dyno ver. " DYNO_VERSION ", Redis ver. " + std::string(kRedisVersion) + "\n");
+  c.reply.verbatim("Dyno ver. " DYNO_VERSION ", Redis ver. " + announced_redis_version() + "\n");
 }
 
 void memory_usage(Context& c) {

@@ -261,6 +261,7 @@ struct Config {
     std::atomic<int64_t> hz{0};
     std::atomic<bool> daemonize{false};
     ConfigText pidfile;  // empty: none
+    ConfigText redis_version;
   } server;
 
   struct Latency {

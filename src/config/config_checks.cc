@@ -12,6 +12,7 @@
 
 #include "engine/execution/key_events.h"
 #include "protocol/number.h"
+#include "protocol/redis_version.h"
 #include "src/config/listen_address.h"
 
 namespace dyno {
@@ -128,6 +129,11 @@ std::optional<ConfigRefusal> check_master_name(const std::string&, std::string& 
   const auto is_visible = [](char ch) { return ch > ' ' && ch <= '~' && ch != ','; };
   if (!text.empty() && std::ranges::all_of(text, is_visible)) return std::nullopt;
   return refusal("argument must be one word", "a name in ASCII without blanks and commas");
+}
+
+std::optional<ConfigRefusal> check_redis_version(const std::string&, std::string& text) {
+  if (redis_version_number(text)) return std::nullopt;
+  return refusal("invalid version", "three numbers from 0 to 255, such as 7.2.4");
 }
 
 std::optional<ConfigRefusal> check_hash_tag(const std::string&, std::string& text) {

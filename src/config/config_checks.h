@@ -18,6 +18,7 @@ std::optional<ConfigRefusal> check_announce(const std::string& current, std::str
 std::optional<ConfigRefusal> check_monitor_listen(const std::string& current, std::string& text);
 std::optional<ConfigRefusal> check_tls_listen(const std::string& current, std::string& text);
 std::optional<ConfigRefusal> check_master_name(const std::string& current, std::string& text);
+std::optional<ConfigRefusal> check_redis_version(const std::string& current, std::string& text);
 std::optional<ConfigRefusal> check_hash_tag(const std::string& current, std::string& text);
 std::optional<ConfigRefusal> check_renamed_commands(const std::string& current, std::string& text);
 std::optional<ConfigRefusal> check_percentiles(const std::string& current, std::string& text);

@@ -12,6 +12,7 @@
 
 #include "engine/base/limits.h"
 #include "protocol/number.h"
+#include "protocol/redis_version.h"
 #include "protocol/token.h"
 #include "src/config/config_checks.h"
 #include "src/config/config_shapes.h"
@@ -214,6 +215,13 @@ void add_server_rows(std::vector<ConfigRow>& rows, Config::Server& server, Limit
         .fallback = "",
         .text = &server.pidfile,
         .doc = "File that has the ID of the process while it runs. Empty: none."},
+       {.name = "server.redis_version",
+        .shape = {.kind = ConfigKind::kText},
+        .fallback = kDefaultRedisVersion,
+        .text = &server.redis_version,
+        .check = check_redis_version,
+        .doc = "The version of Redis that INFO, HELLO and scripts report. Libraries choose their "
+               "commands by it. It changes nothing else."},
        {.name = "server.active_expire_effort",
         .shape = integer(1, 10),
         .fallback = "1",
