@@ -201,10 +201,12 @@ bool ColdGate::read_now(Context& context) {
 
 bool ColdGate::read_now(Context& context, const Waiter& waiter, std::string_view name) {
   if (refuses_lost(context)) return false;
-  // A push needs no page.
   if (waiter.has_destination && !read_value(context, waiter.destination, context.db)) return false;
+  // A push needs no page of its destination, but a member does.
+  const bool moves_members = waiter.has_destination && waiter.type == Type::kZSet;
   for_each_key(*context.spec, context.args, [&](size_t index) {
-    if (context.args[index] == name) (void)read_key(context, name, context.db, index);
+    const std::string_view key = context.args[index];
+    if (key == name || moves_members) (void)read_key(context, key, context.db, index);
   });
   return !context.failed;
 }

@@ -11,9 +11,11 @@
 #include "engine/types/data_type.h"
 #include "engine/types/hash/commands/field_options.h"
 #include "engine/types/hash/hash.h"
+#include "engine/types/list/commands/list_move.h"
 #include "engine/types/set/commands/set_source.h"
 #include "engine/types/shared/element_scan.h"
 #include "engine/types/zset/commands/geo_arguments.h"
+#include "engine/types/zset/commands/zset_move.h"
 #include "engine/types/zset/commands/zset_query.h"
 #include "engine/types/zset/paged_zset.h"
 #include "protocol/contains.h"
@@ -225,6 +227,13 @@ void moved_item(const CommandKey& key, Reach* reach) {
   add_end(key.args.size() > 4 && is_word(key.args[3], "LEFT"), "1", reach);
 }
 
+void moved_items(const CommandKey& key, Reach* reach) {
+  if (key.index == 2) return reach->note_growth();
+  ListMove move;
+  if (!move.read(key.args).empty()) return;
+  reach->add_end(move.from == ListEnd::kHead, move.taken_from(reach->size()));
+}
+
 // --- Ranges -------------------------------------------------------------------------------------
 
 std::optional<RankRange> read_items(std::string_view start, std::string_view stop, uint64_t size) {
@@ -290,6 +299,33 @@ void any_range(const CommandKey& key, Reach* reach) {
   if (key.index == kIndex) add_query(key.args.subspan(kIndex + 1), {.is_fixed = false}, reach);
 }
 
+// The destination of ZMOVE needs the pages of the members that it gets.
+void add_arriving(const CommandKey& key, const ZSetQuery& range, Reach* reach) {
+  if (key.context == nullptr) return;
+  const SetSource source{values_from(1, key, reach->entry()->db()).front()};
+  if (source.entry == nullptr || source.entry->type() != Type::kZSet) return;
+  if (source.entry->encoding() == Encoding::kCold) return reach->note_undecided();
+  if (source.is_partly_away()) return reach->add_all();
+  const ZSetView set(source.entry);
+  const RankRange ranks = range.find_in(set);
+  if (ranks.count > kPickedMax) return reach->add_all();
+  set.for_each(ranks.first, ranks.count, /*reverse=*/false, [reach](std::string_view member) {
+    reach->add_element(member);
+    return true;
+  });
+}
+
+void moved_scored(const CommandKey& key, Reach* reach) {
+  ZSetMove move;
+  if (!move.read(key.args).empty()) return;
+  if (key.index == 2) reach->note_growth();
+  for (const std::string_view member : move.members) reach->add_element(member);
+  if (!move.members.empty()) return;
+  if (key.index == 2) return add_arriving(key, move.range, reach);
+  if (!move.bounds.empty()) return add_query(move.bounds, move.range, reach);
+  reach->add_end(!move.range.reverse, static_cast<uint64_t>(move.range.stop) + 1);
+}
+
 // The cells around the centre of a search. A member at the centre is read first.
 template <Search kKind>
 void around(const CommandKey& key, Reach* reach) {
@@ -302,7 +338,7 @@ void around(const CommandKey& key, Reach* reach) {
     return reach->missing() != 0 ? std::optional(0.0) : score;
   };
   if (!search.read(key.args, score_of).empty() || reach->missing() != 0) return;
-  for (const geohash::ScoreRange& range : geohash::ranges_around(search.shape)) {
+  for (const geohash::ScoreRange& range : search.ranges()) {
     reach->add_stretch(PagedZSet::boundary(ScoreBound{range.min, false}),
                        PagedZSet::boundary(ScoreBound{range.end, false}));
   }
@@ -333,6 +369,7 @@ const std::unordered_map<std::string_view, Rule> kRules = {
     {"SINTER", looked_up<1, true>}, {"SINTERCARD", looked_up<2, true>},
     {"SINTERSTORE", looked_up<2, true>}, {"SUNIONSTORE", replaced<1>},
     {"SDIFF", looked_up<1, false>}, {"SDIFFSTORE", looked_up<2, false>},
+    {"SDIFFCARD", looked_up<2, false>},
 
     {"LLEN", nothing},
     {"LPUSH", growing<nothing>}, {"LPUSHX", growing<nothing>},
@@ -341,6 +378,7 @@ const std::unordered_map<std::string_view, Rule> kRules = {
     {"BLPOP", one_end<true>}, {"BRPOP", one_end<false>},
     {"LMPOP", named_end}, {"BLMPOP", named_end},
     {"LMOVE", moved_item}, {"BLMOVE", moved_item},
+    {"LMOVEM", moved_items}, {"BLMOVEM", moved_items},
     {"RPOPLPUSH", moved_item}, {"BRPOPLPUSH", moved_item},
     {"LINDEX", items<2>}, {"LSET", items<2>}, {"LRANGE", items<3>}, {"LTRIM", trimmed},
 
@@ -351,6 +389,7 @@ const std::unordered_map<std::string_view, Rule> kRules = {
     {"ZPOPMIN", counted_end<true>}, {"ZPOPMAX", counted_end<false>},
     {"BZPOPMIN", one_end<true>}, {"BZPOPMAX", one_end<false>},
     {"ZMPOP", named_end}, {"BZMPOP", named_end},
+    {"ZMOVE", moved_scored}, {"BZMOVE", moved_scored}, {"ZMOVEMEMBER", moved_scored},
     {"ZCOUNT", counted<By::kScore>}, {"ZLEXCOUNT", counted<By::kLex>},
     {"ZRANGE", any_range<1>}, {"ZRANGESTORE", any_range<2>},
     {"ZREVRANGE", range<By::kRank, true>}, {"ZREMRANGEBYRANK", range<By::kRank>},

@@ -486,6 +486,11 @@ void script_exists(Context& c) {
   }
 }
 
+void script_show(Context& c) {
+  const auto script = c.args[2].size() == kNameBytes ? script_library().find(c.args[2]) : nullptr;
+  script != nullptr ? c.reply.bulk(script->text) : c.error("NOSCRIPT No matching script.");
+}
+
 void script_flush(Context& c) {
   bool is_known =
       c.args.size() == 2 ||
@@ -550,6 +555,8 @@ const CommandSpec kRows[] = {
      script_kill},
     {"SCRIPT|LOAD", 3, kNoScript, {}, kGroup, "2.6.0", "O(N) with N the bytes of the script",
      "Makes a script known to the node, and returns its SHA-1.", "script", script_load},
+    {"SCRIPT|SHOW", 3, kNoScript, {}, kGroup, "8.0.0", "O(1)",
+     "Returns the text of a script that the node knows.", "sha1", script_show},
 };
 // clang-format on
 

@@ -5,27 +5,10 @@
 #include <utility>
 
 #include "engine/base/errors.h"
+#include "engine/execution/absent_features.h"
 #include "protocol/number.h"
 
 namespace dyno {
-namespace {
-
-// What a command of one of Redis' modules is for, if Dyno lacks that; else empty.
-std::string_view absent_feature(std::string_view command) {
-  static constexpr std::pair<std::string_view, std::string_view> kByPrefix[] = {
-      {"CF.", "cuckoo filters"}, {"CMS.", "count-min sketches"}, {"FT.", "this part of search"},
-      {"TDIGEST.", "t-digests"}, {"TOPK.", "top-k sketches"},    {"TS.", "time series"}};
-  constexpr std::string_view kOfVectorSets[] = {
-      "VADD",   "VCARD",       "VDIM",   "VEMB", "VGETATTR", "VINFO", "VISMEMBER",
-      "VLINKS", "VRANDMEMBER", "VRANGE", "VREM", "VSETATTR", "VSIM"};
-  const std::string name = to_upper(echo(command));
-  for (const auto& [prefix, feature] : kByPrefix) {
-    if (name.starts_with(prefix)) return feature;
-  }
-  return std::ranges::count(kOfVectorSets, name) != 0 ? "vector sets" : "";
-}
-
-}  // namespace
 
 std::optional<std::string> CommandNames::rename(const CommandTable& table, std::string_view from,
                                                 std::string_view to) {

@@ -1,4 +1,5 @@
 engine_sources += files(
+  'absent_features.cc',
   'blocking.cc',
   'command.cc',
   'command_names.cc',

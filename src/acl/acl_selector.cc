@@ -127,7 +127,7 @@ std::string AclSelector::apply_to_commands(std::string_view name, bool allows) {
     const auto categories = command_categories();
     const bool is_known = std::find(categories.begin(), categories.end(),
                                     std::string_view(known).substr(1)) != categories.end();
-    if (!is_known) return std::string(kUnknownCommand);
+    if (!is_known && !is_absent_command(known)) return std::string(kUnknownCommand);
     for (size_t i = 0; i < rows.size(); ++i) {
       const std::vector<std::string> own = categories_of(rows[i]);
       if (contains(own, known)) allow(i, allows);

@@ -86,7 +86,7 @@ const Row kRows[] = {
     {{from(1, kOw | kInsert, -1, 2)}, "MSETNX"},
     {{from(1, kNotKey)}, "SSUBSCRIBE SUNSUBSCRIBE"},
 
-    {{counted(1, kReads)}, "SINTERCARD ZDIFF ZINTER ZINTERCARD ZUNION"},
+    {{counted(1, kReads)}, "SDIFFCARD SINTERCARD SUNIONCARD ZDIFF ZINTER ZINTERCARD ZUNION"},
     {{counted(1, kTakes)}, "LMPOP ZMPOP"},
     {{counted(1, kReplaces, 2)}, "MSETEX"},
     {{counted(2, kTakes)}, "BLMPOP BZMPOP"},
@@ -98,7 +98,8 @@ const Row kRows[] = {
     {{at(1, kReads), at(2, kReplaces)}, "COPY"},
     {{at(1, kTakes), at(2, kReplaces)}, "RENAME"},
     {{at(1, kTakes), at(2, kOw | kInsert)}, "RENAMENX"},
-    {{at(1, kTakes), at(2, kRw | kInsert)}, "BLMOVE BRPOPLPUSH LMOVE RPOPLPUSH SMOVE"},
+    {{at(1, kTakes), at(2, kRw | kInsert)}, "BLMOVE BLMOVEM BRPOPLPUSH LMOVE LMOVEM RPOPLPUSH SMOVE"},
+    {{at(1, kTakes), at(2, kRw | kUpdate)}, "BZMOVE ZMOVE ZMOVEMEMBER"},
     {{at(1, kReplaces), at(2, kReads)}, "GEOSEARCHSTORE ZRANGESTORE"},
     {{at(1, kReplaces), from(2, kReads)}, "SDIFFSTORE SINTERSTORE SUNIONSTORE"},
     {{at(1, kReplaces), counted(2, kReads)}, "ZDIFFSTORE ZINTERSTORE ZUNIONSTORE"},

@@ -10,10 +10,13 @@
 #include "engine/base/system_clock.h"
 #include "engine/execution/blocking.h"
 #include "engine/execution/permissions.h"
+#include "engine/types/list/commands/list_move.h"
+#include "engine/types/zset/commands/zset_move.h"
 #include "protocol/check.h"
 #include "protocol/number.h"
 #include "src/peers/serving/request_text.h"
 #include "src/routing/requests/stream_read.h"
+#include "src/routing/transactions/composed_moves.h"
 #include "src/routing/transactions/cross_owner.h"
 
 namespace dyno {
@@ -24,18 +27,21 @@ constexpr int64_t kSliceUs = 1000 * kMicrosPerMs;
 constexpr double kEndlessS = 1e9;
 constexpr int64_t kRefusedPauseUs = 100 * kMicrosPerMs;
 
-// BLMPOP and BZMPOP: timeout numkeys key... options. The others end with their timeout.
+// BLMPOP and BZMPOP: timeout numkeys key... options.
 bool counts_keys(const CommandSpec& spec) {
   return spec.name.ends_with("MPOP");
 }
 
-// Its second key is a destination.
-bool is_move(const CommandSpec& spec) {
-  return spec.name == "BLMOVE" || spec.name == "BRPOPLPUSH";
+size_t timeout_index(const CommandSpec& spec, size_t arg_count) {
+  if (spec.name == "BLMOVEM") return ListMove::kTimeoutIndex;
+  if (spec.name == "BZMOVE") return ZSetMove::kTimeoutIndex;
+  return counts_keys(spec) ? 1 : arg_count - 1;
 }
 
-size_t timeout_index(const CommandSpec& spec, size_t arg_count) {
-  return counts_keys(spec) ? 1 : arg_count - 1;
+// Then a source that has elements may not serve it, and it must not hold up the clients behind it.
+bool needs_several(const CommandSpec& spec, Args args) {
+  ListMove move;
+  return spec.name == "BLMOVEM" && move.read(args).empty() && move.needs_several();
 }
 
 // What a blocking pop answers, if its kin that does not block has taken something from the key.
@@ -67,18 +73,21 @@ struct BlockingPops::Blocking {
     RoutedRequest one{
         .keys = {source}, .facts = request.facts, .level = request.level, .write = true};
     std::vector<std::string_view> parts = {spec->name.substr(1), source.name};
+    const auto timeout_at = static_cast<ptrdiff_t>(timeout_index(*spec, args.size()));
     if (counts_keys(*spec)) {
       const auto options = args.begin() + static_cast<ptrdiff_t>(3 + request.keys.size());
       parts.insert(parts.begin() + 1, "1");
       parts.insert(parts.end(), options, args.end());
     } else if (is_move(*spec)) {
       one.keys = request.keys;
-      parts.insert(parts.end(), args.begin() + 2, args.end() - 1);
+      parts.insert(parts.end(), args.begin() + 2, args.end());
+      parts.erase(parts.begin() + timeout_at);
     }
     if (keeps_place()) {
       one.facts.wait.step = WaitPlace::Step::kTries;
       parts.front() = spec->name;
-      parts.insert(counts_keys(*spec) ? parts.begin() + 1 : parts.end(), "0");
+      const bool is_in_place = counts_keys(*spec) || is_move(*spec);
+      parts.insert(is_in_place ? parts.begin() + timeout_at : parts.end(), "0");
     }
     append_request(&one.command, parts);
     return one;
@@ -135,7 +144,8 @@ struct BlockingPops::Blocking {
   int64_t began_us = monotonic_us();
   int64_t refused_us = kNever;  // Since then the ring has refused all its slices.
   Phase phase = Phase::kDeciding;
-  uint64_t place_id = 0;
+  uint64_t place_id = 0;  // 0: it keeps no place.
+  bool needs_several = false;
   bool is_awaiting = false;             // Its requests are RING AWAIT.
   std::vector<RequestKey> called = {};  // Their leaders keep its place.
 };
@@ -151,8 +161,8 @@ void BlockingPops::begin(Client& client, const CommandSpec& spec, Args args,
   hold_pipeline(client);
   client.waits_on_ring = true;
   const bool is_time = timeout_s && *timeout_s >= 0 && *timeout_s <= kTimeoutSecondsMax;
-  if (!is_time) {
-    // The owner of any key knows the right error.
+  if (!is_time || (spec.name == "BZMOVE" && args[1] == args[2])) {
+    // The owner of any key knows the right error, or that there is nothing to wait for.
     request.keys.resize(1);
     return in_flight_.forward(client.id, place, std::move(request));
   }
@@ -167,7 +177,8 @@ void BlockingPops::begin(Client& client, const CommandSpec& spec, Args args,
   Blocking blocking{
       client.id,         place, &spec, {args.begin(), args.end()}, std::move(request), end_us,
       std::move(streams)};
-  blocking.place_id = places_() | 1;
+  blocking.needs_several = needs_several(spec, args);
+  blocking.place_id = blocking.needs_several ? 0 : places_() | 1;
   begin_slice(client, std::make_shared<Blocking>(std::move(blocking)));
 }
 
@@ -305,7 +316,7 @@ void BlockingPops::begin_taking(const Blocked& blocked, std::vector<RoutedReques
 }
 
 void BlockingPops::try_sources(const Blocked& blocked, size_t first, size_t end) {
-  if (first == end) return wait_for_source(blocked);
+  if (first == end) return blocked->needs_several ? look_later(blocked) : wait_for_source(blocked);
   InFlightRequests::Then then = [this, blocked, first, end](std::string reply) {
     if (!is_empty_pop(reply)) {
       const std::string& name = blocked->sources()[first].name;
@@ -349,6 +360,16 @@ void BlockingPops::run_under_locks(const Blocked& blocked, InFlightRequests::The
                         const bool blocks = !blocked->streams || blocked->streams->blocks();
                         if (!blocks || !sits_out(blocked, reply)) then(std::move(reply));
                       });
+}
+
+// RING AWAIT does not wait for a list that has elements, though they may be too few.
+void BlockingPops::look_later(const Blocked& blocked) {
+  constexpr int64_t kLookPauseUs = 50 * kMicrosPerMs;
+  blocked->move(Blocking::Phase::kDeciding, Blocking::Phase::kPaused);
+  alarms_.set(std::min(monotonic_us() + kLookPauseUs, blocked->end_us), [this, blocked] {
+    blocked->move(Blocking::Phase::kPaused, Blocking::Phase::kDeciding);
+    if (waits_on(*blocked)) wait_for_source(blocked);
+  });
 }
 
 void BlockingPops::wait_for_source(const Blocked& blocked) {
@@ -459,13 +480,29 @@ void BlockingPops::try_streams(const Blocked& blocked) {
       cross_->spans_owners(blocked->tokens(), {request.write, request.level})) {
     return run_under_locks(blocked, go_on);
   }
+  InFlightRequests::AllThen then = [this, blocked, go_on](const std::vector<std::string>& replies) {
+    std::string reply = StreamRead::merged(replies);
+    if (!blocked->streams->blocks() || !sits_out(blocked, reply)) go_on(std::move(reply));
+  };
+  if (blocked->streams->has_budget()) return try_in_turn(blocked, {}, std::move(then));
   const auto command = [&](uint32_t stream) { return blocked->streams->attempt(stream); };
-  ask_streams(blocked, blocked->all_sources(), request.only_reads, command,
-              [this, blocked, go_on](const std::vector<std::string>& replies) {
-                std::string reply = StreamRead::merged(replies);
-                if (!blocked->streams->blocks() || !sits_out(blocked, reply))
-                  go_on(std::move(reply));
-              });
+  ask_streams(blocked, blocked->all_sources(), request.only_reads, command, std::move(then));
+}
+
+void BlockingPops::try_in_turn(const Blocked& blocked, std::vector<std::string> replies,
+                               InFlightRequests::AllThen then) {
+  const std::optional<std::vector<std::string>> words = blocked->streams->attempt_after(replies);
+  if (!words) return then(replies);
+  std::string request;
+  append_request(&request, {words->begin(), words->end()});
+  const uint32_t stream[] = {static_cast<uint32_t>(replies.size())};
+  ask_streams(
+      blocked, stream, blocked->request.only_reads, [&](uint32_t) { return request; },
+      [this, blocked, replies = std::move(replies),
+       then = std::move(then)](const std::vector<std::string>& last) mutable {
+        replies.push_back(last.front());
+        try_in_turn(blocked, std::move(replies), std::move(then));
+      });
 }
 
 void BlockingPops::wait_for_entry(const Blocked& blocked) {

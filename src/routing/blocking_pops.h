@@ -90,6 +90,7 @@ class BlockingPops {
   [[nodiscard]] bool spans_owners(const Blocking& blocking) const;
   void run_under_locks(const Blocked& blocked, InFlightRequests::Then then);
   void wait_for_source(const Blocked& blocked);
+  void look_later(const Blocked& blocked);
 
   void read_streams(const Blocked& blocked);
   // Asks the owner of each of the streams. `command` makes the request for one.
@@ -98,6 +99,9 @@ class BlockingPops {
                    InFlightRequests::AllThen then);
   void learn_ends(const Blocked& blocked, const std::vector<uint32_t>& streams);
   void try_streams(const Blocked& blocked);
+  // Reads the streams that follow those of `replies`, while the budget lasts.
+  void try_in_turn(const Blocked& blocked, std::vector<std::string> replies,
+                   InFlightRequests::AllThen then);
   void wait_for_entry(const Blocked& blocked);
 
   // False: the client has left, may no longer use the keys, or has waited long enough, and has been

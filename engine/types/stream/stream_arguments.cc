@@ -244,7 +244,13 @@ std::string parse_read(Args args, ReadArguments* read) {
   for (size_t at = 1; at < args.size(); ++at) {
     const std::string_view word = args[at];
     const size_t left = args.size() - at - 1;
-    if (is_word(word, "STREAMS") && left > 0) return parse_streams(args, at + 1, needs_group, read);
+    if (is_word(word, "STREAMS") && left > 0) {
+      if (read->count != UINT64_MAX && read->count > read->total_count) {
+        return "ERR MAXCOUNT must be greater than or equal to COUNT";
+      }
+      read->count = std::min(read->count, read->total_count);
+      return parse_streams(args, at + 1, needs_group, read);
+    }
     if (is_word(word, "BLOCK") && left > 0) {
       const std::optional<int64_t> timeout_ms = parse_int64(args[read->timeout_at = ++at]);
       if (!timeout_ms) return "ERR timeout is not an integer or out of range";
@@ -254,6 +260,11 @@ std::string parse_read(Args args, ReadArguments* read) {
       const std::optional<int64_t> count = parse_int64(args[++at]);
       if (!count) return text_of(errors::kNotInteger);
       read->count = *count > 0 ? static_cast<uint64_t>(*count) : UINT64_MAX;
+    } else if ((is_word(word, "MAXCOUNT") || is_word(word, "MAXSIZE")) && left > 0) {
+      const int64_t most = parse_int64(args[++at]).value_or(0);
+      if (most < 1) return "ERR " + to_upper(word) + " must be a positive integer";
+      (is_word(word, "MAXSIZE") ? read->total_bytes : read->total_count) =
+          static_cast<uint64_t>(most);
     } else if (is_word(word, "GROUP") && left > 1) {
       if (!needs_group) return only_for_groups("GROUP");
       read->has_group = true;

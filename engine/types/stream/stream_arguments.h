@@ -59,7 +59,10 @@ struct ReadArguments {
   std::string_view group;
   std::string_view consumer;
   bool acknowledges = true;
-  uint64_t count = UINT64_MAX;
+  uint64_t count = UINT64_MAX;  // Of each stream.
+  // MAXCOUNT and MAXSIZE, for all streams together. The entry that reaches the size is the last.
+  uint64_t total_count = UINT64_MAX;
+  uint64_t total_bytes = UINT64_MAX;
   std::optional<int64_t> claim_idle_ms;  // Pending entries that are idle for so long come first.
   size_t timeout_at = 0;                 // Indexes among the arguments; 0: there is no BLOCK.
   int64_t timeout_ms = 0;

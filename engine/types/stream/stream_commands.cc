@@ -289,13 +289,14 @@ const CommandSpec kRows[] = {
     {"XREAD", -4, kReadonly | kBlocking | kMovableKeys, {}, kGroup, "5.0.0",
      "O(log(N) + M) for each stream, with M the entries returned",
      "Returns the entries of streams behind the given IDs, and may wait for some.",
-     "[COUNT count] [BLOCK milliseconds] STREAMS key [key ...] id [id ...]", xread,
-     keys_of_stream_read},
+     "[COUNT count] [MAXCOUNT maxcount] [MAXSIZE maxsize] [BLOCK milliseconds] "
+     "STREAMS key [key ...] id [id ...]", xread, keys_of_stream_read},
     {"XREADGROUP", -7, kWrite | kBlocking | kMovableKeys, {}, kGroup, "5.0.0",
      "O(log(N) + M) for each stream, with M the entries returned, or with CLAIM all pending ones",
      "Gives a consumer entries that its group has not read, or its own pending ones; may wait.",
-     "GROUP group consumer [COUNT count] [BLOCK milliseconds] [CLAIM min-idle-time] [NOACK] "
-     "STREAMS key [key ...] id [id ...]", xread, keys_of_stream_read},
+     "GROUP group consumer [COUNT count] [MAXCOUNT maxcount] [MAXSIZE maxsize] "
+     "[BLOCK milliseconds] [CLAIM min-idle-time] [NOACK] STREAMS key [key ...] id [id ...]", xread,
+     keys_of_stream_read},
 
     {"XACK", -4, kWrite | kFast, kFirstKey, kGroup, "5.0.0", "O(log(N)) for each ID",
      "Acknowledges entries, so that they are no longer pending in a group.",

@@ -69,13 +69,17 @@ class Reading {
 
   // REQUIRES: check() has passed.
   void read(Key& key, std::string_view id) {
-    if (!key.exists()) return;
+    if (!key.exists() || is_spent()) return;
     Stream stream(key);
     if (read_.has_group) return read_for_group(key, id);
     const StreamId start = start_of(id, &stream.data());
     if (stream.data().last_entry_id() <= start) return;
-    begin_stream(key);
-    reply_entries(c_.reply, stream.data().entries(), IdRange::after(start), read_.count);
+    const size_t begun = begin_stream(key);
+    stream.data().entries().for_each(IdRange::after(start), [this](const IdLog::Item& entry) {
+      reply_entry(c_.reply, entry);
+      return count_entry();
+    });
+    c_.reply.finish_array(begun, of_stream_);
   }
 
   // False, without a reply, if no stream had anything.
@@ -87,10 +91,28 @@ class Reading {
   }
 
  private:
-  void begin_stream(const Key& key) {
+  // Returns where the array of its entries begins.
+  size_t begin_stream(const Key& key) {
     ++streams_;
+    of_stream_ = 0;
     if (c_.reply.version() != 3) c_.reply.array(2);
     c_.reply.bulk(key.name());
+    return c_.reply.begin();
+  }
+
+  [[nodiscard]] bool is_spent() const {
+    return entries_ >= read_.total_count ||
+           (entries_ != 0 && c_.reply.begin() - begun_ >= read_.total_bytes);
+  }
+  // For a further entry of the current stream.
+  [[nodiscard]] bool has_room() const {
+    return of_stream_ == 0 || (of_stream_ < read_.count && !is_spent());
+  }
+  // An entry has been answered. Returns has_room().
+  bool count_entry() {
+    ++entries_;
+    ++of_stream_;
+    return has_room();
   }
 
   void read_for_group(Key& key, std::string_view id) {
@@ -101,14 +123,13 @@ class Reading {
     const std::vector<StreamId> idle =
         is_history ? std::vector<StreamId>() : idle_ids(stream, group);
     if (is_history || !idle.empty() || stream.data().has_undelivered(group)) {
-      begin_stream(key);
-      const size_t begun = c_.reply.begin();
-      uint64_t count = is_history ? repeat(stream, group, consumer, *parse_stream_id(id))
-                                  : claim(stream, group, consumer, idle);
-      if (!is_history && count < read_.count && stream.data().has_undelivered(group)) {
-        count += deliver(stream, group, consumer, read_.count - count);
+      const size_t begun = begin_stream(key);
+      is_history ? repeat(stream, group, consumer, *parse_stream_id(id))
+                 : claim(stream, group, consumer, idle);
+      if (!is_history && has_room() && stream.data().has_undelivered(group)) {
+        deliver(stream, group, consumer);
       }
-      c_.reply.finish_array(begun, count);
+      c_.reply.finish_array(begun, of_stream_);
     }
     stream.changed_groups();
   }
@@ -137,21 +158,19 @@ class Reading {
     reply_count(c_.reply, deliveries);
   }
 
-  uint64_t claim(Stream& stream, StreamGroup& group, StreamConsumer& consumer,
-                 std::span<const StreamId> ids) {
+  void claim(Stream& stream, StreamGroup& group, StreamConsumer& consumer,
+             std::span<const StreamId> ids) {
     for (const StreamId id : ids) {
       const PendingEntry before = *group.find_pending(id);
       reply_given(*stream.data().find(id), idle_ms(c_, before), before.deliveries);
       stream.put_pending(group, id, {&consumer, c_.now_ms, one_more(before.deliveries)});
+      if (!count_entry()) break;
     }
     if (!ids.empty()) stream.note_active(group, consumer);
-    return ids.size();
   }
 
-  uint64_t repeat(Stream& stream, StreamGroup& group, StreamConsumer& consumer, StreamId start) {
-    uint64_t count = 0;
-    for (auto at = consumer.pending.upper_bound(start);
-         at != consumer.pending.end() && count < read_.count; ++at, ++count) {
+  void repeat(Stream& stream, StreamGroup& group, StreamConsumer& consumer, StreamId start) {
+    for (auto at = consumer.pending.upper_bound(start); at != consumer.pending.end(); ++at) {
       if (const std::optional<IdLog::Item> entry = stream.data().find(*at)) {
         reply_entry(c_.reply, *entry);
         const uint64_t deliveries = group.find_pending(*at)->deliveries;
@@ -161,13 +180,13 @@ class Reading {
         reply_id(c_.reply, *at);
         c_.reply.null_array();
       }
+      if (!count_entry()) break;
     }
-    return count;
   }
 
   // The position is recorded last: a replica that gets only some of the facts must not take an
   // entry for delivered that is not pending.
-  uint64_t deliver(Stream& stream, StreamGroup& group, StreamConsumer& consumer, uint64_t most) {
+  void deliver(Stream& stream, StreamGroup& group, StreamConsumer& consumer) {
     const StreamData& data = stream.data();
     GroupPosition position = group.position;
     StreamId through;
@@ -176,10 +195,11 @@ class Reading {
       reply_given(entry, 0, 0);
       if (read_.acknowledges) stream.put_pending(group, entry.id, {&consumer, c_.now_ms, 1});
       through = entry.id;
-      return ++count < most;
+      ++count;
+      return count_entry();
     };
     for (auto at = group.late.begin(); at != group.late.end() && give(*data.find(*at));) ++at;
-    if (count < most) {
+    if (has_room()) {
       data.entries().for_each(IdRange::after(position.last_id), [&](const IdLog::Item& entry) {
         position = data.position_after(position, entry.id);
         return give(entry);
@@ -192,13 +212,14 @@ class Reading {
     }
     if (read_.acknowledges) stream.note_active(group, consumer);
     stream.advance(group, through, position);
-    return count;
   }
 
   Context& c_;
   const ReadArguments& read_;
   const size_t begun_;
   size_t streams_ = 0;
+  uint64_t entries_ = 0;    // Of all streams,
+  uint64_t of_stream_ = 0;  // and of the current one.
 };
 
 // --- Waiting ------------------------------------------------------------------------------------

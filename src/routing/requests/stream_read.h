@@ -11,6 +11,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <optional>
 #include <span>
 #include <string>
 #include <string_view>
@@ -49,6 +50,14 @@ class StreamRead {
 
   // Reads one stream, without waiting.
   [[nodiscard]] std::string attempt(uint32_t stream) const;
+  // With MAXCOUNT or MAXSIZE, the streams have to be read in turn.
+  [[nodiscard]] bool has_budget() const {
+    return total_count_ != UINT64_MAX || total_bytes_ != UINT64_MAX;
+  }
+  // The attempt that follows those with these replies, with what they have left of the budget.
+  // Nothing after the last.
+  [[nodiscard]] std::optional<std::vector<std::string>> attempt_after(
+      std::span<const std::string> replies) const;
   // One reply for those of all attempts. Entries go before errors, since they have been delivered.
   [[nodiscard]] static std::string merged(std::span<const std::string> replies);
   // All attempts have found nothing. False if the ends must be learnt, and the attempts repeated,
@@ -62,6 +71,8 @@ class StreamRead {
  private:
   [[nodiscard]] const std::string& key(uint32_t stream) const { return words_[keys_at_ + stream]; }
   [[nodiscard]] size_t id_at(uint32_t stream) const { return keys_at_ + streams_ + stream; }
+  // The command's name and its options, without BLOCK.
+  [[nodiscard]] std::vector<std::string> options() const;
 
   std::vector<std::string> words_;
   size_t keys_at_ = 0;
@@ -69,6 +80,9 @@ class StreamRead {
   size_t timeout_at_ = 0;
   int64_t timeout_ms_ = 0;
   bool has_group_ = false;
+  uint64_t count_ = UINT64_MAX;  // These three as in ReadArguments.
+  uint64_t total_count_ = UINT64_MAX;
+  uint64_t total_bytes_ = UINT64_MAX;
   std::vector<std::string> ends_;  // Of a group's streams, once a probe needs them. "": unknown.
 };
 

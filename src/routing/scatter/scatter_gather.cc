@@ -28,6 +28,7 @@ struct Gathered {
 constexpr Gathered kGathered[] = {
     {"SINTER", Destination::kNone},       {"SINTERCARD", Destination::kNone},
     {"SUNION", Destination::kNone},       {"SDIFF", Destination::kNone},
+    {"SUNIONCARD", Destination::kNone},   {"SDIFFCARD", Destination::kNone},
     {"ZINTER", Destination::kNone},       {"ZINTERCARD", Destination::kNone},
     {"ZUNION", Destination::kNone},       {"ZDIFF", Destination::kNone},
     {"PFCOUNT", Destination::kNone},      {"LCS", Destination::kNone},

@@ -17,6 +17,7 @@
 #include "src/routing/scatter/copied_keys.h"
 #include "src/routing/scatter/scatter_gather.h"
 #include "src/routing/scatter/split_command.h"
+#include "src/routing/transactions/composed_moves.h"
 
 namespace dyno {
 namespace {
@@ -31,11 +32,6 @@ std::optional<std::string> key_of_pattern(std::string_view pattern, std::string_
   const size_t arrow = pattern.find("->", star);
   if (arrow != pattern.npos && arrow + 2 != pattern.size()) pattern = pattern.substr(0, arrow);
   return std::string(pattern.substr(0, star)).append(element).append(pattern.substr(star + 1));
-}
-
-// The reply of a step that follows a write: its error would say that nothing has happened.
-std::string after_write(std::string reply) {
-  return is_error_reply(reply) ? std::string(Transaction::kUnknownError) : std::move(reply);
 }
 
 class Composer {
@@ -58,7 +54,7 @@ class Composer {
     if (name == "MSETEX") return set_with_options();
     if (name == "JSON.MSET") return set_documents(owners);
     if (name == "SMOVE") return move_member();
-    if (name.ends_with("LMOVE") || name.ends_with("RPOPLPUSH")) return move_element();
+    if (is_move(spec_)) return move_part();
     if (name == "COPY" || name.starts_with("RENAME")) return copy_value();
     if (is_stream_read(spec_)) return read_streams();
     if (name.find("POP") != name.npos) return pop_first();
@@ -185,26 +181,9 @@ class Composer {
     return moves ? after_write(steps_.run({"SREM", key(0), args_[3]})) : found[0];
   }
 
-  std::string move_element() {
-    std::string if_empty = reply_without_keys(args_);
-    if (is_error_reply(if_empty)) return if_empty;
-    const bool has_ends = spec_.name.ends_with("LMOVE");
-    const bool from_left = has_ends && is_word(args_[3], "LEFT");
-    const bool to_left = !has_ends || is_word(args_[4], "LEFT");
-    std::vector<StepWords> looks = {{"LINDEX", key(0), from_left ? "0" : "-1"}};
-    // A client that waits leaves the element to those before it.
-    const bool waits = steps_.session().wait_id != 0;
-    if (waits) looks.push_back({"RING", "AWAIT", "LIST", key(0), "0"});
-    const std::vector<std::string> seen =
-        waits ? steps_.run_all(looks) : std::vector{steps_.run(looks.front())};
-    if (is_null_reply(seen.back())) return if_empty;
-    const std::string& found = seen.front();
-    const std::optional<std::string_view> element = bulk_of_reply(found);
-    if (!element) return found;
-    std::string reply = steps_.run({to_left ? "LPUSH" : "RPUSH", key(1), *element});
-    if (!is_error_reply(reply))
-      reply = after_write(steps_.run({from_left ? "LPOP" : "RPOP", key(0)}));
-    return is_error_reply(reply) ? reply : found;
+  std::string move_part() {
+    const std::string if_empty = reply_without_keys(args_);
+    return is_error_reply(if_empty) ? if_empty : run_composed_move(steps_, spec_, args_, if_empty);
   }
 
   std::string copy_value() {
@@ -259,9 +238,19 @@ class Composer {
     for (const std::string& reply : steps_.run_all(trials)) {
       if (is_error_reply(reply)) return reply;
     }
-    const std::vector<std::string> replies = steps_.run_all(reads);
+    const StreamRead read(args_);
+    const std::vector<std::string> replies =
+        read.has_budget() ? read_in_turn(read) : steps_.run_all(reads);
     const auto error = std::ranges::find_if(replies, is_error_reply);
     return error != replies.end() && !has_group ? *error : StreamRead::merged(replies);
+  }
+
+  std::vector<std::string> read_in_turn(const StreamRead& read) {
+    std::vector<std::string> replies;
+    while (const std::optional<std::vector<std::string>> words = read.attempt_after(replies)) {
+      replies.push_back(steps_.run({words->begin(), words->end()}));
+    }
+    return replies;
   }
 
   // The command itself on one key after another.

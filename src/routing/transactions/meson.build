@@ -1,5 +1,6 @@
 dyno_routing_sources += files(
   'composed_commands.cc',
+  'composed_moves.cc',
   'cross_owner.cc',
   'lane_transactions.cc',
   'locked_steps.cc',

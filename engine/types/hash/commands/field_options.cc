@@ -50,6 +50,10 @@ std::string FieldOptions::read(Args args, int64_t now_ms) {
         return "ERR Only one of FXX or FNX arguments can be specified";
       condition = is_word(word, "FNX") ? Condition::kNoneExists : Condition::kAllExist;
       rest = rest.subspan(1);
+    } else if (command == Command::kSet && (is_word(word, "NX") || is_word(word, "XX"))) {
+      if (key_must_exist) return std::string(errors::kSyntax);
+      key_must_exist = is_word(word, "XX");
+      rest = rest.subspan(1);
     } else {
       error = "ERR unknown argument: " + std::string(echo(word));
     }

@@ -5,6 +5,7 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <string_view>
 
@@ -34,6 +35,7 @@ struct FieldOptions {
   Deadline deadline = Deadline::kUnsaid;
   int64_t deadline_ms = 0;  // For kAt.
   Condition condition = Condition::kNone;
+  std::optional<bool> key_must_exist;  // Valkey's XX and NX.
 
  private:
   // These read from the front of `rest`, and remove what they have read.

@@ -28,20 +28,19 @@ constexpr int64_t kConditionNotMet = 0;
 constexpr int64_t kDone = 1;
 constexpr int64_t kFieldRemoved = 2;
 
-// Reads "FIELDS numfields field [field ...]" at `at`; empty after an error.
-Args read_fields(Context& context, size_t at, std::string_view count_error) {
+// Reads "FIELDS numfields field [field ...]" behind the key; empty after an error.
+Args read_fields(Context& context) {
   Args args = context.args;
-  if (at >= args.size() || !is_word(args[at], "FIELDS")) {
+  if (!is_word(args[2], "FIELDS")) {
     context.error("ERR Mandatory argument FIELDS is missing or not at the right position");
     return {};
   }
-  std::optional<int64_t> count;
-  if (at + 1 < args.size()) count = parse_int64(args[at + 1]);
+  const std::optional<int64_t> count = parse_int64(args[3]);
   if (!count || *count < 1) {
-    context.error(count_error);
+    context.error("ERR Number of fields must be a positive integer");
     return {};
   }
-  Args fields = args.subspan(at + 2);
+  Args fields = args.subspan(4);
   if (static_cast<uint64_t>(*count) != fields.size()) {
     context.error("ERR The `numfields` parameter must match the number of arguments");
     return {};
@@ -79,6 +78,37 @@ Condition read_condition(std::string_view arg) {
   return Condition::kNone;
 }
 
+// What follows the time of HEXPIRE and its kin. The condition may come before or after the fields.
+struct ExpireOptions {
+  Args fields;
+  Condition condition = Condition::kNone;
+
+  // Returns the error, if there is one.
+  [[nodiscard]] std::string read(Args rest);
+};
+
+std::string ExpireOptions::read(Args rest) {
+  bool has_several_conditions = false;
+  for (size_t at = 0; at < rest.size(); ++at) {
+    if (const Condition named = read_condition(rest[at]); named != Condition::kNone) {
+      has_several_conditions |= condition != Condition::kNone && condition != named;
+      condition = named;
+      continue;
+    }
+    if (!is_word(rest[at], "FIELDS")) return "ERR unknown argument: " + std::string(echo(rest[at]));
+    if (!fields.empty()) return "ERR FIELDS keyword specified multiple times";
+    if (at + 2 >= rest.size())
+      return "ERR FIELDS requires at least numfields and one field argument";
+    const int64_t count = parse_int64(rest[++at]).value_or(0);
+    if (count < 1 || count > INT32_MAX) return "ERR Parameter `numFields` should be greater than 0";
+    if (static_cast<size_t>(count) >= rest.size() - at) return "ERR wrong number of arguments";
+    fields = rest.subspan(at + 1, static_cast<size_t>(count));
+    at += fields.size();
+  }
+  if (fields.empty()) return "ERR missing FIELDS argument";
+  return has_several_conditions ? "ERR Multiple condition flags specified" : "";
+}
+
 // No deadline counts as later than any other.
 bool holds(Condition condition, int64_t old_ms, int64_t new_ms) {
   switch (condition) {
@@ -114,16 +144,15 @@ void expire(Context& context, const TimeForm& form) {
   if (!key.allows(Type::kHash)) return;
   int64_t deadline_ms = 0;
   if (!read_deadline(context, form, &deadline_ms)) return;
-  Condition condition = read_condition(context.args[3]);
-  size_t fields_at = condition == Condition::kNone ? 3 : 4;
-  Args fields =
-      read_fields(context, fields_at, "ERR Parameter `numFields` should be greater than 0");
-  if (fields.empty()) return;
+  ExpireOptions options;
+  if (const std::string error = options.read(context.args.subspan(3)); !error.empty()) {
+    return context.error(error);
+  }
   Hash(key).drop_due();
   bool any_done = false;
-  context.reply.array(fields.size());
-  for (std::string_view field : fields) {
-    int64_t code = expire_field(key, field, condition, deadline_ms);
+  context.reply.array(options.fields.size());
+  for (std::string_view field : options.fields) {
+    int64_t code = expire_field(key, field, options.condition, deadline_ms);
     any_done |= code > kConditionNotMet;
     context.reply.integer(code);
   }
@@ -143,13 +172,11 @@ void hpexpireat(Context& context) {
   expire(context, {"hpexpireat", false, false});
 }
 
-constexpr std::string_view kCountError = "ERR Number of fields must be a positive integer";
-
 // HTTL and related commands: when each field expires.
 void report_deadlines(Context& context, bool in_seconds, bool is_relative) {
   Key key(context, context.args[1], Key::Use::kRead);
   if (!key.allows(Type::kHash)) return;
-  Args fields = read_fields(context, 2, kCountError);
+  Args fields = read_fields(context);
   if (fields.empty()) return;
   if (!key.exists()) return reply_no_fields(context, fields.size());
   context.reply.array(fields.size());
@@ -183,7 +210,7 @@ void hpexpiretime(Context& context) {
 void hpersist(Context& context) {
   Key key(context, context.args[1], Key::Use::kWrite);
   if (!key.allows(Type::kHash)) return;
-  Args fields = read_fields(context, 2, kCountError);
+  Args fields = read_fields(context);
   if (fields.empty()) return;
   Hash hash(key);
   hash.drop_due();
@@ -232,7 +259,7 @@ void note_deadlines(Key& key, int64_t deadline_ms) {
 void hgetdel(Context& context) {
   Key key(context, context.args[1], Key::Use::kWrite);
   if (!key.allows(Type::kHash)) return;
-  const Args fields = read_fields(context, 2, kCountError);
+  const Args fields = read_fields(context);
   if (fields.empty()) return;
   Hash(key).drop_due();
   bool any_done = false;
@@ -292,7 +319,8 @@ void hsetex(Context& context) {
   if (!key.allows(Type::kHash)) return;
   Hash hash(key);
   hash.drop_due();
-  if (!meets_condition(hash, options)) return context.reply.integer(0);
+  const bool has_wrong_key = options.key_must_exist && *options.key_must_exist != key.exists();
+  if (has_wrong_key || !meets_condition(hash, options)) return context.reply.integer(0);
   if (options.deadline == DeadlineOption::kKeep) {
     set_keeping_deadlines(hash, options.items);
   } else {
@@ -349,7 +377,7 @@ const CommandSpec kRows[] = {
      "PERSIST] FIELDS numfields field [field ...]", hgetex},
     {"HSETEX", -6, kWrite | kDenyOom | kFast, kOneKey, CommandGroup::kHash, "8.0.0", kPerField,
      "Sets the values of fields and when they expire, all at once or none.",
-     "key [FNX | FXX] [EX seconds | PX milliseconds | EXAT unix-time-seconds | PXAT "
+     "key [NX | XX] [FNX | FXX] [EX seconds | PX milliseconds | EXAT unix-time-seconds | PXAT "
      "unix-time-milliseconds | KEEPTTL] FIELDS numfields field value [field value ...]", hsetex},
 };
 // clang-format on

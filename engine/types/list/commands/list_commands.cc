@@ -7,6 +7,7 @@
 #include <string>
 
 #include "engine/execution/command.h"
+#include "engine/types/list/commands/list_move.h"
 #include "engine/types/shared/rank_range.h"
 #include "protocol/number.h"
 #include "protocol/words.h"
@@ -334,6 +335,10 @@ const CommandSpec kRows[] = {
     {"LMOVE", 5, kWrite | kDenyOom, kTwoKeys, kGroup, "6.2.0", "O(1)",
      "Takes an element from one list, puts it into another and answers it.",
      "source destination (LEFT | RIGHT) (LEFT | RIGHT)", lmove},
+    {"LMOVEM", -5, kWrite | kDenyOom, kTwoKeys, kGroup, "8.10.0", "O(N) with N the elements moved",
+     "Moves several elements from one list to another and answers them.",
+     "source destination (LEFT | RIGHT) (LEFT | RIGHT) [(COUNT | EXACTLY) count (OBO | BULK)]",
+     lmovem},
     {"RPOPLPUSH", 3, kWrite | kDenyOom, kTwoKeys, kGroup, "1.2.0", "O(1)",
      "Moves the last element of one list before the first of another and answers it.",
      "source destination", rpoplpush},
@@ -365,6 +370,11 @@ const CommandSpec kRows[] = {
     {"BLMOVE", 6, kWrite | kDenyOom | kBlocking, kTwoKeys, kGroup, "6.2.0", "O(1)",
      "Moves an element from one list to another and answers it, or waits for it.",
      "source destination (LEFT | RIGHT) (LEFT | RIGHT) timeout", blmove},
+    {"BLMOVEM", -6, kWrite | kDenyOom | kBlocking, kTwoKeys, kGroup, "8.10.0",
+     "O(N) with N the elements moved",
+     "Moves several elements from one list to another and answers them, or waits for them.",
+     "source destination (LEFT | RIGHT) (LEFT | RIGHT) timeout "
+     "[(COUNT | EXACTLY) count (OBO | BULK)]", blmovem},
     {"BRPOPLPUSH", 4, kWrite | kDenyOom | kBlocking, kTwoKeys, kGroup, "2.2.0", "O(1)",
      "Moves the last element of one list before the first of another, or waits for it.",
      "source destination timeout", brpoplpush},

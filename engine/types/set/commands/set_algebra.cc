@@ -38,6 +38,38 @@ std::optional<std::vector<Entry*>> find_sources(Context& context, Args names) {
   return sources;
 }
 
+// The arguments of SINTERCARD and its kin.
+struct Counting {
+  std::vector<Entry*> sources;
+  uint64_t limit = 0;  // 0: none.
+};
+
+// Nothing after an error has been answered. APPROX only permits an estimate, so it changes nothing.
+std::optional<Counting> read_counting(Context& context, bool takes_approx = false) {
+  const auto refuse = [&context](std::string_view error) {
+    context.error(error);
+    return std::nullopt;
+  };
+  const int64_t key_count = parse_int64(context.args[1]).value_or(0);
+  if (key_count < 1) return refuse(errors::kNumKeys);
+  if (static_cast<uint64_t>(key_count) > context.args.size() - 2) {
+    return refuse("ERR Number of keys can't be greater than number of args");
+  }
+  const Args names = context.args.subspan(2, static_cast<size_t>(key_count));
+  int64_t limit = 0;
+  for (size_t i = 2 + names.size(); i < context.args.size(); ++i) {
+    if (takes_approx && is_word(context.args[i], "APPROX")) continue;
+    if (!is_word(context.args[i], "LIMIT") || i + 1 == context.args.size()) {
+      return refuse(errors::kSyntax);
+    }
+    limit = parse_int64(context.args[++i]).value_or(-1);
+    if (limit < 0) return refuse("ERR LIMIT can't be negative");
+  }
+  std::optional<std::vector<Entry*>> sources = find_sources(context, names);
+  if (!sources) return std::nullopt;
+  return Counting{std::move(*sources), static_cast<uint64_t>(limit)};
+}
+
 // A set in which many members will be looked up.
 class Lookup {
  public:
@@ -91,20 +123,22 @@ bool any_missing(const std::vector<Entry*>& sources) {
   return contains(sources, nullptr);
 }
 
-// Adds every member of every source to `result`.
-void unite(const std::vector<Entry*>& sources, const Limits& limits, SetMembers* result) {
+// Adds the members of every source to `result`, until it has `limit`, if that is not 0.
+void unite(const std::vector<Entry*>& sources, const Limits& limits, SetMembers* result,
+           uint64_t limit = 0) {
+  const auto has_room = [&] { return limit == 0 || result->count() < limit; };
   for (Entry* source : sources) {
-    if (source == nullptr) continue;
+    if (source == nullptr || !has_room()) continue;
     SetMembers(source).for_each([&](const packed::Item& item) {
       result->add(item, limits);
-      return true;
+      return has_room();
     });
   }
 }
 
-// Calls visit(const packed::Item&) for each member of the first source that no other has. Looks up
-// each member in the other sources or, if that takes more steps, removes the members of the other
-// sources from a copy.
+// Calls visit(const packed::Item&) for each member of the first source that no other has, until it
+// returns false. Looks up each member in the other sources or, if that takes more steps, removes
+// the members of the other sources from a copy.
 template <class Visit>
 void subtract(const std::vector<Entry*>& sources, Visit&& visit) {
   Entry* first = sources.front();
@@ -117,10 +151,6 @@ void subtract(const std::vector<Entry*>& sources, Visit&& visit) {
     others.push_back(other);
     total += SetMembers(other).count();
   }
-  auto visit_all = [&](const packed::Item& item) {
-    visit(item);
-    return true;
-  };
   const bool has_paged = std::ranges::any_of(others, elements_away);
   if (has_paged || SetMembers(first).count() * (others.size() + 1) / 2 <= total) {
     std::stable_sort(others.begin(), others.end(), [](Entry* a, Entry* b) {
@@ -131,7 +161,7 @@ void subtract(const std::vector<Entry*>& sources, Visit&& visit) {
       for (const Lookup& other : excluded) {
         if (other.contains(item)) return true;
       }
-      return visit_all(item);
+      return visit(item);
     });
     return;
   }
@@ -144,7 +174,7 @@ void subtract(const std::vector<Entry*>& sources, Visit&& visit) {
     });
     if (rest.count() == 0) break;
   }
-  rest.for_each(visit_all);
+  rest.for_each(visit);
   destroy_entry(rest.entry());
 }
 
@@ -197,28 +227,29 @@ void sinterstore(Context& context) {
 }
 
 void sintercard(Context& context) {
-  std::optional<int64_t> key_count = parse_int64(context.args[1]);
-  if (!key_count || *key_count < 1) return context.error(errors::kNumKeys);
-  if (static_cast<uint64_t>(*key_count) > context.args.size() - 2) {
-    return context.error("ERR Number of keys can't be greater than number of args");
-  }
-  auto options_at = static_cast<size_t>(*key_count) + 2;
-  uint64_t limit = 0;
-  for (size_t i = options_at; i < context.args.size(); i += 2) {
-    if (!is_word(context.args[i], "LIMIT") || i + 1 == context.args.size()) {
-      return context.error(errors::kSyntax);
-    }
-    std::optional<int64_t> value = parse_int64(context.args[i + 1]);
-    if (!value || *value < 0) return context.error("ERR LIMIT can't be negative");
-    limit = static_cast<uint64_t>(*value);
-  }
-  Args names = context.args.subspan(2, options_at - 2);
-  std::optional<std::vector<Entry*>> sources = find_sources(context, names);
-  if (!sources) return;
+  std::optional<Counting> counting = read_counting(context);
+  if (!counting) return;
   uint64_t count = 0;
-  if (!any_missing(*sources)) {
-    intersect(*sources, [&](const packed::Item&) { return ++count != limit; });
+  if (!any_missing(counting->sources)) {
+    intersect(counting->sources, [&](const packed::Item&) { return ++count != counting->limit; });
   }
+  context.reply.integer(static_cast<int64_t>(count));
+}
+
+void sunioncard(Context& context) {
+  const std::optional<Counting> counting = read_counting(context, /*takes_approx=*/true);
+  if (!counting) return;
+  SetMembers result(SetMembers::make_large(context.db, {}));
+  unite(counting->sources, context.limits, &result, counting->limit);
+  context.reply.integer(static_cast<int64_t>(result.count()));
+  destroy_entry(result.entry());
+}
+
+void sdiffcard(Context& context) {
+  const std::optional<Counting> counting = read_counting(context);
+  if (!counting) return;
+  uint64_t count = 0;
+  subtract(counting->sources, [&](const packed::Item&) { return ++count != counting->limit; });
   context.reply.integer(static_cast<int64_t>(count));
 }
 
@@ -257,6 +288,7 @@ void sdiff(Context& context) {
   subtract(*sources, [&](const packed::Item& item) {
     reply_item(context.reply, item);
     ++count;
+    return true;
   });
   context.reply.finish_set(begun, count);
 }
@@ -265,7 +297,10 @@ void sdiffstore(Context& context) {
   std::optional<std::vector<Entry*>> sources = find_sources(context, context.args.subspan(2));
   if (!sources) return;
   SetMembers result(SetMembers::make_integers(context.db, context.args[1]));
-  subtract(*sources, [&](const packed::Item& item) { result.add(item, context.limits); });
+  subtract(*sources, [&](const packed::Item& item) {
+    result.add(item, context.limits);
+    return true;
+  });
   store(context, result.entry());
 }
 

@@ -12,7 +12,9 @@ void sinterstore(Context& context);
 void sintercard(Context& context);
 void sunion(Context& context);
 void sunionstore(Context& context);
+void sunioncard(Context& context);
 void sdiff(Context& context);
 void sdiffstore(Context& context);
+void sdiffcard(Context& context);
 
 }  // namespace dyno

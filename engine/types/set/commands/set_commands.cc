@@ -306,11 +306,17 @@ const CommandSpec kRows[] = {
      "Answers with the members that any set has.", "key [key ...]", sunion},
     {"SUNIONSTORE", -3, kWrite | kDenyOom, kAllKeys, CommandGroup::kSet, "1.0.0", kAllMembers,
      "Stores the members that any set has.", "destination key [key ...]", sunionstore},
+    {"SUNIONCARD", -3, kReadonly | kMovableKeys, {0, 0, 0}, CommandGroup::kSet, "8.10.0",
+     kAllMembers, "Counts the members that any set has.",
+     "numkeys key [key ...] [APPROX] [LIMIT limit]", sunioncard, keys_counted_at<1>},
     {"SDIFF", -2, kReadonly, kAllKeys, CommandGroup::kSet, "1.0.0", kAllMembers,
      "Answers with the members of the first set that no other has.", "key [key ...]", sdiff},
     {"SDIFFSTORE", -3, kWrite | kDenyOom, kAllKeys, CommandGroup::kSet, "1.0.0", kAllMembers,
      "Stores the members of the first set that no other has.", "destination key [key ...]",
      sdiffstore},
+    {"SDIFFCARD", -3, kReadonly | kMovableKeys, {0, 0, 0}, CommandGroup::kSet, "8.10.0",
+     kAllMembers, "Counts the members of the first set that no other has.",
+     "numkeys key [key ...] [LIMIT limit]", sdiffcard, keys_counted_at<1>},
 };
 // clang-format on
 

@@ -170,7 +170,7 @@ struct Place {
 std::vector<Place> find_places(const Search& search, const ZSetView& set, MemberList* texts) {
   std::vector<Place> places;
   auto enough = [&] { return search.any && places.size() >= static_cast<uint64_t>(search.count); };
-  for (const geohash::ScoreRange& range : geohash::ranges_around(search.shape)) {
+  for (const geohash::ScoreRange& range : search.ranges()) {
     if (enough()) break;
     uint64_t first = set.count_below(ScoreBound{range.min, false});
     uint64_t end = set.count_below(ScoreBound{range.end, false});
@@ -178,7 +178,7 @@ std::vector<Place> find_places(const Search& search, const ZSetView& set, Member
     set.for_each(first, end - first, false, [&](std::string_view member, double score) {
       Point point = geohash::decode_score(score);
       double distance_m;
-      if (geohash::contains(search.shape, point, &distance_m)) {
+      if (search.contains(point, &distance_m)) {
         std::string_view text = set.is_large() ? member : texts->copy(member);
         places.push_back({text, score, point, distance_m});
       }
@@ -277,13 +277,13 @@ constexpr std::string_view kMemberRoSyntax =
     "key member radius (M | KM | FT | MI) [WITHCOORD] [WITHDIST] [WITHHASH] [COUNT count [ANY]] "
     "[ASC | DESC]";
 constexpr std::string_view kSearchSyntax =
-    "key (FROMMEMBER member | FROMLONLAT longitude latitude) (BYRADIUS radius (M | KM | FT | MI) | "
-    "BYBOX width height (M | KM | FT | MI)) [ASC | DESC] [COUNT count [ANY]] [WITHCOORD] "
-    "[WITHDIST] [WITHHASH]";
+    "key [FROMMEMBER member | FROMLONLAT longitude latitude] (BYRADIUS radius (M | KM | FT | MI) | "
+    "BYBOX width height (M | KM | FT | MI) | BYPOLYGON numvertices longitude latitude [longitude "
+    "latitude ...]) [ASC | DESC] [COUNT count [ANY]] [WITHCOORD] [WITHDIST] [WITHHASH]";
 constexpr std::string_view kStoreSyntax =
-    "destination source (FROMMEMBER member | FROMLONLAT longitude latitude) (BYRADIUS radius (M | "
-    "KM | FT | MI) | BYBOX width height (M | KM | FT | MI)) [ASC | DESC] [COUNT count [ANY]] "
-    "[STOREDIST]";
+    "destination source [FROMMEMBER member | FROMLONLAT longitude latitude] (BYRADIUS radius (M | "
+    "KM | FT | MI) | BYBOX width height (M | KM | FT | MI) | BYPOLYGON numvertices longitude "
+    "latitude [longitude latitude ...]) [ASC | DESC] [COUNT count [ANY]] [STOREDIST]";
 
 // clang-format off
 const CommandSpec kRows[] = {

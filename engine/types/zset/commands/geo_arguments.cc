@@ -2,6 +2,7 @@
 #include "engine/types/zset/commands/geo_arguments.h"
 
 #include <cstdio>
+#include <utility>
 
 #include "engine/base/errors.h"
 #include "protocol/number.h"
@@ -91,6 +92,15 @@ std::string GeoSearch::read_fixed(Args* rest, const ScoreOf& score_of) {
 
 std::string GeoSearch::read_search_option(Args* rest, const ScoreOf& score_of) {
   const std::string_view word = take_arguments(1, rest)[0];
+  if (kind == Kind::kSearchStore && is_word(word, "STOREDIST")) {
+    stores_distance = true;
+    return {};
+  }
+  const bool has_other_shape = from_member || from_point || by_radius || by_box;
+  if (rest->size() >= 2 && is_word(word, "BYPOLYGON") && !has_other_shape) {
+    return read_polygon(rest);
+  }
+  if (polygon) return std::string(errors::kSyntax);
   if (!rest->empty() && is_word(word, "FROMMEMBER") && !from_point) {
     from_member = true;
     const std::string_view member = take_arguments(1, rest)[0];
@@ -109,10 +119,30 @@ std::string GeoSearch::read_search_option(Args* rest, const ScoreOf& score_of) {
     by_box = true;
     return read_box(take_arguments(3, rest), &shape);
   }
-  if (kind != Kind::kSearchStore || !is_word(word, "STOREDIST"))
-    return std::string(errors::kSyntax);
-  stores_distance = true;
+  return std::string(errors::kSyntax);
+}
+
+// count longitude latitude [longitude latitude ...]
+std::string GeoSearch::read_polygon(Args* rest) {
+  const std::optional<int64_t> given = parse_int64(take_arguments(1, rest)[0]);
+  if (!given) return "ERR invalid number of vertices";
+  if (*given < 3 || static_cast<uint64_t>(*given) > rest->size() / 2) {
+    return "ERR GEOSEARCH BYPOLYGON must have at least 3 vertices";
+  }
+  std::vector<Point> vertices(static_cast<size_t>(*given));
+  for (Point& vertex : vertices) {
+    std::string error = read_point(take_arguments(2, rest), &vertex);
+    if (!error.empty()) return error;
+  }
+  shape.centre = polygon.emplace(std::move(vertices)).centre();
   return {};
+}
+
+bool GeoSearch::contains(const Point& point, double* distance_m) const {
+  if (!polygon) return geohash::contains(shape, point, distance_m);
+  if (!polygon->contains(point)) return false;
+  *distance_m = geohash::distance_m(shape.centre, point);
+  return true;
 }
 
 std::string GeoSearch::read_option(Args* rest, const ScoreOf& score_of) {
@@ -154,11 +184,11 @@ std::string GeoSearch::judge(std::string_view command) const {
            (kind == Kind::kSearchStore ? "GEOSEARCHSTORE" : "STORE option in GEORADIUS") +
            " is not compatible with WITHDIST, WITHHASH and WITHCOORD options";
   }
-  if (is_search() && !from_member && !from_point) {
+  if (is_search() && !polygon && !from_member && !from_point) {
     return "ERR exactly one of FROMMEMBER or FROMLONLAT can be specified for " +
            std::string(command);
   }
-  if (is_search() && !by_radius && !by_box) {
+  if (is_search() && !polygon && !by_radius && !by_box) {
     return "ERR exactly one of BYRADIUS and BYBOX can be specified for " + std::string(command);
   }
   return any && count == 0 ? "ERR the ANY argument requires COUNT argument" : "";

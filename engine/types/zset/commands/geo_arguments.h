@@ -12,9 +12,11 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "engine/execution/session.h"
 #include "engine/types/zset/commands/geohash.h"
+#include "engine/types/zset/commands/polygon.h"
 
 namespace dyno {
 
@@ -33,6 +35,7 @@ struct GeoSearch {
   Kind kind;
   bool may_write = false;  // It is no _RO form.
   geohash::Shape shape{};
+  std::optional<geohash::Polygon> polygon;  // With one, only the centre of the shape counts.
   bool with_distance = false;
   bool with_hash = false;
   bool with_point = false;
@@ -55,12 +58,20 @@ struct GeoSearch {
   // Reads the arguments of a command of this kind.
   [[nodiscard]] std::string read(Args args, const ScoreOf& score_of);
 
+  // The scores of all places that it may find.
+  [[nodiscard]] std::vector<geohash::ScoreRange> ranges() const {
+    return polygon ? polygon->ranges() : geohash::ranges_around(shape);
+  }
+  // Whether it finds the point. If so, sets its distance from the centre.
+  [[nodiscard]] bool contains(const geohash::Point& point, double* distance_m) const;
+
  private:
   [[nodiscard]] std::string read_centre(std::string_view member, const ScoreOf& score_of);
-  // These three take what they have read off the front of `rest`.
+  // These four take what they have read off the front of `rest`.
   [[nodiscard]] std::string read_fixed(Args* rest, const ScoreOf& score_of);
   [[nodiscard]] std::string read_option(Args* rest, const ScoreOf& score_of);
   [[nodiscard]] std::string read_search_option(Args* rest, const ScoreOf& score_of);
+  [[nodiscard]] std::string read_polygon(Args* rest);
   [[nodiscard]] std::string judge(std::string_view command) const;
 };
 

@@ -78,6 +78,12 @@ Cell cell_of(const Point& point, double latitude_max, int steps) {
           part_of(point.latitude, latitude_max, steps), steps};
 }
 
+ScoreRange range_of(const Cell& cell) {
+  const int unused = 2 * (kStepsMax - cell.steps);
+  return {static_cast<double>(cell.bits() << unused),
+          static_cast<double>((cell.bits() + 1) << unused)};
+}
+
 double edge(uint64_t part, double max, int steps) {
   double share = static_cast<double>(part) / static_cast<double>(uint64_t{1} << steps);
   return -max + share * (max + max);
@@ -225,15 +231,28 @@ std::vector<ScoreRange> ranges_around(const Shape& shape) {
                       (direction.east < 0 && area.west < box.west) ||
                       (direction.east > 0 && area.east > box.east);
     if (steps >= 2 && is_useless) continue;
-    uint64_t bits = centre.moved(direction.east, direction.north).bits();
+    const Cell cell = centre.moved(direction.east, direction.north);
+    uint64_t bits = cell.bits();
     // For the largest shapes, neighbours meet on the far side of the globe.
     bool is_centre = direction.east == 0 && direction.north == 0;
     if (has_last && bits == last) continue;
-    int unused = 52 - 2 * steps;
-    ranges.push_back(
-        {static_cast<double>(bits << unused), static_cast<double>((bits + 1) << unused)});
+    ranges.push_back(range_of(cell));
     last = bits;
     has_last = !is_centre;
+  }
+  return ranges;
+}
+
+std::vector<ScoreRange> ranges_between(const Point& south_west, const Point& north_east) {
+  Cell first = cell_of(south_west, kLatitudeMax, kStepsMax);
+  Cell last = cell_of(north_east, kLatitudeMax, kStepsMax);
+  while (last.x - first.x > 2 || last.y - first.y > 2) {
+    first = {first.x / 2, first.y / 2, first.steps - 1};
+    last = {last.x / 2, last.y / 2, first.steps};
+  }
+  std::vector<ScoreRange> ranges;
+  for (uint32_t x = first.x; x <= last.x; ++x) {
+    for (uint32_t y = first.y; y <= last.y; ++y) ranges.push_back(range_of({x, y, first.steps}));
   }
   return ranges;
 }

@@ -49,5 +49,8 @@ struct ScoreRange {
 // The cells that cover a shape whose centre is valid: its own, then north, south, east, west,
 // north-east, north-west, south-east, south-west, except those that the shape cannot reach.
 [[nodiscard]] std::vector<ScoreRange> ranges_around(const Shape& shape);
+// At most nine cells that cover the longitudes and latitudes between two valid points.
+[[nodiscard]] std::vector<ScoreRange> ranges_between(const Point& south_west,
+                                                     const Point& north_east);
 
 }  // namespace dyno::geohash

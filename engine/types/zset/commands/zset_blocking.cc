@@ -5,6 +5,7 @@
 #include "engine/execution/blocking.h"
 
 #include "engine/execution/command.h"
+#include "engine/types/zset/commands/zset_move.h"
 #include "engine/types/zset/zset.h"
 #include "protocol/words.h"
 
@@ -187,11 +188,14 @@ void bzmpop(Context& c) {
 
 constexpr KeyRange kFirstKey{1, 1, 1};
 constexpr KeyRange kKeysBeforeTimeout{1, -2, 1};
+constexpr KeyRange kSourceAndDestination{1, 2, 1};
 constexpr auto kGroup = CommandGroup::kSortedSet;
 constexpr std::string_view kPopTime =
     "O(log N + M) with N the size of the set and M the members popped";
 constexpr std::string_view kMultiPopTime =
     "O(K + log N + M) with K the keys, N the size of the set and M the members popped";
+constexpr std::string_view kMoveTime =
+    "O(M log N) with N the size of the larger set and M the members moved";
 
 const CommandSpec kRows[] = {
     {"ZPOPMIN", -2, kWrite | kFast, kFirstKey, kGroup, "5.0.0", kPopTime,
@@ -230,6 +234,16 @@ const CommandSpec kRows[] = {
      "timeout numkeys key [key ...] (MIN | MAX) [COUNT count]",
      bzmpop,
      keys_counted_at<2>},
+    {"ZMOVE", -4, kWrite | kDenyOom, kSourceAndDestination, kGroup, "8.12.0", kMoveTime,
+     "Moves the lowest or highest members of a sorted set, or a range of scores, to another.",
+     "source destination (MIN | MAX | BYSCORE min max) [COUNT count]", zmove},
+    {"ZMOVEMEMBER", -6, kWrite | kDenyOom, kSourceAndDestination, kGroup, "8.12.0", kMoveTime,
+     "Moves the named members of a sorted set to another.",
+     "source destination [NX | XX] MEMBERS nummembers member [member ...]", zmove},
+    {"BZMOVE", -5, kWrite | kDenyOom | kBlocking, kSourceAndDestination, kGroup, "8.12.0",
+     kMoveTime,
+     "Moves the lowest or highest members of a sorted set to another; waits while it is empty.",
+     "source destination (MIN | MAX) timeout [COUNT count]", bzmove},
 };
 
 }  // namespace

@@ -319,16 +319,15 @@ TEST_CASE_FIXTURE(Hashes, "deadlines of fields: errors") {
         "-ERR invalid expire time in 'hpexpireat' command\r\n");
   CHECK(run("HEXPIREAT h 9223372036854775807 FIELDS 1 a") ==
         "-ERR invalid expire time in 'hexpireat' command\r\n");
-  CHECK(run("HEXPIRE h 10 WHAT FIELDS 1 a") == kMissing);
+  CHECK(run("HEXPIRE h 10 WHAT FIELDS 1 a") == "-ERR unknown argument: WHAT\r\n");
   CHECK(run("HTTL h WHAT 1 a") == kMissing);
   CHECK(run("HEXPIRE h 10 FIELDS 0 a") ==
         "-ERR Parameter `numFields` should be greater than 0\r\n");
   CHECK(run("HTTL h FIELDS x a") == "-ERR Number of fields must be a positive integer\r\n");
-  CHECK(run("HEXPIRE h 10 FIELDS 2 a") == kMismatch);
+  CHECK(run("HEXPIRE h 10 FIELDS 2 a") == "-ERR wrong number of arguments\r\n");
   CHECK(run("HPERSIST h FIELDS 9223372036854775807 a") == kMismatch);
   CHECK(run("HEXPIRE h 10 NX FIELDS 1") ==
-        "-ERR The `numfields` parameter must match the number of "
-        "arguments\r\n");
+        "-ERR FIELDS requires at least numfields and one field argument\r\n");
 }
 
 TEST_CASE_FIXTURE(Hashes, "due fields are invisible to readers and removed by writers and sweeps") {

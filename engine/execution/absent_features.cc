@@ -1,0 +1,57 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "engine/execution/absent_features.h"
+
+#include <algorithm>
+#include <string>
+
+#include "engine/base/errors.h"
+#include "protocol/words.h"
+
+namespace dyno {
+namespace {
+
+struct AbsentFeature {
+  std::string_view name;
+  std::string_view commands;  // One that ends with a dot is a prefix.
+};
+
+constexpr AbsentFeature kAbsentFeatures[] = {
+    {"arrays",
+     "ARCOUNT ARDEL ARDELRANGE ARGET ARGETRANGE ARGREP ARINFO ARINSERT ARLASTITEMS ARLEN ARMGET "
+     "ARMSET ARNEXT AROP ARRING ARSCAN ARSEEK ARSET"},
+    {"count-min sketches", "CMS."},
+    {"cuckoo filters", "CF."},
+    {"path hashes",
+     "PHCARD PHDEL PHDELPREFIX PHEXISTS PHGET PHGETALL PHLONGEST PHMGET PHMSET PHPREFIXES PHSCAN "
+     "PHSET"},
+    {"sparse bitmaps", "BITCONVERT BITRANGEINTARRAY BITROAROP"},
+    {"t-digests", "TDIGEST."},
+    {"time series", "TS."},
+    {"top-k sketches", "TOPK."},
+    {"TTLs of set members",
+     "SADDEX SEXPIRE SEXPIREAT SEXPIRETIME SPERSIST SPEXPIRE SPEXPIREAT SPEXPIRETIME SPTTL STTL"},
+    {"vector sets",
+     "VADD VCARD VDIM VEMB VGETATTR VINFO VISMEMBER VLINKS VRANDMEMBER VRANGE VREM VSETATTR VSIM"},
+    {kAbsentPartOfSearch, "FT."},
+    {"it; see backup.path", "BACKUP"},
+    {"it; keys cannot be protected from eviction", "BLESS"},
+    {"it; use SCAN", "CLUSTERSCAN"},
+    {"it; use SLOWLOG", "COMMANDLOG"},
+    {"it; use HSET", "HIMPORT"},
+    {"it; the console shows hot keys", "HOTKEYS"},
+};
+
+}  // namespace
+
+std::string_view absent_feature(std::string_view command) {
+  const std::string name = to_upper(echo(command));
+  const auto is_meant = [&name](std::string_view listed) {
+    return listed.ends_with('.') ? name.starts_with(listed) : name == listed;
+  };
+  for (const AbsentFeature& feature : kAbsentFeatures) {
+    if (std::ranges::any_of(plain_words(feature.commands), is_meant)) return feature.name;
+  }
+  return {};
+}
+
+}  // namespace dyno
