@@ -18,7 +18,7 @@ namespace dyno {
 namespace {
 
 constexpr std::string_view kIsMarkedRestored = "the file db/restored is there";
-constexpr std::string_view kWitnessIsCopy = "db/witness is a copy";
+constexpr std::string_view kCanaryIsCopy = "db/canary is a copy";
 constexpr std::string_view kLogIsCopy = "the log in db is a copy";
 
 // All empty if there is no such file.
@@ -53,8 +53,8 @@ struct Inode {
   Time changed{};
 };
 
-struct WitnessText {
-  explicit WitnessText(const std::string& path) {
+struct CanaryText {
+  explicit CanaryText(const std::string& path) {
     std::ifstream file(path);
     std::getline(std::getline(std::getline(file, own), link), mark);
   }
@@ -81,11 +81,11 @@ std::string RestoreDetector::note_restored() const {
 }
 
 std::string_view RestoreDetector::find_evidence() const {
-  const Inode witness(witness_path());
+  const Inode canary(canary_path());
   const Inode link(link_path());
-  const WitnessText text(witness_path());
-  if (!witness.identity.empty() && (text.own != witness.identity || text.link != link.identity)) {
-    return kWitnessIsCopy;
+  const CanaryText text(canary_path());
+  if (!canary.identity.empty() && (text.own != canary.identity || text.link != link.identity)) {
+    return kCanaryIsCopy;
   }
   // Earlier logs and data files are touched whenever a snapshot links them.
   std::string last_log;
@@ -93,10 +93,10 @@ std::string_view RestoreDetector::find_evidence() const {
     last_log = log;
     return std::string();
   });
-  const bool may_be_chown = witness.is_touched() && link.born != Inode::Time();
+  const bool may_be_chown = canary.is_touched() && link.born != Inode::Time();
   for (const Inode& log : {Inode(last_log), Inode(list_of_files(path_))}) {
-    // What has happened before the last witness has happened under a running node.
-    if (!log.is_touched() || log.changed < witness.modified) continue;
+    // What has happened before the last canary has happened under a running node.
+    if (!log.is_touched() || log.changed < canary.modified) continue;
     if (!may_be_chown || log.is_younger_than_content()) return kLogIsCopy;
   }
   return {};
@@ -108,7 +108,7 @@ std::string RestoreDetector::inspect() {
     return {};
   }
   evidence_ = find_evidence();
-  // The process may end between opening the store and writing the next witness.
+  // The process may end between opening the store and writing the next canary.
   return evidence_.empty() ? "" : note_restored();
 }
 
@@ -117,10 +117,10 @@ void RestoreDetector::begin() {
   if (!evidence_.empty()) {
     std::random_device random;
     mark_ = "restored " + std::to_string(std::uniform_int_distribution<uint64_t>()(random));
-  } else if (Inode(witness_path()).identity.empty()) {
+  } else if (Inode(canary_path()).identity.empty()) {
     mark_ = first_mark_of(path_);
   } else {
-    mark_ = WitnessText(witness_path()).mark;
+    mark_ = CanaryText(canary_path()).mark;
   }
 }
 
@@ -132,10 +132,10 @@ std::string RestoreDetector::renew(uint64_t position) {
   if (is_first && !std::filesystem::is_symlink(link_path(), error)) {
     // A file system without links leaves a chown indistinguishable from a restore.
     std::filesystem::remove(link_path(), error);
-    std::filesystem::create_symlink(std::filesystem::path(witness_path()).filename(), link_path(),
+    std::filesystem::create_symlink(std::filesystem::path(canary_path()).filename(), link_path(),
                                     error);
   }
-  if (std::string why = write_witness(Inode(link_path()).identity); !why.empty()) return why;
+  if (std::string why = write_canary(Inode(link_path()).identity); !why.empty()) return why;
   if (is_first) {
     error = sync_folder(path_);
     if (!error && !evidence_.empty() && std::filesystem::remove(restored_path(), error)) {
@@ -147,9 +147,9 @@ std::string RestoreDetector::renew(uint64_t position) {
   return {};
 }
 
-// A power failure leaves the last witness or this one, and either fits.
-std::string RestoreDetector::write_witness(const std::string& link) const {
-  const std::string fresh = witness_path() + ".new";
+// A power failure leaves the last canary or this one, and either fits.
+std::string RestoreDetector::write_canary(const std::string& link) const {
+  const std::string fresh = canary_path() + ".new";
   std::error_code error;
   std::filesystem::remove(fresh, error);
   std::ofstream file(fresh);
@@ -157,12 +157,12 @@ std::string RestoreDetector::write_witness(const std::string& link) const {
     return fresh + " cannot be written";
   }
   error = sync_path(fresh, O_RDONLY);
-  if (!error) std::filesystem::rename(fresh, witness_path(), error);
+  if (!error) std::filesystem::rename(fresh, canary_path(), error);
   // The rename has touched it.
-  if (!error && ::utimensat(AT_FDCWD, witness_path().c_str(), nullptr, 0) != 0) {
+  if (!error && ::utimensat(AT_FDCWD, canary_path().c_str(), nullptr, 0) != 0) {
     error.assign(errno, std::generic_category());
   }
-  return error ? witness_path() + " cannot be written: " + error.message() : "";
+  return error ? canary_path() + " cannot be written: " + error.message() : "";
 }
 
 }  // namespace dyno

@@ -4,14 +4,14 @@
 // copy brings back contents and modification times, but no inode, birth time or change time. A
 // chown or chmod moves only change times, and is no restore. For a store in `db`:
 //
-//   db/witness       Three lines: the inode and birth time of this file, those of the link, and
+//   db/canary        Three lines: the inode and birth time of this file, those of the link, and
 //                    the mark. It is replaced by a new file as the store changes, so that an
 //                    earlier text does not fit it.
-//   db/witness.link  A symbolic link to it. `cp -a` writes over files just as a chown touches them,
+//   db/canary.link   A symbolic link to it. `cp -a` writes over files just as a chown touches them,
 //                    but makes links anew.
 //   db/restored      The files are a copy. Made by an operator, in a snapshot, or by inspect().
 //
-// A copy that is younger than the witness shows in the log, whose times somebody has set.
+// A copy that is younger than the canary shows in the log, whose times somebody has set.
 //
 // Functions return the reason for a failure, empty on success. Not thread-safe.
 #pragma once
@@ -40,16 +40,16 @@ class RestoreDetector {
   [[nodiscard]] std::string_view evidence() const { return evidence_; }
 
   // Outdates all copies that were taken so far, unless the store's log is at the same `position`
-  // as at the last call. After a failure the last witness still holds. REQUIRES: it has begun, and
+  // as at the last call. After a failure the last canary still holds. REQUIRES: it has begun, and
   // the store is open.
   [[nodiscard]] std::string renew(uint64_t position);
 
  private:
   [[nodiscard]] std::string_view find_evidence() const;
-  [[nodiscard]] std::string write_witness(const std::string& link) const;
+  [[nodiscard]] std::string write_canary(const std::string& link) const;
   [[nodiscard]] std::string restored_path() const { return path_ + "/restored"; }
-  [[nodiscard]] std::string witness_path() const { return path_ + "/witness"; }
-  [[nodiscard]] std::string link_path() const { return witness_path() + ".link"; }
+  [[nodiscard]] std::string canary_path() const { return path_ + "/canary"; }
+  [[nodiscard]] std::string link_path() const { return canary_path() + ".link"; }
 
   const std::string path_;
   std::string mark_;

@@ -40,8 +40,8 @@ constexpr uint64_t kTrickleBytes = uint64_t{16} << 10;
 constexpr int64_t kTrickleTombstones = 1000;
 // The heat of slots is stored every so many times.
 constexpr uint64_t kTendsPerHeat = 60;
-// And the witness of restore_detector.h is renewed.
-constexpr uint64_t kTendsPerWitness = 5;
+// And the canary of restore_detector.h is renewed.
+constexpr uint64_t kTendsPerCanary = 5;
 // Writes this old have been appended to the log.
 constexpr int64_t kCommitMs = 100;
 // Of one slot at a time. With one, a key could gain dead counters faster than it loses them.
@@ -310,7 +310,7 @@ void Storage::quiesce() {
     store_.end_compacting();
     tender_.join();
     write_heat();
-    renew_witness();
+    renew_canary();
   }
   if (snapshots_) snapshots_->finish();
   if (sync_waiters_) sync_waiters_->stop();
@@ -411,7 +411,7 @@ void Storage::tend() {
         log_->safe() >= at && compacts_at_.compare_exchange_strong(at, UINT64_MAX))
       compact_soon();
     if (i % kTendsPerHeat == 0) write_heat();
-    if (i % kTendsPerWitness == 0) renew_witness();
+    if (i % kTendsPerCanary == 0) renew_canary();
     const uint64_t before = std::exchange(appended_before_, log_->appended());
     if (before == appended_before_) shorten_log();
     if (has_much_to_reclaim(appended_before_ - before <= kTrickleBytes)) compact_soon_.store(true);

@@ -172,7 +172,7 @@ class Storage {
   [[nodiscard]] std::string check_identity();
   [[nodiscard]] std::string read_clock_and_flushes();
   [[nodiscard]] std::string open_ring_records();
-  void renew_witness();
+  void renew_canary();
   // Sets `lacks_ranges` if the data is from before the node gained some.
   [[nodiscard]] std::string check_member(bool was_in_ring, bool* lacks_ranges);
   void add_epoch(const Topology& topology, NodeIndex self, RocksStore::Batch* batch);

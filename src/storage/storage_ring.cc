@@ -40,7 +40,7 @@ RangeSet founded_ranges(RingDocument document, NodeIndex self) {
 std::string Storage::open_ring_records() {
   static_assert(kLogRecordPrefix == RecordKey::kPassingPrefix);
   if (std::string why = store_.get_passing(&log_records_); !why.empty()) return why;
-  renew_witness();
+  renew_canary();
   if (has_replicas()) kept_.restore_evidence = restores_->evidence();
   RocksStore::Batch batch;
   std::string founded;
@@ -88,7 +88,7 @@ const std::string& Storage::copy_mark() const {
 }
 
 // A single node has promised nothing to others.
-void Storage::renew_witness() {
+void Storage::renew_canary() {
   if (is_alone() || log_->is_failing()) return;
   if (const std::string why = restores_->renew(log_->appended()); !why.empty()) {
     context_.log.write(LogLevel::kWarning, "a restore of these files might go unnoticed",

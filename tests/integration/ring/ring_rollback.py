@@ -165,9 +165,9 @@ class FilesTest(RollbackCase):
             ring.kill(ring.behind)
             ring.take_copy(is_running=True)
             lock = ring.take_lock()
-            witness = ring.path(ring.restored) + "/db/witness"
-            first = os.stat(witness).st_mtime_ns
-            ring.await_true("it is renewed", lambda: os.stat(witness).st_mtime_ns != first)
+            canary = ring.path(ring.restored) + "/db/canary"
+            first = os.stat(canary).st_mtime_ns
+            ring.await_true("it is renewed", lambda: os.stat(canary).st_mtime_ns != first)
             ring.lose_both()
             shell(script, ring.copy, ring.path(ring.restored))
             self.assert_noticed(ring, lock, "is a copy")

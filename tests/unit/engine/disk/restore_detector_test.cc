@@ -50,7 +50,7 @@ struct Files {
   void renew() { REQUIRE(detector->renew(position) == ""); }
   void take_copy() const {
     fs::create_directory(copy);
-    for (const char* name : {kLog, "witness"}) copy_over(db / name, copy / name);
+    for (const char* name : {kLog, "canary"}) copy_over(db / name, copy / name);
     pause();
   }
   void put_back(const char* name) const {
@@ -83,9 +83,9 @@ struct Files {
   std::optional<RestoreDetector> detector;
 };
 
-TEST_CASE_FIXTURE(Files, "files keep the mark that they had before their first witness") {
+TEST_CASE_FIXTURE(Files, "files keep the mark that they had before their first canary") {
   REQUIRE(!detector->mark().empty());
-  fs::remove(db / "witness");
+  fs::remove(db / "canary");
   write();
   CHECK(!next_start_notices());
 }
@@ -114,11 +114,11 @@ TEST_CASE_FIXTURE(Files, "a log that is put back is noticed, once") {
   SUBCASE("with all other files, and a new link") {
     put_back(kLog);
     chmod();
-    fs::remove(db / "witness.link");
-    fs::create_symlink("witness", db / "witness.link");
+    fs::remove(db / "canary.link");
+    fs::create_symlink("canary", db / "canary.link");
   }
-  SUBCASE("into files that have no witness yet") {
-    fs::remove(db / "witness");
+  SUBCASE("into files that have no canary yet") {
+    fs::remove(db / "canary");
     put_back(kLog);
   }
   pause();
@@ -126,12 +126,12 @@ TEST_CASE_FIXTURE(Files, "a log that is put back is noticed, once") {
   CHECK(!next_start_notices());
 }
 
-TEST_CASE_FIXTURE(Files, "a copy that is older than the witness is noticed despite a chmod") {
+TEST_CASE_FIXTURE(Files, "a copy that is older than the canary is noticed despite a chmod") {
   take_copy();
   write();
   renew();
   put_back(kLog);
-  put_back("witness");
+  put_back("canary");
   chmod();
   CHECK(next_start_notices());
 }
@@ -155,12 +155,12 @@ TEST_CASE_FIXTURE(Files, "an operator's note holds for the next start, even if a
   CHECK(!next_start_notices());
 }
 
-TEST_CASE_FIXTURE(Files, "a folder that has replaced the first gets no witness") {
+TEST_CASE_FIXTURE(Files, "a folder that has replaced the first gets no canary") {
   fs::rename(db, copy);
   fs::create_directory(db);
   write();
   renew();
-  CHECK(!fs::exists(db / "witness"));
+  CHECK(!fs::exists(db / "canary"));
 }
 
 }  // namespace
