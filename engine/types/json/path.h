@@ -3,8 +3,9 @@
 // Paths: JSONPath (RFC 9535) as Redis reads it, and its legacy paths. path_search.h applies them.
 //
 // Beyond the RFC, names after a dot may have most punctuation, a dot may precede a bracket, `=~`
-// searches for a pattern (pattern.h), and any query may be compared: it counts if it finds exactly
-// one value. A legacy path lacks the `$`, as in `.a.b`, `a[0]` and `.` for the root.
+// searches for a pattern (pattern.h), and any query may be compared: it is enough that one of its
+// values passes, and `!=` holds if none is equal. A legacy path lacks the `$`, as in `.a.b`, `a[0]`
+// and `.` for the root.
 #pragma once
 
 #include <cstddef>

@@ -163,18 +163,43 @@ class PathSearch {
     if (test.op == Op::kNot) return !operand_holds(test.operands[0]);
     if (test.op == Op::kLiteral) return true;
     if (test.op > Op::kLiteral) return query(test, current, 1).count > 0;
-    Scalar rooms[2];
-    const Value left = value_of(test.operands[0], current, &rooms[0]);
-    const Value right = value_of(test.operands[1], current, &rooms[1]);
-    if (!left || !right) return test.op == Op::kUnequal;
-    if (test.op == Op::kSearch || test.op == Op::kMatch) return fits_pattern(test, left, right);
-    return compares(test.op, left, right);
+    const bool is_negated = test.op == Op::kUnequal;
+    Operand left;
+    Operand right;
+    evaluate(test.operands[0], current, &left);
+    evaluate(test.operands[1], current, &right);
+    for (const Value& a : left.values()) {
+      for (const Value& b : right.values()) {
+        if (!spend(1)) return false;
+        if (passes(test, a, b)) return !is_negated;
+      }
+    }
+    return is_negated;
   }
 
-  bool compares(Op op, const Value& left, const Value& right) {
-    if (op == Op::kEqual || op == Op::kUnequal) {
-      return are_equal(left, right, false, &work_) == (op == Op::kEqual);
+  // Most have one value, which needs no memory.
+  struct Operand {
+    [[nodiscard]] std::span<const Value> values() const {
+      return only ? std::span(&only, 1) : std::span(several);
     }
+
+    Scalar room;
+    Value only;
+    std::vector<Value> several;
+  };
+
+  void evaluate(const Expression& term, const Value& current, Operand* out) {
+    out->only = value_of(term, current, &out->room);
+    if (out->only || (term.op != Op::kFromRoot && term.op != Op::kFromCurrent)) return;
+    Matches all{&out->several};
+    walk(term.segments, term.op == Op::kFromRoot ? root_ : current, all);
+  }
+
+  // For `!=`, whether they are equal.
+  bool passes(const Expression& test, const Value& left, const Value& right) {
+    const Op op = test.op;
+    if (op == Op::kSearch || op == Op::kMatch) return fits_pattern(test, left, right);
+    if (op == Op::kEqual || op == Op::kUnequal) return are_equal(left, right, false, &work_);
     if (left.kind() == Kind::kString && right.kind() == Kind::kString) {
       spend(std::min(left.text().size(), right.text().size()) / kBytesPerStep);
     }
