@@ -160,6 +160,8 @@ void Graph::unlink(DocId from, DocId to, int level) {
 }
 
 void Graph::keep_diverse(std::vector<Neighbour>* candidates, size_t count) const {
+  const size_t least = links_ / 2;
+  std::vector<Neighbour> covered;
   size_t kept = 0;
   for (size_t i = 0; i < candidates->size() && kept < count; ++i) {
     const Neighbour each = (*candidates)[i];
@@ -169,9 +171,13 @@ void Graph::keep_diverse(std::vector<Neighbour>* candidates, size_t count) const
     };
     if (std::ranges::none_of(std::span(*candidates).first(kept), covers)) {
       (*candidates)[kept++] = each;
+    } else if (kept + covered.size() < least) {
+      covered.push_back(each);
     }
   }
   candidates->resize(kept);
+  covered.resize(std::min(covered.size(), least - std::min(least, kept)));
+  candidates->insert(candidates->end(), covered.begin(), covered.end());
 }
 
 void Graph::offer_link(DocId from, DocId to, int level) {
@@ -193,7 +199,7 @@ void Graph::offer_link(DocId from, DocId to, int level) {
   if (stays(to)) link(from, to, level);
 }
 
-void Graph::insert(DocId doc) {
+std::optional<DocId> Graph::insert(DocId doc, double tolerance) {
   constexpr int kLevelMax = 16;
   DYNO_CHECK(!has(doc));
   if (nodes_.size() <= doc) {
@@ -205,21 +211,28 @@ void Graph::insert(DocId doc) {
     draws_ = draws_ * 6364136223846793005U + 1442695040888963407U;
     if ((draws_ >> 33) % links_ != 0) break;
   }
-  const int top = size_++ == 0 ? -1 : nodes_[entry_].level;
-  nodes_[doc].level = level;
-  nodes_[doc].upper.assign(static_cast<size_t>(level) * (links_ + 1), 0);
+  const int top = size_ == 0 ? -1 : nodes_[entry_].level;
   const char* row = rows_.at(doc);
+  std::vector<std::vector<Neighbour>> by_level;  // From the top down.
   Neighbour start = top < 0 ? Neighbour() : descend(row, level);
   for (int at = std::min(level, top); at >= 0; --at) {
-    std::vector<Neighbour> near = walk(row, start, at, breadth_, {}, SIZE_MAX);
-    start = near.front();
+    start = by_level.emplace_back(walk(row, start, at, breadth_, {}, SIZE_MAX)).front();
+    if (start.distance < tolerance) return start.doc;
+  }
+  ++size_;
+  nodes_[doc].level = level;
+  nodes_[doc].upper.assign(static_cast<size_t>(level) * (links_ + 1), 0);
+  int at = std::min(level, top);
+  for (std::vector<Neighbour>& near : by_level) {
     keep_diverse(&near, links_);
     for (const Neighbour& each : near) {
       link(doc, each.doc, at);
       offer_link(each.doc, doc, at);
     }
+    --at;
   }
   if (level > top) entry_ = doc;
+  return std::nullopt;
 }
 
 // Each source gets the nearest of the targets that it lacks, and each target the nearest source.

@@ -6,8 +6,10 @@
 // Any number of threads may search while nobody changes it.
 #pragma once
 
+#include <cmath>
 #include <cstdint>
 #include <functional>
+#include <optional>
 #include <span>
 #include <vector>
 
@@ -24,8 +26,9 @@ class Graph {
 
   [[nodiscard]] size_t size() const { return size_; }
   [[nodiscard]] bool has(DocId doc) const { return doc < nodes_.size() && nodes_[doc].level >= 0; }
-  // The document's row must not change in between.
-  void insert(DocId doc);
+  // The document's row must not change in between. If insert() finds a node that is nearer than
+  // `tolerance`, it returns that instead.
+  std::optional<DocId> insert(DocId doc, double tolerance = -HUGE_VAL);
   void erase(DocId doc);
 
   using Filter = std::function<bool(DocId)>;
@@ -52,7 +55,9 @@ class Graph {
   // If the list is full, its most diverse links stay.
   void offer_link(DocId from, DocId to, int level);
   void bridge(DocId gone, int level);
-  // Keeps those that are nearer to the node than to any that is kept. They ascend.
+  // Keeps those that are nearer to the node than to any that is kept. They ascend. If they are
+  // few, the nearest of the others follow: a vector in the middle of all is nearer to each than any
+  // other is, and would be its only link.
   void keep_diverse(std::vector<Neighbour>* candidates, size_t count) const;
 
   [[nodiscard]] Neighbour descend(const char* row, int level) const;

@@ -24,37 +24,59 @@ uint64_t VectorField::hash_of(DocId doc) const {
   return XXH3_64bits(vector.data(), vector.size());
 }
 
+// A cosine has the rounding errors of a sum near 1. Inner products do not tell that two are near.
+double VectorField::tolerance_of(const char* vector) const {
+  const bool is_precise = shape_.component == Component::kFloat64;
+  if (shape_.metric == Metric::kInnerProduct) return -HUGE_VAL;
+  if (shape_.metric == Metric::kCosine) return is_precise ? 1e-14 : 1e-6;
+  double squares = 0;
+  for (const double number : components_of(shape_, vector)) squares += number * number;
+  return squares * (is_precise ? 1e-24 : 1e-9);
+}
+
 bool VectorField::link() {
   if (waiting_.empty()) return false;
   const DocId doc = waiting_.extract(waiting_.begin()).value();
   ++linked_count_;
-  if (const auto [node, is_new] = nodes_.emplace(hash_of(doc), doc); is_new) {
-    graph_->insert(doc);
-  } else {
-    twins_[node->second].insert(doc);
+  const uint64_t hash = hash_of(doc);
+  const auto equal = nodes_.find(hash);
+  const std::optional<DocId> node =
+      equal != nodes_.end() ? equal->second : graph_->insert(doc, tolerance_of(rows_.at(doc)));
+  if (!node) {
+    nodes_.emplace(hash, doc);
+    return true;
   }
+  std::shared_ptr<Twins>& twins = twins_[*node];
+  if (twins == nullptr) twins = std::allocate_shared<Twins>(memory::Allocator<Twins>());
+  twins->node = *node;
+  twins->others.insert(doc);
+  twins_[doc] = twins;
   return true;
 }
 
 void VectorField::unlink(DocId doc) {
   --linked_count_;
-  const auto node = nodes_.find(hash_of(doc));
-  auto twins = twins_.extract(node->second);
-  if (node->second == doc) {
+  if (graph_->has(doc)) {
     graph_->erase(doc);
-    if (twins.empty()) return (void)nodes_.erase(node);
-    // The last, since documents tend to go in the order in which they came.
-    doc = twins.key() = node->second = *twins.mapped().rbegin();
-    graph_->insert(doc);
+    nodes_.erase(hash_of(doc));
   }
-  twins.mapped().erase(doc);
-  if (!twins.mapped().empty()) twins_.insert(std::move(twins));
+  const auto found = twins_.extract(doc);
+  if (found.empty()) return;
+  Twins& twins = *found.mapped();
+  if (twins.node == doc) {
+    // The last, since documents tend to go in the order in which they came.
+    doc = twins.node = *twins.others.rbegin();
+    graph_->insert(doc);
+    nodes_.emplace(hash_of(doc), doc);
+  }
+  twins.others.erase(doc);
+  if (twins.others.empty()) twins_.erase(twins.node);
 }
 
 const memory::Set<DocId>& VectorField::twins_of(DocId node) const {
   static const memory::Set<DocId> kNone;
   const auto found = twins_.find(node);
-  return found == twins_.end() ? kNone : found->second;
+  return found == twins_.end() ? kNone : found->second->others;
 }
 
 std::vector<Neighbour> VectorField::documents_of(std::span<const Neighbour> nodes,
@@ -95,7 +117,12 @@ std::optional<std::vector<Neighbour>> VectorField::walk(std::span<const char> ve
                       filter && !twins_.empty() ? or_a_twin : filter, graph_->size() / 2);
   if (nodes.size() < count) return std::nullopt;
   const double last = nodes[count - 1].distance;
-  const double reach = rows_.has_sketches() ? std::max(last, last * kMargin) : last;
+  double reach = rows_.has_sketches() ? std::max(last, last * kMargin) : last;
+  // A twin may be a little nearer than its node.
+  if (!twins_.empty() && shape_.metric != Metric::kInnerProduct) {
+    const double slack = 4 * std::sqrt(tolerance_of(vector.data()));
+    reach = std::pow(std::sqrt(std::max(0.0, reach) * kMargin) + slack, 2);
+  }
   std::erase_if(nodes, [&](const Neighbour& each) { return each.distance > reach; });
   std::vector<Neighbour> found = documents_of(nodes, vector.data(), filter);
   add_waiting(vector.data(), filter, &found);

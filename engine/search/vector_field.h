@@ -3,10 +3,11 @@
 // The vectors of a field. With a graph, new ones wait in a list that searches scan, until link()
 // moves them into it: so neither writes nor searches wait for the graph.
 //
-// Of equal vectors only one is a node, and the others are its twins. As nodes they would link only
-// to each other, and a walk that came among them would not get out.
+// Of vectors that differ by no more than rounding, only one is a node, and the others are its
+// twins. As nodes they would link only to each other, and a walk among them would not get out.
 #pragma once
 
+#include <memory>
 #include <optional>
 #include <span>
 #include <vector>
@@ -19,7 +20,7 @@ namespace dyno::search {
 class VectorField : public memory::Counted {
  public:
   explicit VectorField(const Field& field)
-      : rows_(field.shape, field.has_graph && Sketcher::suits(field.shape)) {
+      : shape_(field.shape), rows_(field.shape, field.has_graph && Sketcher::suits(field.shape)) {
     if (field.has_graph) graph_.emplace(rows_, field.links, field.building_breadth);
   }
   VectorField(const VectorField&) = delete;
@@ -46,7 +47,14 @@ class VectorField : public memory::Counted {
                                                                   double epsilon) const;
 
  private:
+  struct Twins {
+    DocId node = 0;
+    memory::Set<DocId> others;
+  };
+
   [[nodiscard]] uint64_t hash_of(DocId doc) const;
+  // The distance from this vector below which another is its twin.
+  [[nodiscard]] double tolerance_of(const char* vector) const;
   void unlink(DocId doc);
   [[nodiscard]] const memory::Set<DocId>& twins_of(DocId node) const;
   // The documents of these nodes, as far as they pass.
@@ -56,11 +64,12 @@ class VectorField : public memory::Counted {
   void add_waiting(const char* vector, const Graph::Filter& filter,
                    std::vector<Neighbour>* found) const;
 
+  const VectorShape shape_;
   VectorRows rows_;
   std::optional<Graph> graph_;
   memory::Set<DocId> waiting_;
-  memory::Map<uint64_t, DocId> nodes_;            // By the hash of their vector.
-  memory::Map<DocId, memory::Set<DocId>> twins_;  // Of the nodes that have any.
+  memory::Map<uint64_t, DocId> nodes_;                // By the hash of their vector.
+  memory::Map<DocId, std::shared_ptr<Twins>> twins_;  // By each of them, and by their node.
   size_t linked_count_ = 0;
 };
 
