@@ -5,6 +5,7 @@
 #pragma once
 
 #include <atomic>
+#include <bit>
 #include <cstdint>
 
 namespace dyno {
@@ -38,6 +39,26 @@ class Setting {
 
  private:
   std::atomic<int64_t> value_;
+};
+
+// Of what Redis has as modules.
+struct ModuleLimits {
+  Setting search_timeout_ms = 10'000;  // 0: as long as is allowed.
+  Setting search_dialect = 1;
+  Setting search_scorer = 0;  // A search::Scoring.
+  Setting search_tanh_factor = 4;
+  Setting search_prefix_letters = 1;
+  Setting search_expansions = 100'000;
+  // For these two, -1 is as many as are allowed.
+  Setting search_rows = 1'000'000;
+  Setting search_aggregate_rows = -1;
+  Setting search_cursor_idle_ms = 300'000;
+  Setting search_cursors = 1024;
+
+  // Of a Bloom filter whose command names no others.
+  Setting bloom_error_bits = std::bit_cast<int64_t>(0.01);  // Those of a double.
+  Setting bloom_capacity = 100;
+  Setting bloom_expansion = 2;
 };
 
 struct Limits {
@@ -84,6 +105,8 @@ struct Limits {
   Setting slowlog_slower_us = 10000;
   Setting slowlog_entries = 128;
   Setting latency_threshold_ms = 0;
+
+  ModuleLimits modules;
 
   [[nodiscard]] EvictionPolicy policy() const {
     return static_cast<EvictionPolicy>(static_cast<int64_t>(maxmemory_policy));

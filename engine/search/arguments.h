@@ -5,6 +5,8 @@
 
 #include <cstdint>
 #include <initializer_list>
+#include <optional>
+#include <span>
 #include <string>
 #include <string_view>
 
@@ -27,6 +29,14 @@ class Arguments {
   // Passes the next argument if it is this option.
   bool take(std::string_view word);
   bool take_any(std::initializer_list<std::string_view> words);
+  // The names are those of the enum's values.
+  template <class Choice>
+  std::optional<Choice> take_one_of(std::span<const std::string_view> names) {
+    for (size_t i = 0; i < names.size(); ++i) {
+      if (take(names[i])) return static_cast<Choice>(i);
+    }
+    return std::nullopt;
+  }
   // `what` is for the error.
   std::string_view text(std::string_view what);
   int64_t integer(std::string_view what, int64_t least, int64_t most);

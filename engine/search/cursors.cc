@@ -1,24 +1,45 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "engine/search/cursors.h"
 
+#include <algorithm>
+
 namespace dyno::search {
 
 std::optional<Cursors::Page> Cursors::open(const Request& request, Table table, uint64_t random) {
   if (table.records.size() <= request.cursor_count) {
     return Page{std::move(table.records), table.total};
   }
-  Cursor cursor{request.definition->digest, std::move(table), request.cursor_count,
-                request.cursor_idle_ms * 1000};
-  for (const Record& record : cursor.table.records) cursor.bytes += record.bytes();
   close_idle();
   const std::lock_guard lock(mutex_);
+  const auto at = add(request, std::move(table), random);
+  return at == open_.end() ? std::nullopt : std::optional(next_page(at));
+}
+
+std::optional<uint64_t> Cursors::keep(const Request& request, Table table, uint64_t random) {
+  close_idle();
+  const std::lock_guard lock(mutex_);
+  const auto at = add(request, std::move(table), random);
+  return at == open_.end() ? std::nullopt : std::optional(at->first);
+}
+
+Cursors::Open::iterator Cursors::add(const Request& request, Table table, uint64_t random) {
+  Cursor cursor{request.definition->digest, std::move(table), request.cursor_count,
+                std::min(request.cursor_idle_ms, INT64_MAX / 2000) * 1000};
+  for (const Record& record : cursor.table.records) cursor.bytes += record.bytes();
+  cursor.used_us = monotonic_us();
   size_t bytes = cursor.bytes;
-  for (const auto& [id, each] : open_) bytes += each.bytes;
-  if (open_.size() == kOpenMax || bytes > kBytesMax) return std::nullopt;
+  int64_t of_index = 0;
+  for (const auto& [id, each] : open_) {
+    bytes += each.bytes;
+    if (each.digest == cursor.digest) ++of_index;
+  }
+  if (open_.size() == kOpenMax || bytes > kBytesMax || of_index >= request.settings.cursors_max) {
+    return open_.end();
+  }
   // JavaScript's numbers hold it.
   uint64_t id = (random >> 16) + 1;
   while (open_.contains(id)) ++id;
-  return next_page(open_.emplace(id, std::move(cursor)).first);
+  return open_.emplace(id, std::move(cursor)).first;
 }
 
 Cursors::Open::iterator Cursors::find(const Definition& definition, uint64_t id) {

@@ -26,6 +26,8 @@ class Cursors {
   };
   // The first page. `random` makes the cursor hard to guess. Nothing if too many are open.
   [[nodiscard]] std::optional<Page> open(const Request& request, Table table, uint64_t random);
+  // The same without reading a page. Returns the cursor.
+  [[nodiscard]] std::optional<uint64_t> keep(const Request& request, Table table, uint64_t random);
   // A count of 0 is that of the last page. Nothing if the index has no such cursor.
   [[nodiscard]] std::optional<Page> read(const Definition& definition, uint64_t id, size_t count);
   [[nodiscard]] bool close(const Definition& definition, uint64_t id);
@@ -44,6 +46,8 @@ class Cursors {
   using Open = std::map<uint64_t, Cursor>;
 
   [[nodiscard]] Open::iterator find(const Definition& definition, uint64_t id);
+  // The end if too many are open. REQUIRES: mutex_ is held.
+  [[nodiscard]] Open::iterator add(const Request& request, Table table, uint64_t random);
   [[nodiscard]] Page next_page(Open::iterator at);
 
   std::mutex mutex_;

@@ -6,7 +6,6 @@
 #include <algorithm>
 
 #include "engine/search/arguments.h"
-#include "engine/search/language.h"
 #include "protocol/peer_codec.h"
 #include "protocol/words.h"
 
@@ -22,14 +21,6 @@ struct StoredWords {
   void visit(auto& codec) { codec(words); }
 };
 
-template <class Choice>
-std::optional<Choice> take_one_of(Arguments& in, std::span<const std::string_view> names) {
-  for (size_t i = 0; i < names.size(); ++i) {
-    if (in.take(names[i])) return static_cast<Choice>(i);
-  }
-  return std::nullopt;
-}
-
 void read_vector_options(Arguments& in, Field* field) {
   const auto count = [&](std::string_view what, int64_t least, int64_t most) {
     return static_cast<size_t>(in.integer(what, least, most));
@@ -41,10 +32,10 @@ void read_vector_options(Arguments& in, Field* field) {
   const size_t end = in.end_of_list("arguments");
   while (in.is_before(end)) {
     if (in.take("TYPE")) {
-      component = take_one_of<Component>(in, kComponentNames);
+      component = in.take_one_of<Component>(kComponentNames);
       if (!component) in.expect("FLOAT32, FLOAT64, FLOAT16, BFLOAT16, INT8 or UINT8");
     } else if (in.take("DISTANCE_METRIC")) {
-      metric = take_one_of<Metric>(in, kMetricNames);
+      metric = in.take_one_of<Metric>(kMetricNames);
       if (!metric) in.expect("L2, IP or COSINE");
     } else if (in.take("DIM")) {
       field->shape.dimensions = count("dimensions", 1, 32768);
@@ -95,8 +86,10 @@ bool read_field_option(Arguments& in, Field* field) {
     field->sorts_as_written = true;
   } else if (in.take("NOINDEX")) {
     field->is_indexed = false;
+  } else if (field->has_terms() && in.take("WITHSUFFIXTRIE")) {
+    field->has_suffix_trie = true;
   } else {
-    return field->has_terms() && in.take("WITHSUFFIXTRIE");
+    return false;
   }
   return true;
 }
@@ -113,7 +106,7 @@ void read_field(Arguments& in, Definition* definition) {
   if (in.take("AS")) field.name = in.text("a name");
   if (definition->is_json) find_path(in, &field);
   field.separator = definition->is_json ? "" : ",";
-  const auto kind = take_one_of<FieldKind>(in, kFieldKindNames);
+  const auto kind = in.take_one_of<FieldKind>(kFieldKindNames);
   if (!kind) return in.expect("TAG, TEXT, NUMERIC, GEO or VECTOR", {"GEOSHAPE"});
   field.kind = *kind;
   if (kind == FieldKind::kVector) {
@@ -131,6 +124,45 @@ void read_field(Arguments& in, Definition* definition) {
   definition->fields.push_back(std::move(field));
 }
 
+// False if none follows.
+bool read_index_flag(Arguments& in, Definition* definition) {
+  if (in.take("NOOFFSETS")) {
+    definition->has_positions = definition->has_highlights = false;
+  } else if (in.take("NOHL")) {
+    definition->has_highlights = false;
+  } else if (in.take("NOFIELDS")) {
+    definition->tells_fields_apart = false;
+  } else if (in.take("NOFREQS")) {
+    definition->has_frequencies = false;
+  } else if (in.take("MAXTEXTFIELDS")) {
+    definition->has_many_text_fields = true;
+  } else if (in.take("SKIPINITIALSCAN")) {
+    definition->skip_positions.push_back(in.position() - 1);
+  } else {
+    return false;
+  }
+  return true;
+}
+
+// A property is a field of the schema, by its name or identifier, or else any field or path.
+void bind_filter(Arguments& in, Definition* definition) {
+  std::vector<std::string> properties;
+  std::string error;
+  definition->filter = Expression::parse(definition->filter_text, {}, &properties, &error);
+  in.fail(error);
+  for (const std::string& name : std::set(properties.begin(), properties.end())) {
+    if (name == "__key") continue;
+    const std::vector<Field>& schema = definition->fields;
+    auto known = std::ranges::find(schema, name, &Field::name);
+    if (known == schema.end()) known = std::ranges::find(schema, name, &Field::identifier);
+    Field& field = definition->filter_fields.emplace_back(known == schema.end() ? Field() : *known);
+    field.name = name;
+    if (known != schema.end()) continue;
+    field.identifier = name;
+    if (definition->is_json) find_path(in, &field);
+  }
+}
+
 void read_index_option(Arguments& in, Definition* definition) {
   if (in.take("ON")) {
     definition->is_json = in.take("JSON");
@@ -139,8 +171,14 @@ void read_index_option(Arguments& in, Definition* definition) {
     const size_t end = in.end_of_list("prefixes");
     while (in.is_before(end)) definition->prefixes.emplace_back(in.text("a prefix"));
   } else if (in.take("LANGUAGE")) {
-    definition->language = to_lower(in.text("a language"));
-    if (!is_language(definition->language)) in.reject("a language that has a Snowball stemmer");
+    definition->language = read_language(in);
+  } else if (in.take("LANGUAGE_FIELD")) {
+    definition->language_field.emplace().identifier = in.text("a field");
+  } else if (in.take("PAYLOAD_FIELD")) {
+    definition->payload_field.emplace().identifier = in.text("a field");
+  } else if (in.take("FILTER")) {
+    definition->filter_text = in.text("an expression");
+    definition->filter.emplace();
   } else if (in.take("SCORE")) {
     definition->score = in.number("a score", 0, 1);
   } else if (in.take("SCORE_FIELD")) {
@@ -149,14 +187,18 @@ void read_index_option(Arguments& in, Definition* definition) {
     definition->has_own_stopwords = true;
     const size_t end = in.end_of_list("words");
     while (in.is_before(end)) definition->stopwords.insert(lower_case(in.text("a word")));
-  } else if (!in.take_any({"MAXTEXTFIELDS", "NOOFFSETS", "NOHL", "NOFIELDS", "NOFREQS",
-                           "SKIPINITIALSCAN"})) {
-    in.expect("an option or SCHEMA",
-              {"FILTER", "TEMPORARY", "LANGUAGE_FIELD", "PAYLOAD_FIELD", "INDEXALL"});
+  } else if (!read_index_flag(in, definition)) {
+    in.expect("an option or SCHEMA", {"TEMPORARY", "INDEXALL"});
   }
 }
 
 }  // namespace
+
+Language read_language(Arguments& in) {
+  const std::optional<Language> language = find_language(in.text("a language"));
+  if (!language) in.reject("a language that has a Snowball stemmer");
+  return language.value_or(Language());
+}
 
 SharedDefinition Definition::parse(Args args, std::string* error) {
   auto made = std::make_shared<Definition>();
@@ -167,10 +209,13 @@ SharedDefinition Definition::parse(Args args, std::string* error) {
   made->name = in.text("a name");
   if (made->name.empty()) in.reject("a name");
   while (in.error().empty() && !in.take("SCHEMA")) read_index_option(in, made.get());
-  if (made->score_field && made->is_json) find_path(in, &*made->score_field);
+  for (auto* field : {&made->score_field, &made->language_field, &made->payload_field}) {
+    if (*field && made->is_json) find_path(in, &**field);
+  }
   do {
     read_field(in, made.get());
   } while (in.has_more());
+  if (made->filter && in.error().empty()) bind_filter(in, made.get());
   *error = in.error();
   if (!error->empty()) return nullptr;
   if (made->prefixes.empty()) made->prefixes.emplace_back();
@@ -210,6 +255,21 @@ SharedDefinition Definition::with(Args further, std::string* error) const {
   std::vector<std::string_view> words = command();
   words.insert(words.end(), further.begin(), further.end());
   return parse(words, error);
+}
+
+SharedDefinition Definition::without_skipping() const {
+  const std::vector<std::string_view> all = command();
+  std::vector<std::string_view> words;
+  for (size_t i = 0; i < all.size(); ++i) {
+    if (!std::ranges::binary_search(skip_positions, i)) words.push_back(all[i]);
+  }
+  std::string error;
+  return parse(words, &error);
+}
+
+bool Definition::is_of_rule(std::string_view identifier) const {
+  const auto is_it = [&](const auto& field) { return field && field->identifier == identifier; };
+  return is_it(score_field) || is_it(language_field) || is_it(payload_field);
 }
 
 std::optional<FieldId> Definition::find(std::string_view field_name) const {

@@ -12,6 +12,8 @@
 #include <vector>
 
 #include "engine/execution/session.h"
+#include "engine/search/expression.h"
+#include "engine/search/language.h"
 #include "engine/search/vector_math.h"
 #include "engine/types/json/path.h"
 
@@ -40,6 +42,7 @@ struct Field {
   bool is_indexed = true;
   bool indexes_missing = false;
   bool indexes_empty = false;
+  bool has_suffix_trie = false;  // Only FT.INFO depends on it.
 
   VectorShape shape;
   bool has_graph = false;
@@ -60,24 +63,44 @@ struct Definition {
                                                                 std::string* error);
   // With the further fields of FT.ALTER.
   [[nodiscard]] std::shared_ptr<const Definition> with(Args further, std::string* error) const;
+  // The same without SKIPINITIALSCAN, for when there is nothing to skip.
+  [[nodiscard]] std::shared_ptr<const Definition> without_skipping() const;
   // The command that makes it.
   [[nodiscard]] std::vector<std::string_view> command() const;
 
   [[nodiscard]] std::optional<FieldId> find(std::string_view field_name) const;
   [[nodiscard]] bool is_stopword(std::string_view word) const { return stopwords.contains(word); }
+  [[nodiscard]] bool skips_initial_scan() const { return !skip_positions.empty(); }
+  // The field of the score, the language or the payload.
+  [[nodiscard]] bool is_of_rule(std::string_view identifier) const;
 
   std::string bytes;  // As it is stored and shared: the arguments of FT.CREATE.
   uint64_t digest = 0;
   std::string name;
   bool is_json = false;
   std::vector<std::string> prefixes;
-  std::string language = "english";
+  std::string filter_text;
+  std::optional<Expression> filter;
+  std::vector<Field> filter_fields;  // What it reads, by the names that it uses.
+  Language language = find_language("english").value();
+  std::optional<Field> language_field;
+  std::optional<Field> payload_field;
   double score = 1;
   std::optional<Field> score_field;
   std::set<std::string, std::less<>> stopwords;
   bool has_own_stopwords = false;
+  bool has_positions = true;
+  bool has_highlights = true;
+  bool tells_fields_apart = true;  // Those of text.
+  bool has_frequencies = true;
+  bool has_many_text_fields = false;   // Only FT.INFO depends on it.
+  std::vector<size_t> skip_positions;  // Of SKIPINITIALSCAN in command().
   std::vector<Field> fields;
 };
 using SharedDefinition = std::shared_ptr<const Definition>;
+
+class Arguments;
+// What follows LANGUAGE.
+[[nodiscard]] Language read_language(Arguments& in);
 
 }  // namespace dyno::search

@@ -8,6 +8,7 @@
 #include "engine/types/hash/hash_fields.h"
 #include "engine/types/json/entry_form.h"
 #include "engine/types/json/path_search.h"
+#include "engine/types/json/text_reader.h"
 #include "engine/types/json/text_writer.h"
 
 namespace dyno::search {
@@ -39,6 +40,52 @@ std::string json_text(std::span<const json::Value> values, bool as_array) {
   }
   if (as_array) writer.close(json::Kind::kArray);
   return std::string(text.view());
+}
+
+Cell cell_of(const json::Value& value) {
+  switch (value.kind()) {
+    case json::Kind::kNull:
+      return {"", "", Cell::Kind::kNull};
+    case json::Kind::kString:
+      return {"", std::string(value.text())};
+    case json::Kind::kBoolean:
+      return {"", value.boolean() ? "1" : "0", Cell::Kind::kNumber};
+    case json::Kind::kNumber:
+      return {"",
+              value.number().form == json::Number::Form::kReal ? format_double(value.number().real)
+                                                               : json_text({&value, 1}, false),
+              Cell::Kind::kNumber};
+    default:
+      return {"", json_text({&value, 1}, false), Cell::Kind::kJson};
+  }
+}
+
+// Of a match that is an array with elements, the first of those.
+json::Value first_item(const json::Value& match) {
+  return match.kind() == json::Kind::kArray && match.size() != 0 ? match.element(0) : match;
+}
+
+std::optional<Cell> read_cell(const Field& field, Entry* entry, int64_t now_ms) {
+  return read_shown({field.identifier, field.name, field.path}, entry, now_ms, false);
+}
+
+std::optional<std::string> read_rule_field(const std::optional<Field>& field, Entry* entry,
+                                           int64_t now_ms) {
+  std::optional<Cell> cell = field ? read_cell(*field, entry, now_ms) : std::nullopt;
+  if (!cell || cell->kind == Cell::Kind::kNull) return std::nullopt;
+  return std::move(cell->text);
+}
+
+bool passes_filter(const Definition& definition, Entry* entry, int64_t now_ms) {
+  Record record;
+  record.set("__key", Value::of(std::string(entry->key())));
+  for (const Field& field : definition.filter_fields) {
+    if (std::optional<Cell> cell = read_cell(field, entry, now_ms)) {
+      record.set(field.name, value_of(std::move(*cell), field.kind == FieldKind::kNumeric));
+    }
+  }
+  const Value verdict = definition.filter->evaluate(record, Expression::Missing::kFalse);
+  return !verdict.is_error() && verdict.is_true();
 }
 
 // These are false if the value does not fit the field.
@@ -130,14 +177,18 @@ bool is_document(const Definition& definition, const Entry* entry, int64_t now_m
 }
 
 void read_document(const Definition& definition, Entry* entry, int64_t now_ms, Document* document) {
-  document->state = Document::State::kFit;
   document->due_ms = due_of(definition, entry, now_ms);
+  if (definition.filter && !passes_filter(definition, entry, now_ms)) return;
+  document->state = Document::State::kFit;
   document->score = definition.score;
-  if (definition.score_field) {
-    const Shown shown{definition.score_field->identifier, "", definition.score_field->path};
-    const auto score = parse_double(read_shown(shown, entry, now_ms, false).value_or(""));
+  if (const auto text = read_rule_field(definition.score_field, entry, now_ms)) {
+    const std::optional<double> score = parse_double(*text);
     if (score && *score >= 0 && *score <= 1e9) document->score = *score;
   }
+  if (const auto name = read_rule_field(definition.language_field, entry, now_ms)) {
+    document->language = find_language(*name);
+  }
+  document->payload = read_rule_field(definition.payload_field, entry, now_ms);
   document->fields.resize(definition.fields.size());
   for (size_t i = 0; i < definition.fields.size(); ++i) {
     const Field& field = definition.fields[i];
@@ -150,26 +201,46 @@ void read_document(const Definition& definition, Entry* entry, int64_t now_ms, D
   }
 }
 
-std::optional<std::string> read_shown(const Shown& shown, Entry* entry, int64_t now_ms,
-                                      bool as_arrays) {
-  if (entry->type() == Type::kHash) return hash_field(entry, shown.identifier, now_ms);
+std::optional<Cell> read_shown(const Shown& shown, Entry* entry, int64_t now_ms, bool as_arrays) {
+  if (entry->type() == Type::kHash) {
+    std::optional<std::string> text = hash_field(entry, shown.identifier, now_ms);
+    return text ? std::optional(Cell{shown.name, std::move(*text)}) : std::nullopt;
+  }
   std::vector<json::Value> values;
   if (!shown.path || !find_matches(*shown.path, entry, &values) || values.empty()) return {};
-  const json::Value& first = values.front();
-  if (as_arrays) return json_text(values, true);
-  if (first.kind() == json::Kind::kNull) return {};
-  if (first.kind() == json::Kind::kString) return std::string(first.text());
-  if (first.kind() == json::Kind::kBoolean) return first.boolean() ? "1" : "0";
-  if (first.kind() == json::Kind::kNumber && first.number().form == json::Number::Form::kReal) {
-    return format_double(first.number().real);
+  if (as_arrays) return Cell{shown.name, json_text(values, true), Cell::Kind::kJson};
+  const json::Value first = shown.sorted ? first_item(values.front()) : values.front();
+  if (shown.sorted && first.kind() == json::Kind::kArray) return {};
+  Cell cell = cell_of(first);
+  if (shown.sorted && first.kind() == json::Kind::kBoolean) {
+    cell = {"", first.boolean() ? "true" : "false"};
   }
-  return json_text(values, false);
+  cell.name = shown.name;
+  return cell;
+}
+
+Value value_of(Cell cell, bool is_numeric, bool is_array_of_matches) {
+  if (is_array_of_matches) {
+    json::Builder matches;
+    Value value = Value::of(cell.text);
+    if (json::read_text(cell.text, &matches).empty()) {
+      const json::Value all{json::Packed(matches.bytes())};
+      value = value_of(cell_of(first_item(first_item(all))), false);
+    }
+    value.shown = std::move(cell.text);
+    return value;
+  }
+  if (cell.kind == Cell::Kind::kNull) return {};
+  const std::optional<double> number =
+      is_numeric || cell.kind == Cell::Kind::kNumber ? parse_double(cell.text) : std::nullopt;
+  if (!number) return Value::of(std::move(cell.text));
+  return {Value::Kind::kNumber, *number, std::move(cell.text)};
 }
 
 void read_all(Entry* entry, int64_t now_ms, bool as_arrays, std::vector<Cell>* cells) {
   if (entry->type() != Type::kHash) {
     const json::Value root = json::value_in(entry);
-    return cells->push_back({"$", json_text({&root, 1}, as_arrays)});
+    return cells->push_back({"$", json_text({&root, 1}, as_arrays), Cell::Kind::kJson});
   }
   HashFields(entry).for_each(now_ms, [&](const FieldView& view) {
     cells->push_back({text_of_item(view.field), text_of_item(view.value)});

@@ -33,6 +33,8 @@ struct Document {
   std::string problem = {};    // Why it is unfit.
   int64_t due_ms = kNeverDue;  // When the key, or one of its fields, expires.
   double score = 1;
+  std::optional<Language> language = {};  // Unless it is that of the index.
+  std::optional<std::string> payload = {};
   std::vector<Values> fields = {};
 };
 
@@ -40,7 +42,7 @@ struct Document {
 [[nodiscard]] bool is_document(const Definition& definition, const Entry* entry, int64_t now_ms);
 // The others REQUIRE that.
 
-// Fills in all but the key and its token.
+// Fills in all but the key and its token. It stays gone unless it passes the index's filter.
 void read_document(const Definition& definition, Entry* entry, int64_t now_ms, Document* document);
 
 // A value that a reply is to show.
@@ -48,16 +50,24 @@ struct Shown {
   std::string identifier;
   std::string name;
   std::optional<json::Path> path = {};
+  // The field whose sort value is meant, in place of the value as it is written.
+  std::optional<FieldId> sorted = {};
 };
 struct Cell {
+  enum class Kind : uint8_t { kText, kNumber, kNull, kJson };
+
   std::string name;
   std::string text;
+  Kind kind = Kind::kText;  // A hash has only texts.
 
   void visit(auto& codec) { codec(name, text); }
 };
 // With `as_arrays`, all matches of a path, in JSON; else the first.
-[[nodiscard]] std::optional<std::string> read_shown(const Shown& shown, Entry* entry,
-                                                    int64_t now_ms, bool as_arrays);
+[[nodiscard]] std::optional<Cell> read_shown(const Shown& shown, Entry* entry, int64_t now_ms,
+                                             bool as_arrays);
+// What expressions compute with. `is_numeric` makes a number of a text that is one. Of an array of
+// matches it is the first.
+[[nodiscard]] Value value_of(Cell cell, bool is_numeric, bool is_array_of_matches = false);
 // All fields of a hash, or `$`.
 void read_all(Entry* entry, int64_t now_ms, bool as_arrays, std::vector<Cell>* cells);
 

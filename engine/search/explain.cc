@@ -48,7 +48,13 @@ void explain_clause(const Clause& clause, const Query& query, const Definition& 
     if (!detail.empty()) *out += inner + detail + "\n";
     *out += indent + "}";
   }
-  if (clause.weight != 1) *out += " => { $weight: " + format_double(clause.weight) + "; }";
+  std::string attributes;
+  if (clause.weight != 1) attributes += " $weight: " + format_double(clause.weight) + ";";
+  if (clause.slop) attributes += " $slop: " + std::to_string(*clause.slop) + ";";
+  if (clause.is_in_order) {
+    attributes += *clause.is_in_order ? " $inorder: true;" : " $inorder: false;";
+  }
+  if (!attributes.empty()) *out += " => {" + attributes + " }";
   *out += "\n";
 }
 

@@ -2,6 +2,7 @@
 #include "engine/search/expression.h"
 
 #include <array>
+#include <cctype>
 
 #include "engine/search/query_reader.h"
 
@@ -10,6 +11,17 @@ namespace {
 
 // From the loosest to the tightest. Of two signs that begin alike, the longer comes first.
 constexpr std::string_view kSignsByLevel[] = {"||", "&&", "== != <= >= < >", "+ -", "* / %", "^"};
+
+// A backslash before a letter or a digit stays.
+std::string text_of_literal(std::string_view quoted) {
+  std::string text;
+  for (size_t i = 0; i < quoted.size(); ++i) {
+    const auto next = static_cast<unsigned char>(i + 1 < quoted.size() ? quoted[i + 1] : 0);
+    if (quoted[i] == '\\' && (std::ispunct(next) != 0 || std::isspace(next) != 0)) ++i;
+    text += quoted[i];
+  }
+  return text;
+}
 
 class ExpressionParser {
  public:
@@ -69,7 +81,7 @@ class ExpressionParser {
       return inner;
     }
     if (in_.sees("\"") || in_.sees("'")) {
-      return {.literal = Value::of(QueryReader::unescaped(in_.quoted()))};
+      return {.literal = Value::of(text_of_literal(in_.quoted()))};
     }
     if (in_.take("@")) {
       properties_.push_back(in_.word(".$"));
@@ -131,12 +143,35 @@ Expression Expression::parse(std::string_view text, const Parameters& parameters
   return ExpressionParser(text, parameters, properties).parse(error);
 }
 
-Value Expression::evaluate(const Record& record) const {
-  if (function == nullptr) return property.empty() ? literal : record[property];
+Value Expression::evaluate(const Record& record, Missing missing) const {
+  using Form = Function::Form;
+  if (function == nullptr) {
+    if (property.empty()) return literal;
+    if (const Value* value = record.find(property)) return *value;
+    return Value::error(
+        "Could not find the value for a parameter name, consider using EXISTS if applicable for " +
+        property);
+  }
+  const Form form = function->form;
+  const bool forgives = form == Form::kExists ||
+                        (missing == Missing::kFalse && form != Form::kPlain && form != Form::kCase);
   std::vector<Value> values;
   values.reserve(operands.size());
-  for (const Expression& operand : operands) values.push_back(operand.evaluate(record));
-  return function->call(values);
+  for (size_t i = 0; i < operands.size(); ++i) {
+    if (form == Form::kCase && i != 0 && values.front().is_true() != (i == 1)) continue;
+    const Expression& operand = operands[i];
+    const bool is_forgiven =
+        forgives && !operand.property.empty() && record.find(operand.property) == nullptr;
+    if (is_forgiven && form == Form::kComparison) return Value::of(0.0);
+    values.push_back(is_forgiven ? Value() : operand.evaluate(record, missing));
+    if (values.back().is_error()) return values.back();
+    if (form == (values.back().is_true() ? Form::kOr : Form::kAnd)) break;
+  }
+  Value result = function->call(values);
+  if (result.is_error() && result.text.starts_with("Invalid type")) {
+    result.text += " in " + std::string(function->name);
+  }
+  return result;
 }
 
 }  // namespace dyno::search

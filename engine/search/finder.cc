@@ -2,6 +2,8 @@
 #include "engine/search/finder.h"
 
 #include <algorithm>
+#include <bit>
+#include <set>
 
 namespace dyno::search {
 namespace {
@@ -15,6 +17,14 @@ void for_each_gap(const PartOrder& order, const Visit& visit) {
     first = range.last + 1.0;
   }
   visit(Numbered{first, 0}, Numbered{HUGE_VAL, UINT32_MAX});
+}
+
+// 0 unless both have the same size.
+double hamming_score(std::string_view a, std::string_view b) {
+  if (a.empty() || a.size() != b.size()) return 0;
+  double bits = 0;
+  for (size_t i = 0; i < a.size(); ++i) bits += std::popcount(static_cast<uint8_t>(a[i] ^ b[i]));
+  return 1 / (bits + 1);
 }
 
 }  // namespace
@@ -126,7 +136,43 @@ std::optional<double> Finder::distance_of(DocId doc, size_t vector) const {
 }
 
 double Finder::score_of(DocId doc, Scorer& scorer) {
-  return index_[doc].score * (request_.needs_statistics() ? matcher_->score(doc, scorer) : 1);
+  const Scoring scoring = request_.scoring;
+  if (scoring == Scoring::kHamming) {
+    effort_.spend(request_.payload.size() / 16);
+    return hamming_score(request_.payload, index_.payload_of(doc).value_or(""));
+  }
+  double score = scoring == Scoring::kDisMax ? 1 : index_[doc].score;
+  if (request_.scores_terms()) score *= matcher_->score(doc, scorer);
+  if (request_.scores_terms() && minds_distance(scoring)) score /= matcher_->spread(doc);
+  if (scoring != Scoring::kBm25ByTanh) return score;
+  return std::tanh(score / static_cast<double>(request_.settings.tanh_factor));
+}
+
+std::vector<MatchedWord> Finder::matched_words(DocId doc, Scorer& scorer) {
+  std::vector<Occurrence> found;
+  matcher_->add_occurrences(doc, &found);
+  std::vector<MatchedWord> words;
+  std::set<std::pair<FieldId, TermId>> seen;
+  for (const Occurrence& each : found) {
+    if (!seen.emplace(each.field, each.word).second) continue;
+    words.push_back({each.field, std::string(index_.terms().text_of(each.word)), each.term,
+                     scorer.coarse_rarity_of(each.term)});
+  }
+  return words;
+}
+
+Row Finder::row_of(const Hit& hit, Scorer& scorer) {
+  Row row{std::string(hit.key)};
+  row.rank = {hit.rank.is_missing, hit.rank.number, std::string(hit.rank.text)};
+  if (request_.shows_scores) row.score = score_of(hit.doc, scorer);
+  if (request_.query.nearest) row.distance = *distance_of(hit.doc, request_.query.ranges.size());
+  for (const Request::Yield& yield : request_.yields) {
+    const std::optional<double> distance = distance_of(hit.doc, yield.vector);
+    if (distance) row.cells.push_back({yield.name, number_text(*distance)});
+  }
+  if (request_.shows_payloads) row.payload = index_.payload_of(hit.doc);
+  if (request_.markings.is_any()) row.matches = matched_words(hit.doc, scorer);
+  return row;
 }
 
 Finder::Hit Finder::hit_of(DocId doc, Scorer& scorer) {
@@ -171,6 +217,9 @@ void Finder::find_rows(const Statistics& statistics, size_t wanted, Part* part, 
   for (const DocId doc : docs) {
     if (!effort_.spend()) return;
     const Hit hit = hit_of(doc, scorer);
+    if (request_.needs_top_score()) {
+      part->top_score = std::max(part->top_score, score_of(doc, scorer));
+    }
     if (best.size() < wanted) {
       best.push_back(hit);
       if (best.size() == wanted) std::ranges::make_heap(best, comes_first);
@@ -182,14 +231,7 @@ void Finder::find_rows(const Statistics& statistics, size_t wanted, Part* part, 
   }
   std::ranges::sort(best, comes_first);
   for (const Hit& hit : best) {
-    Row& row = part->rows.emplace_back(Row{std::string(hit.key)});
-    row.rank = {hit.rank.is_missing, hit.rank.number, std::string(hit.rank.text)};
-    if (request_.shows_scores) row.score = score_of(hit.doc, scorer);
-    if (is_nearest) row.distance = *distance_of(hit.doc, request_.query.ranges.size());
-    for (const Request::Yield& yield : request_.yields) {
-      const std::optional<double> distance = distance_of(hit.doc, yield.vector);
-      if (distance) row.cells.push_back({yield.name, number_text(*distance)});
-    }
+    const Row& row = part->rows.emplace_back(row_of(hit, scorer));
     if (!effort_.spend() || !effort_.hold(row.bytes())) return;
   }
 }

@@ -44,6 +44,8 @@ class Finder {
   [[nodiscard]] std::optional<double> distance_of(DocId doc, size_t vector) const;
   [[nodiscard]] double score_of(DocId doc, Scorer& scorer);
   [[nodiscard]] Hit hit_of(DocId doc, Scorer& scorer);
+  [[nodiscard]] std::vector<MatchedWord> matched_words(DocId doc, Scorer& scorer);
+  [[nodiscard]] Row row_of(const Hit& hit, Scorer& scorer);
 
   const Index& index_;
   const Request& request_;

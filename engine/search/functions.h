@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The operators and functions of APPLY and FILTER. A value that a function has no use for gives
-// null, or NaN in arithmetic.
+// The operators and functions of APPLY and FILTER. Whether a value that one has no use for gives an
+// error, null or NaN is as in Redis.
 #pragma once
 
 #include <span>
@@ -12,13 +12,25 @@
 namespace dyno::search {
 
 struct Function {
-  // A longer result is null.
+  // A longer result is an error.
   static constexpr size_t kTextBytesMax = 1 << 20;
+
+  // How an expression evaluates the arguments.
+  enum class Form : uint8_t {
+    kPlain,
+    kComparison,
+    kNot,
+    kAnd,  // These three leave out those that they do not need.
+    kOr,
+    kCase,
+    kExists,
+  };
 
   std::string_view name;
   size_t least;  // Arguments.
   size_t most;
   Value (*call)(std::span<const Value> arguments);
+  Form form = Form::kPlain;
 };
 
 // By its name in lower case, or its sign. Null if there is none.

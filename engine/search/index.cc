@@ -5,7 +5,6 @@
 #include <cstring>
 
 #include "engine/keyspace/keyspace.h"
-#include "engine/search/language.h"
 
 namespace dyno::search {
 namespace {
@@ -15,6 +14,15 @@ void append_cells(const void* bytes, size_t size, std::vector<uint32_t>* cells) 
   const size_t at = cells->size();
   cells->resize(at + (size + 3) / 4);
   std::memcpy(cells->data() + at, bytes, size);
+}
+
+void append_text(std::string_view text, std::vector<uint32_t>* cells) {
+  cells->push_back(static_cast<uint32_t>(text.size()));
+  append_cells(text.data(), text.size(), cells);
+}
+
+std::string_view text_in(std::span<const uint32_t> cells) {
+  return {reinterpret_cast<const char*>(cells.data() + 1), cells.front()};
 }
 
 double number_in(std::span<const uint32_t> cells, size_t nth) {
@@ -58,8 +66,25 @@ double Index::number_of(DocId doc, FieldId field, size_t nth) const {
 }
 
 std::string_view Index::sort_text(DocId doc, FieldId field) const {
-  const Column cells = column(docs_[doc].cells, definition_->fields.size() + field);
-  return {reinterpret_cast<const char*>(cells.data() + 1), cells.front()};
+  return text_in(column(docs_[doc].cells, definition_->fields.size() + field));
+}
+
+std::optional<std::string_view> Index::payload_of(DocId doc) const {
+  if (!has_extras()) return std::nullopt;
+  const Column payload = column(docs_[doc].cells, 2 * definition_->fields.size()).subspan(1);
+  return payload.empty() ? std::nullopt : std::optional(text_in(payload));
+}
+
+Language Index::language_in(Column cells) const {
+  if (!has_extras() || cells.empty()) return definition_->language;
+  return static_cast<Language>(column(cells, 2 * definition_->fields.size()).front());
+}
+
+TermId Index::stem_in(DocId doc, TermId word) const {
+  const Language language = language_in(docs_[doc].cells);
+  if (language == definition_->language) return terms_[word].stem;
+  const std::optional<std::string> stem = Terms::indexed_stem(terms_.text_of(word), language);
+  return stem ? terms_.find(Terms::kStems, *stem) : kNoTerm;
 }
 
 size_t Index::waiting_vectors() const {
@@ -88,7 +113,18 @@ void Index::put(const Document& document) {
   bytes_ += memory::thread_used_bytes() - before;
 }
 
+void Index::note_outsider(const Document& document) {
+  if (const auto known = outsiders_.find(document.key); known != outsiders_.end()) {
+    due_outsiders_.erase({known->second, known->first});
+    outsiders_.erase(known);
+  }
+  if (document.state == Document::State::kFit || document.due_ms == kNeverDue) return;
+  outsiders_.emplace(memory::Text(document.key), document.due_ms);
+  due_outsiders_.emplace(document.due_ms, memory::Text(document.key));
+}
+
 void Index::put_uncounted(const Document& document) {
+  note_outsider(document);
   if (const auto unfit = unfit_.find(document.key); unfit != unfit_.end()) unfit_.erase(unfit);
   if (document.state == Document::State::kUnfit) {
     unfit_.emplace(memory::Text(document.key),
@@ -142,7 +178,7 @@ void Index::add_terms(FieldId id, std::string_view text, std::vector<uint32_t>* 
 
 std::vector<uint32_t> Index::cells_of(const Document& document) {
   const std::vector<Field>& fields = definition_->fields;
-  std::vector<uint32_t> cells(2 * fields.size() + 1);
+  std::vector<uint32_t> cells(2 * fields.size() + (has_extras() ? 2 : 1));
   size_t columns = 0;
   const auto mark = [&] { cells[columns++] = static_cast<uint32_t>(cells.size()); };
   for (FieldId id = 0; id < fields.size(); ++id) {
@@ -159,16 +195,20 @@ std::vector<uint32_t> Index::cells_of(const Document& document) {
     mark();
     const std::vector<std::string>& texts = document.fields[id].texts;
     if (!fields[id].is_sortable || texts.empty()) continue;
-    const std::string text = fields[id].sorts_as_written ? texts[0] : lower_case(texts[0]);
-    cells.push_back(static_cast<uint32_t>(text.size()));
-    append_cells(text.data(), text.size(), &cells);
+    append_text(fields[id].sorts_as_written ? texts[0] : case_folded(texts[0]), &cells);
+  }
+  if (has_extras()) {
+    mark();
+    cells.push_back(static_cast<uint32_t>(document.language.value_or(definition_->language)));
+    if (document.payload) append_text(*document.payload, &cells);
   }
   mark();
   return cells;
 }
 
-void Index::post(DocId doc, FieldId id, Column values, bool adds) {
+void Index::post(DocId doc, FieldId id, Column cells, bool adds) {
   const Field& field = definition_->fields[id];
+  const Column values = column(cells, id);
   if (!field.has_terms()) {
     for (size_t i = 0; field.is_indexed && i < values.size() / 2; ++i) {
       const Numbered item{number_in(values, i), doc};
@@ -177,13 +217,23 @@ void Index::post(DocId doc, FieldId id, Column values, bool adds) {
     return;
   }
   std::vector<TermId> all(values.begin(), values.end());
+  // A word holds only its stem in the language of the index. The document holds any other.
+  std::vector<TermId> held;
+  const Language language = language_in(cells);
   for (const TermId term : values) {
-    if (term != kNoTerm && field.is_stemmed) all.push_back(terms_[term].stem);
+    if (term == kNoTerm || field.kind != FieldKind::kText || !field.is_stemmed) continue;
+    if (language == definition_->language) {
+      all.push_back(terms_[term].stem);
+    } else if (const auto stem = Terms::indexed_stem(terms_.text_of(term), language)) {
+      all.push_back(adds ? terms_.use(Terms::kStems, *stem) : terms_.find(Terms::kStems, *stem));
+      if (!adds) held.push_back(all.back());
+    }
   }
   count_terms(std::move(all), [&](TermId term, size_t count) {
     const Posting posting{doc, id, static_cast<uint16_t>(std::min<size_t>(count, UINT16_MAX))};
     adds ? terms_.add(term, posting) : terms_.remove(term, posting);
   });
+  for (const TermId stem : held) terms_.release(stem);
 }
 
 void Index::measure(Stored* stored) {
@@ -213,9 +263,10 @@ void Index::replace(DocId doc, const Document* document) {
       vectors_[id]->replace(doc, !before.empty(), vector);
       continue;
     }
-    if (const Column after = column(cells, id); !std::ranges::equal(before, after)) {
-      post(doc, id, before, /*adds=*/false);
-      post(doc, id, after, /*adds=*/true);
+    if (!std::ranges::equal(before, column(cells, id)) ||
+        language_in(stored.cells) != language_in(cells)) {
+      post(doc, id, stored.cells, /*adds=*/false);
+      post(doc, id, cells, /*adds=*/true);
     }
     if (!definition_->fields[id].has_terms()) continue;
     for (const TermId term : before) {

@@ -40,7 +40,8 @@ class Index {
     float score = 0;
     int64_t due_ms = kNeverDue;
     // Where each column begins and the last one ends, and then the columns: one with the values of
-    // each field, and one with the text by which it sorts.
+    // each field, one with the text by which it sorts, and the language and the payload if the
+    // index has a field for either.
     memory::Vector<uint32_t> cells;
   };
   struct Unfit {
@@ -84,6 +85,18 @@ class Index {
   [[nodiscard]] double number_of(DocId doc, FieldId field, size_t nth) const;
   // REQUIRES: has(), and the field is sortable and has terms.
   [[nodiscard]] std::string_view sort_text(DocId doc, FieldId field) const;
+  [[nodiscard]] std::optional<std::string_view> payload_of(DocId doc) const;
+  // In the document's language. kNoTerm if the word has none.
+  [[nodiscard]] TermId stem_in(DocId doc, TermId word) const;
+  // Calls visit(field, position, word) for all its words. As in Redis, the positions run on from
+  // field to field, and leap between the values of one field.
+  template <class Visit>
+  void for_each_word(DocId doc, const Visit& visit) const;
+
+  // Documents that are unfit or that the filter keeps out, by when one of their fields expires.
+  [[nodiscard]] const memory::Set<std::pair<int64_t, memory::Text>>& due_outsiders() const {
+    return due_outsiders_;
+  }
 
  private:
   using Column = std::span<const uint32_t>;
@@ -100,12 +113,17 @@ class Index {
     if (cells.empty()) return {};
     return cells.subspan(cells[number], cells[number + 1] - cells[number]);
   }
+  [[nodiscard]] bool has_extras() const {
+    return definition_->language_field || definition_->payload_field;
+  }
+  [[nodiscard]] Language language_in(Column cells) const;
   [[nodiscard]] std::vector<uint32_t> cells_of(const Document& document);
   void add_terms(FieldId id, std::string_view text, std::vector<uint32_t>* cells);
   void put_uncounted(const Document& document);
   // `document` is null for a removal.
   void replace(DocId doc, const Document* document);
-  void post(DocId doc, FieldId id, Column values, bool adds);
+  void post(DocId doc, FieldId id, Column cells, bool adds);
+  void note_outsider(const Document& document);
   void measure(Stored* stored);
 
   const SharedDefinition definition_;
@@ -115,6 +133,8 @@ class Index {
   memory::Vector<Stored> docs_;
   memory::Vector<DocId> free_;
   memory::NameMap<Unfit> unfit_;
+  memory::NameMap<int64_t> outsiders_;  // The same as the next, by key.
+  memory::Set<std::pair<int64_t, memory::Text>> due_outsiders_;
   uint64_t total_length_ = 0;
   int64_t bytes_ = 0;
   Terms terms_;
@@ -123,5 +143,19 @@ class Index {
   std::vector<Numbers> numbers_;  // By field, as is the next.
   std::vector<std::unique_ptr<VectorField>> vectors_;
 };
+
+template <class Visit>
+void Index::for_each_word(DocId doc, const Visit& visit) const {
+  constexpr int64_t kStepBetweenValues = 100;
+  int64_t position = 0;
+  for (FieldId id = 0; id < definition_->fields.size(); ++id) {
+    if (definition_->fields[id].kind != FieldKind::kText) continue;
+    int64_t step = 1;
+    for (const TermId word : terms_of(doc, id)) {
+      if (word != kNoTerm) visit(id, position += step, word);
+      step = word == kNoTerm ? kStepBetweenValues : 1;
+    }
+  }
+}
 
 }  // namespace dyno::search

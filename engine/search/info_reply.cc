@@ -73,9 +73,20 @@ void reply_field(const Field& field, Reply& reply) {
   if (field.is_sortable && field.sorts_as_written) flags.emplace_back("UNF");
   if (!field.is_stemmed) flags.emplace_back("NOSTEM");
   if (!field.is_indexed) flags.emplace_back("NOINDEX");
+  if (field.has_suffix_trie) flags.emplace_back("WITHSUFFIXTRIE");
   if (field.indexes_empty) flags.emplace_back("INDEXEMPTY");
   if (field.indexes_missing) flags.emplace_back("INDEXMISSING");
   pairs.finish(&flags);
+}
+
+std::vector<std::string_view> options_of(const Definition& definition) {
+  std::vector<std::string_view> options;
+  if (!definition.has_frequencies) options.emplace_back("NOFREQS");
+  if (!definition.tells_fields_apart) options.emplace_back("NOFIELDS");
+  if (!definition.has_positions) options.emplace_back("NOOFFSETS");
+  if (!definition.has_highlights) options.emplace_back("NOHL");
+  if (definition.has_many_text_fields) options.emplace_back("MAXTEXTFIELDS");
+  return options;
 }
 
 }  // namespace
@@ -83,13 +94,17 @@ void reply_field(const Field& field, Reply& reply) {
 void reply_info(const Definition& definition, const Part& whole, Reply& reply) {
   Pairs info(reply);
   info.add("index_name", definition.name);
-  info.add("index_options").array(0);
+  info.add_all("index_options", options_of(definition));
   Pairs rule(info.add("index_definition"));
   rule.add("key_type", definition.is_json ? "JSON" : "HASH");
   rule.add_all("prefixes", definition.prefixes);
-  if (definition.language != "english") rule.add("default_language", definition.language);
+  if (definition.filter) rule.add("filter", definition.filter_text);
+  const std::string_view language = name_of(definition.language);
+  if (language != "english") rule.add("default_language", language);
+  if (definition.language_field) rule.add("language_field", definition.language_field->identifier);
   rule.add("default_score").number(definition.score);
   if (definition.score_field) rule.add("score_field", definition.score_field->identifier);
+  if (definition.payload_field) rule.add("payload_field", definition.payload_field->identifier);
   rule.finish();
   info.add("attributes").array(definition.fields.size());
   for (const Field& field : definition.fields) reply_field(field, reply);

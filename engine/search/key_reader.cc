@@ -46,9 +46,15 @@ bool KeyReader::is_provisional(Token token) const {
 std::string KeyReader::warm(const Reading& reading) const {
   Executor& executor = setting_.executor;
   std::vector<std::string_view> args = {"HGETALL", reading.key};
-  if (!reading.needs_all && !reading.definition.score_field) {
+  const Definition& definition = reading.definition;
+  if (!reading.needs_all) {
     args.front() = "HMGET";
-    for (const Field& field : reading.definition.fields) args.push_back(field.identifier);
+    for (const Field& field : definition.fields) args.push_back(field.identifier);
+    for (const Field& field : definition.filter_fields) args.push_back(field.identifier);
+    for (const auto* field :
+         {&definition.score_field, &definition.language_field, &definition.payload_field}) {
+      if (*field) args.push_back((*field)->identifier);
+    }
   }
   Session session;
   ByteBuffer refusal;

@@ -44,7 +44,7 @@ class KeyReader {
   struct Reading {
     const Definition& definition;
     std::string_view key;
-    bool needs_all = false;  // Else only the fields of the schema.
+    bool needs_all = false;  // Else only the fields that the definition names.
     std::function<Need()> need;
     // The entry is null unless is_document().
     std::function<void(Entry*, Token)> visit;

@@ -3,6 +3,8 @@
 // How texts become words: splitting, case and stems. Thread-safe.
 #pragma once
 
+#include <cstdint>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -23,15 +25,42 @@ namespace dyno::search {
 // Bytes that are not UTF-8 stay as they are.
 [[nodiscard]] std::string lower_case(std::string_view text);
 [[nodiscard]] std::string upper_case(std::string_view text);
-// In lower case. A backslash makes the next byte part of a word.
+// By which SORTABLE fields sort and group: "Maße" becomes "masse".
+[[nodiscard]] std::string case_folded(std::string_view text);
+
+// Calls visit(word, begin, end) while it returns true, with each word in lower case and its place
+// in the text. A backslash makes the next byte part of a word.
+template <class Visit>
+void for_each_word(std::string_view text, const Visit& visit) {
+  std::string word;
+  size_t begin = 0;
+  for (size_t at = 0; at <= text.size(); ++at) {
+    if (word.empty()) begin = at;
+    if (at + 1 < text.size() && text[at] == '\\') {
+      word += text[++at];
+    } else if (at < text.size() && is_word_byte(text[at])) {
+      word += text[at];
+    } else if (!word.empty()) {
+      if (!visit(lower_case(word), begin, at)) return;
+      word.clear();
+    }
+  }
+}
 [[nodiscard]] std::vector<std::string> words_of(std::string_view text);
 
-// `language` is in lower case.
-[[nodiscard]] bool is_language(std::string_view language);
-// REQUIRES: is_language().
-[[nodiscard]] std::string stem_of(std::string_view word, const std::string& language);
+// A language that has a stemmer. The number holds only within a process.
+enum class Language : uint8_t {};
+// The name may be in any case.
+[[nodiscard]] std::optional<Language> find_language(std::string_view name);
+[[nodiscard]] std::string_view name_of(Language language);
+[[nodiscard]] std::string stem_of(std::string_view word, Language language);
 
-// Whether so many insertions, deletions and replacements of bytes make one of the other.
+// A letter is a code point, or a byte that is not UTF-8.
+[[nodiscard]] size_t letter_count(std::string_view text);
+// Whether so many insertions, deletions and replacements of letters make one of the other.
 [[nodiscard]] bool are_within_edits(std::string_view a, std::string_view b, size_t edits);
+// `?` stands for a letter, `*` for any number of them, and a backslash precedes a literal byte.
+// REQUIRES: each `[` has a backslash.
+[[nodiscard]] bool fits_wildcards(std::string_view pattern, std::string_view text);
 
 }  // namespace dyno::search

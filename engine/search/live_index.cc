@@ -89,6 +89,10 @@ uint64_t LiveIndex::catch_up(KeyReader& reader) {
     index.due_times().for_each({-HUGE_VAL, 0}, now, [&](const Numbered& due) {
       if (effort.spend()) keys.emplace_back(*index[due.doc].key);
     });
+    for (const auto& [due_ms, key] : index.due_outsiders()) {
+      if (due_ms > reader.setting().now_ms || !effort.spend()) break;
+      keys.emplace_back(key);
+    }
   });
   refresh(reader, keys, /*are_noted=*/false);
   return since;

@@ -5,7 +5,6 @@
 #include <functional>
 
 #include "engine/search/language.h"
-#include "protocol/glob.h"
 
 namespace dyno::search {
 namespace {
@@ -23,6 +22,31 @@ struct Ground {
   const Index& index;
   Effort& effort;
 };
+
+// Counts the occurrences that all clauses of a query have in the document at hand. Each clause may
+// match each word, so they could else take gigabytes.
+class OccurrenceCount {
+ public:
+  [[nodiscard]] bool admits(DocId doc, size_t more) {
+    constexpr size_t kOccurrencesMax = 10'000'000;
+    if (std::exchange(doc_, doc) != doc) count_ = 0;
+    return (count_ += more) <= kOccurrencesMax;
+  }
+
+ private:
+  DocId doc_ = 0;
+  size_t count_ = 0;
+};
+
+// Does nothing if the part matches no word of the document.
+void add_positions(Matcher& part, DocId doc, std::vector<Positions>* all) {
+  std::vector<Occurrence> found;
+  part.add_occurrences(doc, &found);
+  if (found.empty()) return;
+  Positions& positions = all->emplace_back();
+  for (const Occurrence& each : found) positions.push_back(each.position);
+  keep_distinct(&positions);
+}
 
 // A condition that no structure of the index helps with.
 class ScanMatcher final : public Matcher {
@@ -62,8 +86,13 @@ class TermMatcher final : public Matcher {
  public:
   // The terms are in an order that is the same on all nodes, since sums depend on it. The fields
   // ascend.
-  TermMatcher(Ground ground, std::vector<TermId> terms, std::vector<FieldId> fields, double weight)
-      : ground_(ground), terms_(std::move(terms)), fields_(std::move(fields)), weight_(weight) {
+  TermMatcher(Ground ground, std::vector<TermId> terms, std::vector<FieldId> fields, double weight,
+              std::shared_ptr<OccurrenceCount> count)
+      : ground_(ground),
+        terms_(std::move(terms)),
+        fields_(std::move(fields)),
+        weight_(weight),
+        occurrence_count_(std::move(count)) {
     for (const TermId term : terms_) estimate_ += ground.index.terms()[term].documents;
     if (terms_.size() <= kFewTerms) return;
     for (size_t i = 0; i < terms_.size(); ++i) places_.emplace(terms_[i], i);
@@ -90,8 +119,29 @@ class TermMatcher final : public Matcher {
   double score(DocId doc, Scorer& scorer) override {
     double sum = 0;
     if (weight_ == 0) return sum;
-    for_each_hit(doc, [&](TermId term, double count) { sum += scorer.of_term(term, doc, count); });
+    const bool counts = ground_.index.definition().has_frequencies;
+    for_each_hit(doc, [&](TermId term, double count) {
+      sum = scorer.of_either(sum, scorer.of_term(term, doc, counts ? count : 1));
+    });
     return sum * weight_;
+  }
+  void add_occurrences(DocId doc, std::vector<Occurrence>* found) override {
+    const Index& index = ground_.index;
+    if (!index.definition().has_positions || !ground_.effort.spend(index[doc].length)) return;
+    std::vector<TermId> present;
+    for_each_hit(doc, [&](TermId term, double) { present.push_back(term); });
+    if (present.empty()) return;
+    std::ranges::sort(present);
+    const auto is_present = [&](TermId term) { return std::ranges::binary_search(present, term); };
+    const size_t before = found->size();
+    index.for_each_word(doc, [&](FieldId field, int64_t position, TermId word) {
+      if (!std::ranges::binary_search(fields_, field)) return;
+      const TermId term = is_present(word) ? word : index.stem_in(doc, word);
+      if (is_present(term)) found->push_back({position, field, word, term});
+    });
+    if (!occurrence_count_->admits(doc, found->size() - before)) {
+      ground_.effort.fail("ERR the clauses of a query match at most 10000000 words of a document");
+    }
   }
 
  private:
@@ -126,6 +176,7 @@ class TermMatcher final : public Matcher {
   std::vector<TermId> terms_;
   std::vector<FieldId> fields_;
   double weight_;
+  std::shared_ptr<OccurrenceCount> occurrence_count_;
   size_t estimate_ = 0;
   std::unordered_map<TermId, size_t> places_;  // In terms_, if those are many.
 };
@@ -175,9 +226,13 @@ class NumberMatcher final : public Matcher {
 class AndMatcher final : public Matcher {
  public:
   // `also` is a further condition, or empty. REQUIRES: there is a part.
-  AndMatcher(Ground ground, std::vector<OwnMatcher> parts, double weight,
+  AndMatcher(Ground ground, std::vector<OwnMatcher> parts, double weight, Proximity proximity,
              std::function<bool(DocId)> also = {})
-      : ground_(ground), parts_(std::move(parts)), weight_(weight), also_(std::move(also)) {
+      : ground_(ground),
+        parts_(std::move(parts)),
+        weight_(weight),
+        proximity_(proximity),
+        also_(std::move(also)) {
     for (const OwnMatcher& part : parts_) by_size_.emplace_back(part->estimate(), part.get());
     std::ranges::sort(by_size_, {}, &Sized::first);
   }
@@ -194,22 +249,41 @@ class AndMatcher final : public Matcher {
     for (const OwnMatcher& part : parts_) sum += part->score(doc, scorer);
     return sum * weight_;
   }
+  void add_occurrences(DocId doc, std::vector<Occurrence>* found) override {
+    for (const OwnMatcher& part : parts_) part->add_occurrences(doc, found);
+  }
+  double spread(DocId doc) override { return spread_of(positions_in(doc), parts_.size()); }
 
  private:
   using Sized = std::pair<size_t, Matcher*>;
+
+  std::vector<Positions> positions_in(DocId doc) {
+    std::vector<Positions> all;
+    for (const OwnMatcher& part : parts_) add_positions(*part, doc, &all);
+    return all;
+  }
+
+  // It remembers the last answer, or each level of nesting would double the work.
+  bool are_near(DocId doc) {
+    if (std::exchange(last_doc_, doc) != doc) were_near_ = proximity_.holds_for(positions_in(doc));
+    return were_near_;
+  }
 
   bool passes(DocId doc, size_t first) {
     for (const Sized& part : std::span(by_size_).subspan(first)) {
       if (!ground_.effort.spend() || !part.second->test(doc)) return false;
     }
-    return !also_ || also_(doc);
+    return (!also_ || also_(doc)) && (proximity_.is_any() || are_near(doc));
   }
 
   Ground ground_;
   std::vector<OwnMatcher> parts_;
   std::vector<Sized> by_size_;
   double weight_;
+  Proximity proximity_;
   std::function<bool(DocId)> also_;
+  std::optional<DocId> last_doc_;
+  bool were_near_ = false;
 };
 
 class OrMatcher final : public Matcher {
@@ -239,12 +313,28 @@ class OrMatcher final : public Matcher {
   }
   double score(DocId doc, Scorer& scorer) override {
     double sum = 0;
-    ground_.effort.spend(parts_.size());
-    for (const OwnMatcher& part : parts_) sum += part->test(doc) ? part->score(doc, scorer) : 0;
+    for_each_match(doc,
+                   [&](Matcher& part) { sum = scorer.of_either(sum, part.score(doc, scorer)); });
     return sum * weight_;
+  }
+  void add_occurrences(DocId doc, std::vector<Occurrence>* found) override {
+    for_each_match(doc, [&](Matcher& part) { part.add_occurrences(doc, found); });
+  }
+  double spread(DocId doc) override {
+    std::vector<Positions> all;
+    for_each_match(doc, [&](Matcher& part) { add_positions(part, doc, &all); });
+    return spread_of(all, all.size());
   }
 
  private:
+  template <class Visit>
+  void for_each_match(DocId doc, const Visit& visit) {
+    ground_.effort.spend(parts_.size());
+    for (const OwnMatcher& part : parts_) {
+      if (part->test(doc)) visit(*part);
+    }
+  }
+
   Ground ground_;
   std::vector<OwnMatcher> parts_;
   double weight_;
@@ -288,7 +378,7 @@ bool fits_pattern(const TermPattern& pattern, std::string_view text) {
     case TermPattern::Form::kInfix:
       return text.find(pattern.text) != text.npos;
     case TermPattern::Form::kGlob:
-      return glob_match(pattern.text, text);
+      return fits_wildcards(pattern.text, text);
     case TermPattern::Form::kFuzzy:
       return are_within_edits(pattern.text, text, pattern.edits);
     default:
@@ -309,7 +399,10 @@ class MatcherBuilder {
       case Kind::kAll:
         return everything();
       case Kind::kAnd:
-        return std::make_unique<AndMatcher>(ground_, std::move(parts), clause.weight);
+        return std::make_unique<AndMatcher>(
+            ground_, std::move(parts), clause.weight,
+            Proximity{clause.slop.value_or(query_.proximity.slop),
+                      clause.is_in_order.value_or(query_.proximity.is_in_order)});
       case Kind::kOptional:
         parts.push_back(everything());
         [[fallthrough]];
@@ -324,7 +417,8 @@ class MatcherBuilder {
       case Kind::kPhrase:
         return phrase(clause);
       case Kind::kTags:
-        return terms(expand(clause.fields.front(), clause.patterns), clause.fields, 0);
+        return terms(expand(clause.fields.front(), clause.patterns), clause.fields,
+                     clause.has_weight ? clause.weight : 0);
       case Kind::kRange:
         return range(clause);
       case Kind::kCircle:
@@ -357,7 +451,8 @@ class MatcherBuilder {
   OwnMatcher terms(std::vector<TermId> ids, std::vector<FieldId> fields, double weight) {
     std::erase(ids, kNoTerm);
     if (weight != 0) scored_.insert(scored_.end(), ids.begin(), ids.end());
-    return std::make_unique<TermMatcher>(ground_, std::move(ids), std::move(fields), weight);
+    return std::make_unique<TermMatcher>(ground_, std::move(ids), std::move(fields), weight,
+                                         occurrence_count_);
   }
 
   std::vector<TermId> expand(FieldId space, std::span<const TermPattern> patterns) {
@@ -367,6 +462,7 @@ class MatcherBuilder {
         ids.push_back(index_.terms().find(space, pattern.text));
         continue;
       }
+      const size_t before = ids.size();
       std::string_view prefix;
       if (pattern.form == TermPattern::Form::kPrefix) prefix = pattern.text;
       index_.terms().for_each(space, prefix, [&](TermId id, std::string_view text) {
@@ -374,6 +470,9 @@ class MatcherBuilder {
           ids.push_back(id);
           if (++expansions_ > kExpansionsMax) {
             ground_.effort.fail("ERR the patterns of a query stand for at most 100000 terms");
+          } else if (ids.size() - before > query_.expansions_max) {
+            ground_.effort.fail(
+                "ERR a pattern stands for more terms than search-max-prefix-expansions allows");
           }
         }
         return ground_.effort.spend();
@@ -403,12 +502,14 @@ class MatcherBuilder {
     std::vector<OwnMatcher> parts;
     for (const TermId id : words) parts.push_back(terms({id}, clause.fields, 1));
     const auto are_in_a_row = [&index = index_, &clause, words](DocId doc) {
-      return std::ranges::any_of(clause.fields, [&](FieldId field) {
-        const std::span<const TermId> all = index.terms_of(doc, field);
-        return std::search(all.begin(), all.end(), words.begin(), words.end()) != all.end();
-      });
+      return !index.definition().has_positions ||
+             std::ranges::any_of(clause.fields, [&](FieldId field) {
+               const std::span<const TermId> all = index.terms_of(doc, field);
+               return std::search(all.begin(), all.end(), words.begin(), words.end()) != all.end();
+             });
     };
-    return std::make_unique<AndMatcher>(ground_, std::move(parts), clause.weight, are_in_a_row);
+    return std::make_unique<AndMatcher>(ground_, std::move(parts), clause.weight, Proximity(),
+                                        are_in_a_row);
   }
 
   OwnMatcher range(const Clause& clause) {
@@ -436,6 +537,7 @@ class MatcherBuilder {
   const Index& index_;
   std::vector<TermId>& scored_;
   size_t expansions_ = 0;
+  std::shared_ptr<OccurrenceCount> occurrence_count_ = std::make_shared<OccurrenceCount>();
 };
 
 }  // namespace

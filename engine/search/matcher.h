@@ -15,6 +15,14 @@
 
 namespace dyno::search {
 
+// A word of a document that a query matches.
+struct Occurrence {
+  int64_t position = 0;
+  FieldId field = 0;
+  TermId word = kNoTerm;
+  TermId term = kNoTerm;  // The word, or its stem.
+};
+
 class Matcher {
  public:
   virtual ~Matcher() = default;
@@ -25,8 +33,11 @@ class Matcher {
   [[nodiscard]] virtual std::vector<DocId> list() = 0;
   // REQUIRES: the document exists.
   [[nodiscard]] virtual bool test(DocId doc) = 0;
-  // REQUIRES: test(doc).
+  // The others REQUIRE test(doc).
   [[nodiscard]] virtual double score(DocId /*doc*/, Scorer& /*scorer*/) { return 0; }
+  virtual void add_occurrences(DocId /*doc*/, std::vector<Occurrence>* /*found*/) {}
+  // See spread_of().
+  [[nodiscard]] virtual double spread(DocId /*doc*/) { return 1; }
 };
 
 // The patterns of a query stand for at most so many terms together.

@@ -6,12 +6,14 @@
 
 #include <algorithm>
 #include <cstdint>
+#include <optional>
 #include <span>
 #include <string>
 #include <string_view>
 #include <vector>
 
 #include "engine/search/document.h"
+#include "engine/search/settings.h"
 #include "protocol/token_range.h"
 
 namespace dyno::search {
@@ -59,9 +61,18 @@ template <class Text>
   return order == 0 ? 0 : (order < 0) != is_descending ? -1 : 1;
 }
 
+// A word of a row's document that the query has matched.
+struct MatchedWord {
+  FieldId field = 0;
+  std::string word;
+  uint32_t term = 0;  // The same for words that have matched the same term.
+  double rarity = 0;
+};
+
 struct Row {
   [[nodiscard]] size_t bytes() const {
-    size_t sum = sizeof(Row) + key.size() + rank.text.size();
+    size_t sum = sizeof(Row) + key.size() + rank.text.size() + (payload ? payload->size() : 0);
+    for (const MatchedWord& match : matches) sum += sizeof(MatchedWord) + match.word.size();
     for (const Cell& cell : cells) sum += sizeof(Cell) + cell.name.size() + cell.text.size();
     return sum;
   }
@@ -71,6 +82,9 @@ struct Row {
   double distance = 0;  // Of KNN.
   Rank rank = {};
   std::vector<Cell> cells = {};
+  std::optional<std::string> payload = {};
+  bool is_of_vector = false;              // It answers the VSIM of FT.HYBRID.
+  std::vector<MatchedWord> matches = {};  // Only at the node that has found it.
 
   void visit(auto& codec) { codec(key, score, distance, rank, cells); }
 };
@@ -80,6 +94,8 @@ struct Part {
   uint64_t skipped = 0;  // Rows that would come before these.
   std::vector<Row> rows;
   Statistics statistics;
+  double top_score = 0;  // Of all matches, for BM25STD.NORM.
+  int64_t taken_us = 0;
   // For FT.INFO.
   uint64_t unfit = 0;
   std::string unfit_key;
@@ -94,6 +110,11 @@ struct Part {
     codec.rest(extensions);
   }
 };
+
+// What visit() leaves out travels in an extension. A node of 4c0317af skips it, and so
+// must not get nulls: `has_nulls` says whether they stay.
+[[nodiscard]] std::string encode_part(Part part, bool has_nulls);
+[[nodiscard]] bool decode_part(std::string_view bytes, Part* part);
 
 struct PartOrder {
   enum class Round : uint8_t {
@@ -125,5 +146,12 @@ struct PartOrder {
     codec.rest(extensions);
   }
 };
+
+// The settings travel in an extension. With `is_binding`, a node that does not know that refuses
+// the order, since it would answer another question.
+[[nodiscard]] std::string encode_order(PartOrder order, Settings settings, bool is_binding);
+// `settings` stays empty if the order has none.
+[[nodiscard]] bool decode_order(std::string_view bytes, PartOrder* order,
+                                std::optional<Settings>* settings);
 
 }  // namespace dyno::search

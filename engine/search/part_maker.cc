@@ -119,6 +119,7 @@ class PartMaker {
     effort_.hold(row->rank.text.size());
     const auto yields = static_cast<ptrdiff_t>(row->cells.size());
     for (Cell& cell : cells) {
+      if (request_.markings.is_any()) mark(*row, &cell);
       const auto end = row->cells.begin() + yields;
       if (std::ranges::find(row->cells.begin(), end, cell.name, &Cell::name) != end) continue;
       row->cells.push_back(std::move(cell));
@@ -126,11 +127,18 @@ class PartMaker {
     return true;
   }
 
+  void mark(const Row& row, Cell* cell) {
+    const auto shown = std::ranges::find(request_.shown, cell->name, &Shown::name);
+    const std::string& identifier = shown == request_.shown.end() ? cell->name : shown->identifier;
+    request_.markings.apply(definition_, identifier, row.matches, cell, effort_);
+  }
+
   Rank read_rank(Entry* entry) const {
     const Field& field = definition_.fields[request_.order.field];
-    const std::optional<std::string> text =
-        read_shown({field.identifier, "", field.path}, entry, reader_.setting().now_ms, false);
-    return {!text, 0, text.value_or("")};
+    std::optional<Cell> cell = read_shown({field.identifier, "", field.path, request_.order.field},
+                                          entry, reader_.setting().now_ms, false);
+    if (!cell || cell->kind == Cell::Kind::kNull) return {true};
+    return {false, 0, std::move(cell->text)};
   }
 
   std::vector<Cell> read_cells(Entry* entry) {
@@ -142,12 +150,13 @@ class PartMaker {
     };
     for (const Shown& shown : request_.shown) {
       if (effort_.has_failed()) break;
-      auto text = read_shown(shown, entry, now_ms, request_.shows_arrays);
-      if (text) add({shown.name, std::move(*text)});
+      std::optional<Cell> cell = read_shown(shown, entry, now_ms, request_.shows_arrays);
+      if (cell && (request_.computes || cell->kind != Cell::Kind::kNull)) add(std::move(*cell));
     }
     std::vector<Cell> all;
     if (request_.shows_all) read_all(entry, now_ms, request_.shows_arrays, &all);
     for (Cell& cell : all) {
+      if (!request_.computes && !definition_.is_json && definition_.is_of_rule(cell.name)) continue;
       if (std::ranges::count(request_.shown, cell.name, &Shown::name) == 0) add(std::move(cell));
     }
     return cells;
@@ -191,11 +200,58 @@ Part describe_contents(LiveIndex& live, const Request& request, const PartOrder&
   return part;
 }
 
+// The total is 1 if a key is, or but for an unfit value would be, a document of the index. It reads
+// the keys themselves, since the index need not exist yet.
+Part find_any_document(const Definition& definition, const PartOrder& order, KeyReader& reader) {
+  Part part;
+  for (uint32_t next = 0; next < kSlotCount && part.total == 0 && reader.effort().spend(); ++next) {
+    const auto slot = static_cast<SlotIndex>(next);
+    std::vector<std::string> keys;
+    reader.with_slot(slot, [&] {
+      reader.for_each_key(slot, [&](std::string_view key) {
+        if (has_prefix(key, definition.prefixes)) keys.emplace_back(key);
+      });
+    });
+    for (size_t i = 0; i < keys.size() && part.total == 0 && reader.effort().spend(); ++i) {
+      const auto judge = [&](Entry* entry, Token token) {
+        if (entry == nullptr || !order.has(token)) return;
+        Document document{keys[i], token};
+        read_document(definition, entry, reader.setting().now_ms, &document);
+        if (document.state != Document::State::kGone) part.total = 1;
+      };
+      reader.read({definition, keys[i], false, [] { return KeyReader::Need::kChanged; }, judge});
+    }
+  }
+  return part;
+}
+
+Part make_hybrid_part(LiveIndex& live, const Request& request, const PartOrder& order,
+                      KeyReader& reader) {
+  const int64_t began_us = monotonic_us();
+  Part part = PartMaker(live, request.text_search(), order, reader).make();
+  if (order.round == PartOrder::Round::kStatistics) return part;
+  Part near = PartMaker(live, request.vector_search(), order, reader).make();
+  for (Row& row : near.rows) {
+    row.is_of_vector = true;
+    part.rows.push_back(std::move(row));
+  }
+  part.taken_us = monotonic_us() - began_us;
+  return part;
+}
+
 }  // namespace
 
 Part make_part(LiveIndex& live, const Request& request, const PartOrder& order, KeyReader& reader) {
-  if (request.kind == Request::Kind::kInfo) return describe_contents(live, request, order, reader);
-  return PartMaker(live, request, order, reader).make();
+  switch (request.kind) {
+    case Request::Kind::kInfo:
+      return describe_contents(live, request, order, reader);
+    case Request::Kind::kPresence:
+      return find_any_document(*request.definition, order, reader);
+    case Request::Kind::kHybrid:
+      return make_hybrid_part(live, request, order, reader);
+    default:
+      return PartMaker(live, request, order, reader).make();
+  }
 }
 
 void sort_rows(const Request& request, std::vector<Row>* rows) {

@@ -141,6 +141,7 @@ void Pipeline::run(Table* table, Effort& effort) const {
     if (step.kind == Step::Kind::kApply) {
       for (Record& record : records) {
         Value value = step.expression.evaluate(record);
+        if (value.is_error()) effort.fail(value.text);
         if (!effort.spend(kStepsPerExpression) || !effort.hold(value.bytes() + step.name.size())) {
           return;
         }
@@ -148,7 +149,10 @@ void Pipeline::run(Table* table, Effort& effort) const {
       }
     } else if (step.kind == Step::Kind::kFilter) {
       std::erase_if(records, [&](const Record& record) {
-        return !effort.spend(kStepsPerExpression) || !step.expression.evaluate(record).is_true();
+        if (!effort.spend(kStepsPerExpression)) return true;
+        const Value value = step.expression.evaluate(record);
+        if (value.is_error()) effort.fail(value.text);
+        return !value.is_true();
       });
       table->total = records.size();
     } else if (step.kind == Step::Kind::kGroup) {

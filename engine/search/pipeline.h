@@ -26,10 +26,14 @@ class Pipeline {
 
   // False if no step follows.
   bool read_step(Arguments& in);
+  void add_limit(size_t offset, size_t count) {
+    steps_.push_back({.offset = offset, .count = count});
+  }
   // Once all steps and parameters are known. Returns the error, if there is one.
   [[nodiscard]] std::string bind(const Parameters& parameters);
   // The properties that it reads of its input.
   [[nodiscard]] const std::vector<std::string>& inputs() const { return inputs_; }
+  [[nodiscard]] bool is_empty() const { return steps_.empty(); }
   [[nodiscard]] bool has_groups() const;
 
   void run(Table* table, Effort& effort) const;

@@ -2,6 +2,7 @@
 #include "engine/search/query.h"
 
 #include <algorithm>
+#include <iterator>
 #include <utility>
 
 #include "engine/search/query_reader.h"
@@ -17,6 +18,17 @@ Clause joined(Kind kind, std::vector<Clause> parts) {
   std::erase_if(parts, [](const Clause& part) { return part.kind == Kind::kStopword; });
   if (parts.empty()) return {Kind::kStopword};
   return parts.size() == 1 ? std::move(parts.front()) : Clause{kind, std::move(parts)};
+}
+
+// SLOP and INORDER count each word of a run as a part of the intersection around it.
+void add_part(Clause part, std::vector<Clause>* parts) {
+  if (part.kind != Kind::kAnd || part.is_group) return parts->push_back(std::move(part));
+  std::ranges::move(part.children, std::back_inserter(*parts));
+}
+
+Clause grouped(Clause clause) {
+  clause.is_group = true;
+  return clause;
 }
 
 Clause wrapped(Kind kind, Clause inner) {
@@ -40,6 +52,7 @@ class QueryParser {
       : in_(text), definition_(definition), options_(options), query_(*query) {}
 
   std::string parse() {
+    skip_noise();
     query_.root = in_.is_at_end() ? Clause{Kind::kStopword} : list(options_.text_fields);
     if (sees_nearest()) nearest();
     if (!in_.is_at_end()) in_.expect("the end of the query");
@@ -49,16 +62,32 @@ class QueryParser {
  private:
   [[nodiscard]] bool is_first_dialect() const { return options_.dialect == 1; }
 
-  // Punctuation without a meaning separates words.
-  void skip_noise() {
-    constexpr std::string_view kNoise = "!#&+,./<>?^`";
-    while (!in_.is_at_end()) {
-      const char next = in_.rest().front();
-      const bool is_apostrophe = next == '\'' && (is_first_dialect() || is_word_byte(in_.last()));
-      if (!is_apostrophe && kNoise.find(next) == kNoise.npos) return;
-      in_.skip();
+  // REQUIRES: the text is not at its end.
+  [[nodiscard]] bool sees_noise() const {
+    constexpr std::string_view kNoise = "!#&+,./<>?^`\x7f";
+    const std::string_view rest = in_.rest();
+    const bool begins_word = rest.size() > 1 && (is_word_byte(rest[1]) || rest[1] == '\\');
+    switch (rest.front()) {
+      case '\'':
+        return is_first_dialect() || is_word_byte(in_.last()) || rest.find('\'', 1) == rest.npos;
+      case '=':
+        return !rest.starts_with("=>");
+      case '$':
+        return !begins_word;
+      case '@':
+        return !begins_word && !rest.starts_with("@$");
+      case '\\':
+        return rest.size() == 1;
+      default:
+        return static_cast<unsigned char>(rest.front()) < ' ' ||
+               kNoise.find(rest.front()) != kNoise.npos;
     }
   }
+  // Punctuation without a meaning separates words.
+  void skip_noise() {
+    while (!in_.is_at_end() && sees_noise()) in_.skip();
+  }
+  bool sees_quote() { return in_.sees("\"") || in_.sees("'"); }
   bool sees_after_arrow(std::string_view sign) {
     const size_t offset = in_.offset();
     const bool sees = in_.take("=>") && in_.sees(sign);
@@ -87,7 +116,7 @@ class QueryParser {
   Clause intersection(const Fields& fields, bool is_negated) {
     std::vector<Clause> parts;
     do {
-      parts.push_back(is_first_dialect() ? alternatives(fields) : unit(fields));
+      add_part(is_first_dialect() ? alternatives(fields) : unit(fields), &parts);
     } while (!ends_list() && !(is_negated && (in_.sees("-") || in_.sees("~") || in_.sees("\""))));
     return joined(Kind::kAnd, std::move(parts));
   }
@@ -128,23 +157,23 @@ class QueryParser {
     if (in_.take("(")) {
       Clause inner = list(fields);
       in_.require(")");
-      return inner;
+      return grouped(std::move(inner));
     }
-    if (in_.sees("@")) return of_field();
+    if (in_.sees("@")) return grouped(of_field());
     if (in_.take("ismissing(")) return missing();
-    if (in_.sees("\"") || in_.sees("'")) {
+    const bool has_star = in_.sees("*\"") || in_.sees("*'");
+    if (has_star) in_.skip();
+    if (sees_quote()) {
       const std::string_view text = in_.quoted();
-      if (!in_.take_adjacent("*")) return phrase(text, fields);
-      return word({lower_case(QueryReader::unescaped(text)), Form::kPrefix}, fields);
+      const Form form = form_of(has_star, in_.take_adjacent("*"));
+      if (form == Form::kExact) return phrase(text, fields);
+      return word({lower_case(QueryReader::unescaped(text)), form}, fields);
     }
     return term(fields);
   }
 
   Clause term(const Fields& fields) {
-    if (in_.sees("w'")) {
-      in_.skip();
-      return word(glob(/*folds=*/true), fields);
-    }
+    if (sees_glob()) return word(glob(/*folds=*/true), fields);
     size_t edits = 0;
     while (edits < 3 && in_.take("%")) ++edits;
     const bool has_star = edits == 0 && in_.take("*");
@@ -172,7 +201,7 @@ class QueryParser {
       if (is_stopword(pattern.text)) return {Kind::kStopword};
       if (!options_.is_verbatim) clause.stem = stem_of(pattern.text, options_.language);
     }
-    clause.patterns.push_back(std::move(pattern));
+    add_pattern(std::move(pattern), &clause);
     query_.has_words = true;
     return clause;
   }
@@ -189,8 +218,17 @@ class QueryParser {
     return clause.patterns.empty() ? Clause{Kind::kStopword} : clause;
   }
 
+  // A prefix, suffix or infix that is too short matches nothing.
+  void add_pattern(TermPattern pattern, Clause* clause) const {
+    const bool is_affix = pattern.form >= Form::kPrefix && pattern.form <= Form::kInfix;
+    if (is_affix && letter_count(pattern.text) < options_.prefix_letters_min) return;
+    clause->patterns.push_back(std::move(pattern));
+  }
+
+  bool sees_glob() { return in_.sees("w'") || (!is_first_dialect() && in_.sees("w\"")); }
   // Only `*` and `?` have a meaning.
   TermPattern glob(bool folds) {
+    in_.skip();
     std::string_view text = in_.quoted();
     if (text.starts_with('$')) text = value_of(text.substr(1));
     TermPattern pattern{"", Form::kGlob};
@@ -268,6 +306,10 @@ class QueryParser {
     for (const FieldId each : fields) require_kind(each, FieldKind::kText);
     std::ranges::sort(fields);
     fields.erase(std::unique(fields.begin(), fields.end()), fields.end());
+    std::erase_if(fields, [this](FieldId each) {
+      return !std::ranges::binary_search(options_.text_fields, each);
+    });
+    if (!definition_.tells_fields_apart) fields = options_.text_fields;
     return is_first_dialect() ? alternatives(fields) : unit(fields);
   }
 
@@ -285,22 +327,19 @@ class QueryParser {
     Clause clause{.kind = Kind::kTags, .fields = {id}};
     const bool folds = !definition_.fields[id].is_case_sensitive;
     do {
-      clause.patterns.push_back(tag(folds));
+      add_pattern(tag(folds), &clause);
     } while (in_.take("|"));
     in_.require("}");
     return clause;
   }
 
   TermPattern tag(bool folds) {
-    if (in_.sees("w'")) {
-      in_.skip();
-      return glob(folds);
-    }
+    if (sees_glob()) return glob(folds);
     const bool has_star = in_.take("*");
     std::string text;
     if (in_.sees("$")) {
       text = parameter();
-    } else if (in_.sees("\"") || in_.sees("'")) {
+    } else if (sees_quote()) {
       text = QueryReader::unescaped(in_.quoted());
     } else {
       text = in_.word(" \t!\"#$%&'()+,-./:;<=>?@[]^`~");
@@ -374,17 +413,10 @@ class QueryParser {
   }
 
   VectorClause vector_clause(FieldId id) {
-    const Field& of = definition_.fields[id];
-    VectorClause clause{.field = id, .breadth = of.breadth, .epsilon = of.epsilon};
     const std::string_view blob = parameter();
-    if (!in_.error().empty()) return clause;
-    clause.vector = vector_of(of.shape, blob);
-    if (clause.vector.empty()) {
-      in_.fail("ERR expected a vector of " + std::to_string(of.shape.blob_bytes()) +
-               " bytes with finite numbers up to " +
-               (of.shape.component == Component::kFloat64 ? "1e150" : "1e15") + " for " +
-               cited(of.name) + ", but got " + std::to_string(blob.size()) + " bytes");
-    }
+    std::string error;
+    VectorClause clause = vector_clause_for(definition_, id, blob, &error);
+    if (!error.empty()) in_.fail(error);
     return clause;
   }
 
@@ -425,6 +457,8 @@ class QueryParser {
       clause->epsilon = number("a share", 0, 1000);
     } else if (takes_attribute("BATCH_SIZE")) {
       count("a number of candidates");
+    } else if (takes_attribute("SHARD_K_RATIO")) {
+      number("a share", 0, 1);
     } else if (takes_attribute("HYBRID_POLICY")) {
       const std::string_view policy = value();
       clause->is_exact = is_word(policy, "ADHOC_BF");
@@ -435,15 +469,35 @@ class QueryParser {
     return true;
   }
 
+  void note_weight(Clause* clause) {
+    if (std::exchange(clause->has_weight, true)) return;
+    query_.has_weighted_tags |= clause->kind == Kind::kTags;
+    for (Clause& child : clause->children) note_weight(&child);
+  }
+
+  bool flag() {
+    if (in_.take_word("true") || in_.take_word("1")) return true;
+    if (in_.take_word("false") || in_.take_word("0")) return false;
+    const std::string_view text = in_.sees("$") ? parameter() : "";
+    const bool is_true = is_word(text, "true") || text == "1";
+    if (!is_true && !is_word(text, "false") && text != "0") in_.expect("true or false");
+    return is_true;
+  }
+
   void attributes(Clause* clause, VectorClause* vector) {
     in_.require("=>");
     in_.require("{");
+    clause->is_group = true;
     while (in_.take("$")) {
-      for (const std::string_view absent : {"slop", "inorder", "phonetic"}) {
-        if (in_.take_word(absent)) in_.fail(absence_of("$" + std::string(absent)));
-      }
+      if (in_.take_word("phonetic")) in_.fail(absence_of("$phonetic"));
       if (takes_attribute("weight")) {
         clause->weight = number("a weight", 0, 1e9);
+        note_weight(clause);
+      } else if (takes_attribute("slop")) {
+        const double slop = number("a number of words", -1, INT32_MAX);
+        if (slop >= 0) clause->slop = static_cast<int64_t>(slop);
+      } else if (takes_attribute("inorder")) {
+        clause->is_in_order = flag();
       } else if (vector == nullptr || !vector_attribute(vector)) {
         in_.expect("an attribute of this clause");
       }
@@ -467,6 +521,20 @@ std::string parse_query(std::string_view text, const Definition& definition,
                         const QueryOptions& options, Query* query) {
   if (text.size() > Query::kBytesMax) return "ERR a query has at most 1 MiB";
   return QueryParser(text, definition, options, query).parse();
+}
+
+VectorClause vector_clause_for(const Definition& definition, FieldId field, std::string_view blob,
+                               std::string* error) {
+  const Field& of = definition.fields[field];
+  VectorClause clause{.field = field, .breadth = of.breadth, .epsilon = of.epsilon};
+  if (of.kind == FieldKind::kVector) clause.vector = vector_of(of.shape, blob);
+  if (clause.vector.empty()) {
+    *error = "ERR expected a vector of " + std::to_string(of.shape.blob_bytes()) +
+             " bytes with finite numbers up to " +
+             (of.shape.component == Component::kFloat64 ? "1e150" : "1e15") + " for " +
+             cited(of.name) + ", but got " + std::to_string(blob.size()) + " bytes";
+  }
+  return clause;
 }
 
 std::optional<double> parse_bound(std::string_view text, bool is_least) {

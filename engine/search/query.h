@@ -12,6 +12,7 @@
 #include <vector>
 
 #include "engine/search/definition.h"
+#include "engine/search/proximity.h"
 #include "engine/types/zset/commands/geohash.h"
 
 namespace dyno::search {
@@ -69,6 +70,10 @@ struct Clause {
   geohash::Shape circle = {};
   size_t near = 0;  // In Query::ranges.
   double weight = 1;
+  bool has_weight = false;  // It, or a clause around it, has the attribute. Only such tags score.
+  bool is_group = false;    // It has parentheses, a field or attributes of its own.
+  std::optional<int64_t> slop = {};
+  std::optional<bool> is_in_order = {};
 };
 
 struct Query {
@@ -81,21 +86,28 @@ struct Query {
   Clause root;
   std::optional<VectorClause> nearest;
   std::vector<VectorClause> ranges;
+  Proximity proximity;  // For the clauses without their own.
+  size_t expansions_max = 100'000;
   bool has_words = false;
+  bool has_weighted_tags = false;
 };
 
 struct QueryOptions {
   int dialect = 1;
   bool is_verbatim = false;
   bool keeps_stopwords = false;
-  std::string language;
-  std::vector<FieldId> text_fields;  // For words without a field.
+  size_t prefix_letters_min = 1;
+  Language language = {};
+  std::vector<FieldId> text_fields;  // Words are looked for in no others. They ascend.
   std::map<std::string_view, std::string_view> parameters;
 };
 
 // Returns the error, with its offset; empty if there is none.
 [[nodiscard]] std::string parse_query(std::string_view text, const Definition& definition,
                                       const QueryOptions& options, Query* query);
+// With the defaults of the field. Sets `error` if the blob is no vector for that.
+[[nodiscard]] VectorClause vector_clause_for(const Definition& definition, FieldId field,
+                                             std::string_view blob, std::string* error);
 // For FT.EXPLAIN: a line for each clause.
 [[nodiscard]] std::string explain(const Query& query, const Definition& definition);
 

@@ -3,6 +3,7 @@
 
 #include <algorithm>
 #include <iterator>
+#include <map>
 
 #include "engine/search/part_maker.h"
 #include "protocol/number.h"
@@ -53,33 +54,83 @@ void reply_rank(const Request& request, const Rank& rank, Reply& reply) {
 }
 
 void reply_computed(const Value& value, Reply& reply) {
+  if (!value.shown.empty()) return reply.bulk(value.shown);
   if (value.is_null()) return reply.null();
   if (value.kind != Value::Kind::kList) return reply.bulk(value.as_text());
   reply.array(value.items.size());
   for (const Value& item : value.items) reply_computed(item, reply);
 }
 
-// The names under which records have numbers.
-std::set<std::string_view> numeric_names(const Request& request) {
-  std::set<std::string_view> names;
-  for (const Request::Yield& yield : request.yields) names.insert(yield.name);
-  for (const Field& field : request.definition->fields) {
+void reply_values(const Record& record, Reply& reply) {
+  reply.map(record.values.size());
+  for (const auto& [name, value] : record.values) {
+    reply.bulk(name);
+    reply_computed(value, reply);
+  }
+}
+
+// How the cells with one name become values.
+struct CellReading {
+  bool is_numeric = false;
+  bool is_array_of_matches = false;
+  const Field* sorted = nullptr;
+
+  [[nodiscard]] Value operator()(Cell cell) const {
+    Value value = value_of(std::move(cell), is_numeric, is_array_of_matches);
+    if (sorted == nullptr) return value;
+    value.shown.clear();
+    if (value.is_text() && sorted->has_terms() && !sorted->sorts_as_written) {
+      value.text = case_folded(value.text);
+    }
+    return value;
+  }
+};
+
+std::map<std::string, CellReading> cell_readings(const Request& request) {
+  const Definition& definition = *request.definition;
+  std::set<std::string_view> numeric;
+  std::map<std::string, CellReading> readings;
+  for (const Field& field : definition.fields) {
     if (field.kind != FieldKind::kNumeric) continue;
-    if (request.shows_all) names.insert(field.identifier);
-    for (const Shown& shown : request.shown) {
-      if (shown.identifier == field.identifier) names.insert(shown.name);
+    numeric.insert(field.identifier);
+    if (request.shows_all) readings[field.identifier].is_numeric = true;
+  }
+  for (const Shown& shown : request.shown) {
+    readings[shown.name] = {numeric.contains(shown.identifier),
+                            definition.is_json && request.shows_arrays,
+                            shown.sorted ? &definition.fields[*shown.sorted] : nullptr};
+  }
+  for (const Request::Yield& yield : request.yields) readings[yield.name].is_numeric = true;
+  return readings;
+}
+
+Part join_hybrid_parts(const Request& request, std::vector<Part> parts) {
+  Part whole;
+  std::vector<Part> of_vector(1);
+  for (Part& part : parts) {
+    whole.taken_us = std::max(whole.taken_us, part.taken_us);
+    for (Row& row : std::exchange(part.rows, {})) {
+      (row.is_of_vector ? of_vector.front() : part).rows.push_back(std::move(row));
     }
   }
-  return names;
+  std::vector<Row> by_text = join_parts(request.text_search(), std::move(parts)).rows;
+  std::vector<Row> by_vector = join_parts(request.vector_search(), std::move(of_vector)).rows;
+  whole.rows = request.cursor_count == 0
+                   ? request.fusion.fuse(std::move(by_text), std::move(by_vector))
+                   : request.fusion.keep_apart(std::move(by_text), std::move(by_vector));
+  whole.total = whole.rows.size();
+  return whole;
 }
 
 }  // namespace
 
 Part join_parts(const Request& request, std::vector<Part> parts) {
+  if (request.kind == Request::Kind::kHybrid) return join_hybrid_parts(request, std::move(parts));
   Part whole;
   for (Part& part : parts) {
     whole.total += part.total;
     whole.skipped += part.skipped;
+    whole.top_score = std::max(whole.top_score, part.top_score);
     std::ranges::move(part.rows, std::back_inserter(whole.rows));
     if (part.unfit != 0 && (whole.unfit == 0 || part.unfit_key < whole.unfit_key)) {
       whole.unfit_key = part.unfit_key;
@@ -96,6 +147,10 @@ Part join_parts(const Request& request, std::vector<Part> parts) {
     whole.rows.resize(nearest->count);
   }
   sort_rows(request, &whole.rows);
+  if (request.scoring == Scoring::kBm25ByTop) {
+    for (const Row& row : whole.rows) whole.top_score = std::max(whole.top_score, row.score);
+    for (Row& row : whole.rows) row.score /= whole.top_score == 0 ? 1 : whole.top_score;
+  }
   return whole;
 }
 
@@ -104,21 +159,24 @@ Table aggregate(const Request& request, Part whole, Effort& effort) {
     effort.fail("ERR an aggregation reads at most 1000000 documents");
   }
   effort.release_all();
-  const std::set<std::string_view> numeric = numeric_names(request);
+  const std::map<std::string, CellReading> readings = cell_readings(request);
   Table table;
   for (Row& row : whole.rows) {
     Record& record = table.records.emplace_back();
-    if (request.shows_scores) record.set("__score", Value::of(row.score));
+    for (const std::string& name : request.score_names) record.set(name, Value::of(row.score));
     for (const std::string& name : request.key_names) record.set(name, Value::of(row.key));
     for (Cell& cell : std::exchange(row.cells, {})) {
-      const auto number = numeric.contains(cell.name) ? parse_double(cell.text) : std::nullopt;
-      record.values.emplace_back(std::move(cell.name),
-                                 Value{number ? Value::Kind::kNumber : Value::Kind::kText,
-                                       number.value_or(0), std::move(cell.text)});
+      const auto known = readings.find(cell.name);
+      const CellReading reading = known == readings.end() ? CellReading() : known->second;
+      std::string name = std::move(cell.name);
+      record.values.emplace_back(std::move(name), reading(std::move(cell)));
     }
     if (!effort.hold(record.bytes())) return {};
   }
   request.pipeline.run(&table, effort);
+  if (std::ssize(table.records) > request.settings.aggregate_rows_max) {
+    effort.fail("ERR the aggregation has more rows than search-max-aggregate-results allows");
+  }
   return table;
 }
 
@@ -126,7 +184,8 @@ void reply_search(const Request& request, const Part& whole, Reply& reply) {
   std::span<const Row> rows = whole.rows;
   rows = rows.subspan(std::min<size_t>(request.offset - whole.skipped, rows.size()));
   rows = rows.first(std::min(request.count, rows.size()));
-  const size_t elements = 1U + request.shows_scores + request.shows_ranks + request.has_content;
+  const size_t elements = 1U + request.shows_scores + request.shows_payloads + request.shows_ranks +
+                          request.has_content;
   reply_results(reply, whole.total, rows.size(), elements, [&] {
     for (const Row& row : rows) {
       if (reply.version() == 3) reply.map(elements + 1);
@@ -135,6 +194,10 @@ void reply_search(const Request& request, const Part& whole, Reply& reply) {
       if (request.shows_scores) {
         label(reply, "score");
         reply.number(row.score);
+      }
+      if (request.shows_payloads) {
+        label(reply, "payload");
+        row.payload ? reply.bulk(*row.payload) : reply.null();
       }
       if (request.shows_ranks) {
         label(reply, "sortkey");
@@ -158,14 +221,23 @@ void reply_records(std::span<const Record> records, size_t total, Reply& reply) 
     for (const Record& record : records) {
       if (reply.version() == 3) reply.map(2);
       label(reply, "extra_attributes");
-      reply.map(record.values.size());
-      for (const auto& [name, value] : record.values) {
-        reply.bulk(name);
-        reply_computed(value, reply);
-      }
+      reply_values(record, reply);
       end_row(reply);
     }
   });
+}
+
+void reply_hybrid(const Table& table, int64_t taken_us, Reply& reply) {
+  reply.map(4);
+  reply.simple("total_results");
+  reply.integer(static_cast<int64_t>(table.total));
+  reply.simple("results");
+  reply.array(table.records.size());
+  for (const Record& record : table.records) reply_values(record, reply);
+  reply.simple("warnings");
+  reply.array(0);
+  reply.simple("execution_time");
+  reply.number(static_cast<double>(taken_us) / 1000);
 }
 
 void reply_tags(const Part& whole, Reply& reply) {

@@ -12,13 +12,14 @@
 
 namespace dyno::search {
 
-// With the rows in their final order, and for KNN only the nearest.
+// With the rows in their final order, for KNN only the nearest, and for FT.HYBRID fused.
 [[nodiscard]] Part join_parts(const Request& request, std::vector<Part> parts);
-// Runs the pipeline of FT.AGGREGATE.
+// Runs the pipeline of FT.AGGREGATE or FT.HYBRID.
 [[nodiscard]] Table aggregate(const Request& request, Part whole, Effort& effort);
 
 void reply_search(const Request& request, const Part& whole, Reply& reply);
 void reply_records(std::span<const Record> records, size_t total, Reply& reply);
+void reply_hybrid(const Table& table, int64_t taken_us, Reply& reply);
 void reply_tags(const Part& whole, Reply& reply);
 void reply_info(const Definition& definition, const Part& whole, Reply& reply);
 

@@ -9,6 +9,8 @@
 #include <vector>
 
 #include "engine/search/document.h"
+#include "engine/search/highlight.h"
+#include "engine/search/hybrid.h"
 #include "engine/search/pipeline.h"
 #include "engine/search/query.h"
 #include "engine/search/scorer.h"
@@ -19,11 +21,12 @@ struct Request {
   enum class Kind : uint8_t {
     kSearch,
     kAggregate,
+    kHybrid,
     kInfo,
     kTagValues,
-    kKeys,  // To be deleted. The total tells whether more are left.
+    kKeys,      // To be deleted. The total tells whether more are left.
+    kPresence,  // For SKIPINITIALSCAN. The total tells whether there is a document.
   };
-  static constexpr int64_t kTimeoutMs = 10'000;
   static constexpr int64_t kTimeoutMsMax = 600'000;
 
   struct Order {
@@ -40,10 +43,22 @@ struct Request {
     std::string name;
   };
 
-  // Of FT.SEARCH, FT.AGGREGATE, FT.EXPLAIN, FT.INFO, FT.TAGVALS, and the commands that drop an
-  // index. Nothing after an error.
+  // Of FT.SEARCH, FT.AGGREGATE, FT.HYBRID, FT.EXPLAIN, FT.INFO, FT.TAGVALS, and the commands that
+  // create, alter or drop an index. Nothing after an error.
   [[nodiscard]] static std::optional<Request> parse(Args args, SharedDefinition definition,
-                                                    std::string* error);
+                                                    const Settings& settings, std::string* error);
+
+  // Parts that were made for a request with the same arguments and this digest fit this one.
+  [[nodiscard]] uint64_t digest() const;
+  // A node of 4c0317af may take it too, but would mean something else by it. So neither answers
+  // the other's order for it.
+  [[nodiscard]] bool has_changed_meaning() const;
+  // The first argument of FT._PART.
+  [[nodiscard]] std::string encode(const PartOrder& part_order) const;
+
+  // Of FT.HYBRID.
+  [[nodiscard]] const Request& text_search() const { return searches.front(); }
+  [[nodiscard]] const Request& vector_search() const { return searches.back(); }
 
   // Those of Query::ranges, and then KNN.
   [[nodiscard]] size_t vector_count() const {
@@ -55,8 +70,15 @@ struct Request {
   [[nodiscard]] bool needs_scores() const {
     return (shows_scores || order.by == Order::By::kScore) && count != 0;
   }
+  [[nodiscard]] bool scores_terms() const {
+    return (query.has_words || query.has_weighted_tags) && scoring < Scoring::kOfDocument;
+  }
+  [[nodiscard]] bool needs_top_score() const {
+    return shows_scores && scoring == Scoring::kBm25ByTop && !query.nearest;
+  }
   [[nodiscard]] bool needs_statistics() const {
-    return needs_scores() && query.has_words && scoring != Scoring::kOfDocument;
+    if (kind == Kind::kHybrid) return text_search().needs_statistics();
+    return (needs_scores() && scores_terms()) || (markings.summarizes() && query.has_words);
   }
   [[nodiscard]] bool loads_values() const {
     return shows_all || !shown.empty() || order.by == Order::By::kLoaded;
@@ -64,10 +86,12 @@ struct Request {
 
   Kind kind = Kind::kSearch;
   SharedDefinition definition;
+  Settings settings;
   Query query;
   FieldId tag_field = 0;
-  int64_t timeout_ms = kTimeoutMs;
+  int64_t timeout_ms = kTimeoutMsMax;
   Scoring scoring = Scoring::kBm25;
+  std::string payload;
   Order order;
   size_t offset = 0;
   size_t count = Query::kRowsMax + 1;
@@ -75,15 +99,23 @@ struct Request {
   bool has_content = true;
   bool shows_all = false;
   bool shows_scores = false;
+  bool shows_payloads = false;
   bool shows_ranks = false;
   bool shows_arrays = false;  // From dialect 3 on.
   std::vector<Shown> shown;
   std::vector<Yield> yields;
+  Markings markings;
 
-  std::vector<std::string> key_names;  // Under which records have their key.
+  std::vector<Request> searches;
+  Fusion fusion;
+
+  bool computes = false;  // The rows become records.
+  // Under which those have their key and their score.
+  std::vector<std::string> key_names;
+  std::vector<std::string> score_names;
   Pipeline pipeline;
   size_t cursor_count = 0;  // 0: no cursor.
-  int64_t cursor_idle_ms = 300'000;
+  int64_t cursor_idle_ms = 0;
 };
 
 // A field of the schema by its name, or else a field of the hash or a path.

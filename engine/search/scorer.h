@@ -9,10 +9,9 @@
 
 #include "engine/search/index.h"
 #include "engine/search/part.h"
+#include "engine/search/settings.h"
 
 namespace dyno::search {
-
-enum class Scoring : uint8_t { kBm25, kTfIdf, kTfIdfByLength, kOfDocument };
 
 class Scorer {
  public:
@@ -30,23 +29,36 @@ class Scorer {
     constexpr double kSaturation = 1.2;
     constexpr double kLengthShare = 0.75;
     const Index::Stored& stored = index_[doc];
-    if (scoring_ != Scoring::kBm25) {
+    if (scoring_ == Scoring::kDisMax) return frequency;
+    if (scoring_ == Scoring::kLegacyBm25) {
+      return rarity_of(term) * frequency / (frequency + kSaturation * (1 + mean_length_) / 2);
+    }
+    if (minds_distance(scoring_)) {
       const uint32_t norm = scoring_ == Scoring::kTfIdf ? stored.peak : stored.length;
-      return rarity_of(term) * frequency / norm;
+      return norm == 0 ? 0 : rarity_of(term) * frequency / norm;
     }
     const double length = 1 - kLengthShare + kLengthShare * stored.length / mean_length_;
     return rarity_of(term) * frequency * (kSaturation + 1) / (frequency + kSaturation * length);
   }
+  // Of two alternatives that both match.
+  [[nodiscard]] double of_either(double a, double b) const {
+    return scoring_ == Scoring::kDisMax ? std::max(a, b) : a + b;
+  }
+  // That of TFIDF, a whole number.
+  [[nodiscard]] double coarse_rarity_of(TermId term) {
+    return std::logb(1 + (documents_ + 1) / count_of(term));
+  }
 
  private:
+  [[nodiscard]] double count_of(TermId term) {
+    return std::clamp(static_cast<double>(counts_[index_.terms()[term].name]), 1.0, documents_);
+  }
   [[nodiscard]] double rarity_of(TermId term) {
     const auto [at, is_new] = rarities_.try_emplace(term);
     if (!is_new) return at->second;
-    const auto known = static_cast<double>(counts_[index_.terms()[term].name]);
-    const double count = std::clamp(known, 1.0, documents_);
-    return at->second = scoring_ == Scoring::kBm25
-                            ? std::log(1 + (documents_ - count + 0.5) / (count + 0.5))
-                            : std::logb(1 + (documents_ + 1) / count);
+    if (minds_distance(scoring_)) return at->second = coarse_rarity_of(term);
+    const double count = count_of(term);
+    return at->second = std::log(1 + (documents_ - count + 0.5) / (count + 0.5));
   }
 
   const Index& index_;

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "engine/search/terms.h"
 
-#include "engine/search/language.h"
 #include "protocol/check.h"
 
 namespace dyno::search {
@@ -39,11 +38,18 @@ TermId Terms::use(FieldId space, std::string_view text) {
   return at->second;
 }
 
-TermId Terms::use_word(std::string_view word, const std::string& language) {
+std::optional<std::string> Terms::indexed_stem(std::string_view word, Language language) {
+  constexpr size_t kStemmedBytesMin = 4;
+  if (word.size() < kStemmedBytesMin) return std::nullopt;
+  std::string stem = stem_of(word, language);
+  return stem == word ? std::nullopt : std::optional(std::move(stem));
+}
+
+TermId Terms::use_word(std::string_view word, Language language) {
   const TermId id = use(kWords, word);
   if (terms_[id].uses != 1) return id;
-  if (const std::string stem = stem_of(word, language); stem != word) {
-    const TermId of_stem = use(kStems, stem);
+  if (const std::optional<std::string> stem = indexed_stem(word, language)) {
+    const TermId of_stem = use(kStems, *stem);
     terms_[id].stem = of_stem;
   }
   return id;

@@ -43,7 +43,7 @@ struct Term {
   std::string_view name;
   SortedBlocks<Posting> postings;
   uint32_t documents = 0;
-  TermId stem = kNoTerm;  // Of a word that differs from its stem.
+  TermId stem = kNoTerm;  // Of a word that has one, in the language of the index.
   uint64_t uses = 0;
 };
 
@@ -66,9 +66,16 @@ class Terms {
     }
   }
 
+  [[nodiscard]] std::string_view text_of(TermId id) const {
+    return terms_[id].name.substr(kSpaceBytes);
+  }
+  // Under which a document's word is found too. Nothing if it is its own stem, or short.
+  [[nodiscard]] static std::optional<std::string> indexed_stem(std::string_view word,
+                                                               Language language);
+
   // A term exists until each use() has had its release().
   TermId use(FieldId space, std::string_view text);
-  TermId use_word(std::string_view word, const std::string& language);
+  TermId use_word(std::string_view word, Language language);
   void release(TermId id);
 
   void add(TermId id, Posting posting);

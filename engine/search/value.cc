@@ -23,7 +23,11 @@ bool Value::is_true() const {
 }
 
 std::optional<double> Value::as_number() const {
-  return kind == Kind::kNumber ? number : parse_double(text);
+  if (kind == Kind::kNumber) return number;
+  if (kind != Kind::kText) return std::nullopt;
+  if (text.empty()) return 0;
+  const size_t begin = text.find_first_not_of(" \t\n\v\f\r");
+  return begin == text.npos ? std::nullopt : parse_double(std::string_view(text).substr(begin));
 }
 
 std::string Value::as_text() const {
@@ -31,7 +35,7 @@ std::string Value::as_text() const {
 }
 
 size_t Value::bytes() const {
-  size_t sum = sizeof(Value) + text.size();
+  size_t sum = sizeof(Value) + text.size() + shown.size();
   for (const Value& item : items) sum += item.bytes();
   return sum;
 }
@@ -51,12 +55,17 @@ int compare_values(const Value& a, const Value& b) {
   return a.text.compare(b.text);
 }
 
+const Value* Record::find(std::string_view name) const {
+  for (const auto& [each, value] : values) {
+    if (each == name) return &value;
+  }
+  return nullptr;
+}
+
 const Value& Record::operator[](std::string_view name) const {
   static const Value kNothing;
-  for (const auto& [each, value] : values) {
-    if (each == name) return value;
-  }
-  return kNothing;
+  const Value* found = find(name);
+  return found == nullptr ? kNothing : *found;
 }
 
 void Record::set(std::string_view name, Value value) {

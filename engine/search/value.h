@@ -15,14 +15,18 @@ namespace dyno::search {
 [[nodiscard]] std::string number_text(double number);
 
 struct Value {
-  enum class Kind : uint8_t { kNull, kNumber, kText, kList };
+  enum class Kind : uint8_t { kNull, kNumber, kText, kList, kError };
 
   [[nodiscard]] static Value of(double number) { return {Kind::kNumber, number}; }
   [[nodiscard]] static Value of(std::string text) { return {Kind::kText, 0, std::move(text)}; }
+  // It ends an aggregation, and is in no record.
+  [[nodiscard]] static Value error(std::string text) { return {Kind::kError, 0, std::move(text)}; }
 
   [[nodiscard]] bool is_null() const { return kind == Kind::kNull; }
+  [[nodiscard]] bool is_text() const { return kind == Kind::kText; }
+  [[nodiscard]] bool is_error() const { return kind == Kind::kError; }
   [[nodiscard]] bool is_true() const;
-  // Also of a text that is a number.
+  // Also of a text that is a number. As in Redis, the empty one is 0.
   [[nodiscard]] std::optional<double> as_number() const;
   [[nodiscard]] std::string as_text() const;
   [[nodiscard]] size_t bytes() const;
@@ -31,6 +35,7 @@ struct Value {
   double number = 0;
   std::string text = {};  // A number that was loaded keeps it.
   std::vector<Value> items = {};
+  std::string shown = {};  // If not empty, replies have this in its place.
 };
 
 // A total order, by kind first; NaN is the greatest number. Negative if `a` is less.
@@ -40,7 +45,8 @@ struct ValueLess {
 };
 
 struct Record {
-  // Null if it has none.
+  // Both give null if it has none.
+  [[nodiscard]] const Value* find(std::string_view name) const;
   [[nodiscard]] const Value& operator[](std::string_view name) const;
   void set(std::string_view name, Value value);
   [[nodiscard]] size_t bytes() const;

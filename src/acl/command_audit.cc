@@ -26,6 +26,7 @@ constexpr AuditedCommand kAuditedCommands[] = {
     {"ACL|LOAD", AuditTopic::kUsers},
     {"ACL|SAVE", AuditTopic::kUsers},
     {"CONFIG|SET", AuditTopic::kSettings, AuditedWords::kNamesOfPairs},
+    {"FT.CONFIG|SET", AuditTopic::kSettings, AuditedWords::kNamesOfPairs},
     {"CONFIG|REWRITE", AuditTopic::kSettings},
     {"RING|CONSISTENCY", AuditTopic::kSettings, AuditedWords::kAll},
     {"FUNCTION|LOAD", AuditTopic::kFunctions, AuditedWords::kLibrary},

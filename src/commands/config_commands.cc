@@ -6,6 +6,9 @@
 
 #include "engine/base/error_counts.h"
 #include "engine/base/stats.h"
+#include "engine/search/search_module.h"
+#include "engine/search/settings.h"
+#include "protocol/glob.h"
 #include "src/acl/acl.h"
 #include "src/acl/user_files.h"
 #include "src/clients/client_log.h"
@@ -50,6 +53,29 @@ void config_set(Context& c) {
     }
   }
   set_config(c, parts.config_table, parts.log, pairs);
+}
+
+void search_config_get(Context& c) {
+  const ConfigTable& table = parts_of<ConfigFamily>(c).config_table;
+  std::vector<std::pair<std::string_view, std::string>> found;
+  for (const auto& [name, setting] : search::kModuleOptions) {
+    if (!glob_match(c.args[2], name, /*ignore_case=*/true)) continue;
+    found.emplace_back(name, table.get({&setting, 1}).at(0).second);
+  }
+  const bool is_map = c.reply.version() == 3;
+  is_map ? c.reply.map(found.size()) : c.reply.array(found.size());
+  for (const auto& [name, value] : found) {
+    if (!is_map) c.reply.array(2);
+    c.reply.bulk(name);
+    c.reply.bulk(value);
+  }
+}
+
+void search_config_set(Context& c) {
+  const ConfigTable::Pair pair(search::setting_of_option(c.args[2]), c.args[3]);
+  if (pair.first.empty()) return c.error("ERR Invalid option; FT.CONFIG GET * lists them");
+  const auto& parts = parts_of<ConfigFamily>(c);
+  set_config(c, parts.config_table, parts.log, {&pair, 1});
 }
 
 void config_rewrite(Context& c) {
@@ -101,6 +127,12 @@ const CommandSpec kRows[] = {
      "", config_resetstat},
     {"CONFIG|REWRITE", 2, kPower, {}, kGroup, "2.8.0", "O(N) with N the size of the file",
      "Writes changed settings into the configuration file.", "", config_rewrite},
+    {"FT.CONFIG", -2, kContainer, {}, search::kSearchGroup, "8.0.0", "",
+     "The settings of search, under their older names.", "", nullptr},
+    {"FT.CONFIG|GET", 3, kPower, {}, search::kSearchGroup, "8.0.0", "O(1)",
+     "Returns the settings of search whose names match.", "option", search_config_get},
+    {"FT.CONFIG|SET", 4, kPower, {}, search::kSearchGroup, "8.0.0", "O(1)",
+     "Changes a setting of search.", "option value", search_config_set},
 };
 // clang-format on
 

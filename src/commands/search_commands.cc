@@ -5,7 +5,6 @@
 #include "engine/search/part_maker.h"
 #include "engine/search/replies.h"
 #include "engine/search/search_module.h"
-#include "protocol/peer_codec.h"
 #include "protocol/words.h"
 #include "src/commands/families.h"
 #include "src/peers/ring_node.h"
@@ -20,6 +19,12 @@ namespace {
 // Libraries compare these texts, and that of find_index().
 constexpr std::string_view kUnknownIndex = "Unknown index name";
 constexpr std::string_view kIndexExists = "Index already exists";
+constexpr std::string_view kNoOrder = "ERR FT._PART is only for the nodes of a ring";
+constexpr std::string_view kNeedsUpgrade =
+    "ERR this search needs a release that knows it on all nodes of the ring";
+constexpr std::string_view kTooManyCursors =
+    "ERR a node has at most 1024 open cursors, with 512 MiB of rows, and an index as many as "
+    "search-index-cursor-limit allows";
 
 IndexKeeper& keeper_of(Context& c) {
   return parts_of<SearchFamily>(c).index_keeper;
@@ -51,7 +56,7 @@ bool refuses_elsewhere(Context& c) {
 SharedIndex find_index(Context& c, std::string_view name) {
   SharedIndex index = keeper_of(c).indexes().find(name);
   const bool is_query = c.spec->name == "FT.SEARCH" || c.spec->name == "FT.AGGREGATE" ||
-                        c.spec->name.starts_with("FT.EXPLAIN");
+                        c.spec->name == "FT.HYBRID" || c.spec->name.starts_with("FT.EXPLAIN");
   const std::string error = index != nullptr
                                 ? refusal_of_index(c.session, *c.spec, c.args, *index->definition())
                             : is_query ? std::string(echo(name)) + ": no such index"
@@ -82,74 +87,6 @@ SharedDefinition declared(const Declarations& all, std::string_view name) {
     found = all.indexes.find(alias->second);
   }
   return found == all.indexes.end() ? nullptr : found->second;
-}
-
-void ft_create(Context& c) {
-  if (!is_lenient(c) && keeper_of(c).indexes().find(c.args[1])) return refuse(c, kIndexExists);
-  std::string error;
-  const SharedDefinition definition = Definition::parse(c.args, &error);
-  if (error.empty()) error = refusal_of(c, *definition);
-  if (!error.empty()) return refuse(c, error);
-  change_declarations(c, [&](Declarations& all) {
-    if (declared(all, definition->name)) return std::string(is_lenient(c) ? "" : kIndexExists);
-    all.indexes.emplace(definition->name, definition);
-    return std::string();
-  });
-}
-
-void ft_alter(Context& c) {
-  Arguments in(c.args, 2);
-  in.take("SKIPINITIALSCAN");
-  if (!in.take("SCHEMA") || !in.take("ADD")) in.expect("SCHEMA ADD");
-  if (!in.error().empty()) return refuse(c, in.error());
-  change_declarations(c, [&](Declarations& all) {
-    const SharedDefinition former = declared(all, c.args[1]);
-    std::string error = former ? refusal_of(c, *former) : std::string(kUnknownIndex);
-    if (!error.empty()) return error;
-    if (auto next = former->with(c.args.subspan(in.position()), &error)) {
-      all.indexes[former->name] = std::move(next);
-    }
-    return is_lenient(c) && error.starts_with("Duplicate") ? "" : error;
-  });
-}
-
-void ft_alias(Context& c) {
-  const std::string alias(c.args[1]);
-  const bool may_replace = is_lenient(c) || c.spec->name == "FT.ALIASUPDATE";
-  change_declarations(c, [&](Declarations& all) -> std::string {
-    if (alias.empty() || alias.size() > 1024) return "ERR expected an alias of 1 to 1024 bytes";
-    if (all.indexes.contains(alias)) return "Alias conflicts with an existing index name";
-    const SharedDefinition former = declared(all, alias);
-    if (std::string error = former ? refusal_of(c, *former) : ""; !error.empty()) return error;
-    if (c.args.size() == 2) {
-      return all.aliases.erase(alias) != 0 || may_replace ? "" : "Alias does not exist";
-    }
-    const auto index = all.indexes.find(c.args[2]);
-    if (index == all.indexes.end()) return "Unknown index name (or name is an alias itself)";
-    if (former && !may_replace) return "Alias already exists";
-    all.aliases[alias] = index->first;
-    return refusal_of(c, *index->second);
-  });
-}
-
-void ft_list(Context& c) {
-  const std::vector<SharedIndex> all = keeper_of(c).indexes().all();
-  c.reply.set(all.size());
-  for (const SharedIndex& index : all) c.reply.bulk(index->definition()->name);
-}
-
-void ft_dump(Context& c) {
-  const Declarations all = keeper_of(c).indexes().declarations();
-  std::string commands;
-  for (const auto& [name, definition] : all.indexes) {
-    std::vector<std::string_view> words = definition->command();
-    words.front() = "FT._CREATEIFNX";
-    append_request(&commands, words);
-  }
-  for (const auto& [alias, name] : all.aliases) {
-    append_request(&commands, {"FT._ALIASADDIFNX", alias, name});
-  }
-  c.reply.bulk(commands);
 }
 
 Part own_part(Context& c, LiveIndex& index, const Request& request, const PartOrder& order,
@@ -183,17 +120,126 @@ Part whole_of(Context& c, LiveIndex& index, const Request& request, Effort& effo
   } else if (c.in_exec || c.session.is_forwarded) {
     effort.fail(request.kind == Request::Kind::kKeys
                     ? "ERR documents cannot be dropped in a transaction or script of a ring"
+                : request.kind == Request::Kind::kPresence
+                    ? "ERR SKIPINITIALSCAN cannot run in a transaction or script of a ring"
                     : "ERR a search in this transaction or script needs other nodes");
-  } else if (gathered == nullptr || gathered->digest != request.definition->digest) {
-    effort.fail("TRYAGAIN the index has just changed");
+  } else if (gathered == nullptr || gathered->digest != request.digest()) {
+    effort.fail("TRYAGAIN the index or a setting has just changed");
+  } else if (gathered->error == kNoOrder) {
+    effort.fail(kNeedsUpgrade);
   } else {
     effort.fail(gathered->error);
     for (const std::string& reply : gathered->replies) {
-      if (read_body(bulk_of_reply(reply).value_or(""), &parts.emplace_back())) continue;
+      if (decode_part(bulk_of_reply(reply).value_or(""), &parts.emplace_back())) continue;
       effort.fail("ERR a node of the ring gave an answer that cannot be understood");
     }
   }
   return effort.has_failed() ? Part() : join_parts(request, std::move(parts));
+}
+
+std::optional<Request> parse_request(Context& c, SharedDefinition definition, std::string* error) {
+  return Request::parse(c.args, std::move(definition), Settings(c.limits.modules), error);
+}
+
+// Nothing records which keys are older than an index, and each node builds its own again and again.
+// So SKIPINITIALSCAN can be honoured only if there are none.
+std::string refusal_to_skip(Context& c, const SharedDefinition& definition) {
+  std::string error;
+  const Request request = parse_request(c, definition, &error).value();
+  Effort effort(request.timeout_ms);
+  LiveIndex unbuilt(definition);
+  const Part whole = whole_of(c, unbuilt, request, effort);
+  if (effort.has_failed() || whole.total == 0) return effort.error();
+  return "ERR SKIPINITIALSCAN cannot leave out the documents that exist: omit it, or keep them "
+         "out with PREFIX or FILTER";
+}
+
+void ft_create(Context& c) {
+  if (!is_lenient(c) && keeper_of(c).indexes().find(c.args[1])) return refuse(c, kIndexExists);
+  std::string error;
+  SharedDefinition definition = Definition::parse(c.args, &error);
+  if (error.empty()) error = refusal_of(c, *definition);
+  if (error.empty() && definition->skips_initial_scan() && !is_lenient(c)) {
+    error = refusal_to_skip(c, definition);
+    definition = definition->without_skipping();
+  }
+  if (!error.empty()) return refuse(c, error);
+  change_declarations(c, [&](Declarations& all) {
+    if (declared(all, definition->name)) return std::string(is_lenient(c) ? "" : kIndexExists);
+    all.indexes.emplace(definition->name, definition);
+    return std::string();
+  });
+}
+
+void ft_alter(Context& c) {
+  Arguments in(c.args, 2);
+  in.take("SKIPINITIALSCAN");
+  if (!in.take("SCHEMA") || !in.take("ADD")) in.expect("SCHEMA ADD");
+  if (!in.error().empty()) return refuse(c, in.error());
+  if (alters_without_scan(*c.spec, c.args)) {
+    const SharedIndex index = find_index(c, c.args[1]);
+    if (index == nullptr) return;
+    const std::string refusal = refusal_to_skip(c, index->definition());
+    if (!refusal.empty()) return refuse(c, refusal);
+  }
+  change_declarations(c, [&](Declarations& all) {
+    const SharedDefinition former = declared(all, c.args[1]);
+    std::string error = former ? refusal_of(c, *former) : std::string(kUnknownIndex);
+    if (!error.empty()) return error;
+    if (auto next = former->with(c.args.subspan(in.position()), &error)) {
+      all.indexes[former->name] = std::move(next);
+    }
+    return is_lenient(c) && error.starts_with("Duplicate") ? "" : error;
+  });
+}
+
+void ft_alias(Context& c) {
+  const std::string alias(c.args[1]);
+  const bool may_replace = is_lenient(c) || c.spec->name == "FT.ALIASUPDATE";
+  change_declarations(c, [&](Declarations& all) -> std::string {
+    if (alias.empty() || alias.size() > 1024) return "ERR expected an alias of 1 to 1024 bytes";
+    if (all.indexes.contains(alias)) return "Alias conflicts with an existing index name";
+    const SharedDefinition former = declared(all, alias);
+    if (std::string error = former ? refusal_of(c, *former) : ""; !error.empty()) return error;
+    if (c.args.size() == 2) {
+      return all.aliases.erase(alias) != 0 || may_replace ? "" : "Alias does not exist";
+    }
+    const auto index = all.indexes.find(c.args[2]);
+    if (index == all.indexes.end()) return "Unknown index name (or name is an alias itself)";
+    if (former && !may_replace) return "Alias already exists";
+    all.aliases[alias] = index->first;
+    return refusal_of(c, *index->second);
+  });
+}
+
+void ft_list_aliases(Context& c) {
+  const SharedIndex index = find_index(c, c.args[1]);
+  if (index == nullptr) return;
+  Declarations all = keeper_of(c).indexes().declarations();
+  std::erase_if(all.aliases,
+                [&](const auto& alias) { return alias.second != index->definition()->name; });
+  c.reply.set(all.aliases.size());
+  for (const auto& [alias, name] : all.aliases) c.reply.bulk(alias);
+}
+
+void ft_list(Context& c) {
+  const std::vector<SharedIndex> all = keeper_of(c).indexes().all();
+  c.reply.set(all.size());
+  for (const SharedIndex& index : all) c.reply.bulk(index->definition()->name);
+}
+
+void ft_dump(Context& c) {
+  const Declarations all = keeper_of(c).indexes().declarations();
+  std::string commands;
+  for (const auto& [name, definition] : all.indexes) {
+    std::vector<std::string_view> words = definition->command();
+    words.front() = "FT._CREATEIFNX";
+    append_request(&commands, words);
+  }
+  for (const auto& [alias, name] : all.aliases) {
+    append_request(&commands, {"FT._ALIASADDIFNX", alias, name});
+  }
+  c.reply.bulk(commands);
 }
 
 void reply_page(Context& c, const Cursors::Page& page) {
@@ -206,14 +252,36 @@ void reply_aggregate(Context& c, const Request& request, Table table) {
   if (request.cursor_count == 0) return reply_records(table.records, table.total, c.reply);
   const auto page = keeper_of(c).cursors().open(request, std::move(table), c.random());
   if (page) return reply_page(c, *page);
-  c.error("ERR a node has at most 1024 open cursors, with 512 MiB of rows");
+  c.error(kTooManyCursors);
+}
+
+// As in Redis, each of the two searches gets a cursor of its own.
+void reply_hybrid_cursors(Context& c, const Request& request, Part whole, Effort& effort) {
+  Part parts[2];
+  for (Row& row : whole.rows) parts[row.is_of_vector ? 1 : 0].rows.push_back(std::move(row));
+  Table by_text = aggregate(request, std::move(parts[0]), effort);
+  Table by_vector = aggregate(request, std::move(parts[1]), effort);
+  if (effort.has_failed()) return refuse(c, effort.error());
+  Cursors& cursors = keeper_of(c).cursors();
+  const std::optional<uint64_t> first = cursors.keep(request, std::move(by_text), c.random());
+  if (!first) return c.error(kTooManyCursors);
+  const std::optional<uint64_t> second = cursors.keep(request, std::move(by_vector), c.random());
+  if (!second) {
+    (void)cursors.close(*request.definition, *first);
+    return c.error(kTooManyCursors);
+  }
+  c.reply.map(2);
+  c.reply.simple("SEARCH");
+  c.reply.integer(static_cast<int64_t>(*first));
+  c.reply.simple("VSIM");
+  c.reply.integer(static_cast<int64_t>(*second));
 }
 
 void ft_query(Context& c) {
   const SharedIndex index = find_index(c, c.args[1]);
   if (index == nullptr) return;
   std::string error;
-  const std::optional<Request> request = Request::parse(c.args, index->definition(), &error);
+  const std::optional<Request> request = parse_request(c, index->definition(), &error);
   if (!request) return refuse(c, error);
   if (c.spec->name.starts_with("FT.EXPLAIN")) {
     const std::string text = explain(request->query, *request->definition);
@@ -230,8 +298,15 @@ void ft_query(Context& c) {
   if (request->kind == Request::Kind::kTagValues) return reply_tags(whole, c.reply);
   if (request->kind == Request::Kind::kInfo)
     return reply_info(*request->definition, whole, c.reply);
+  if (request->kind == Request::Kind::kHybrid && request->cursor_count != 0) {
+    return reply_hybrid_cursors(c, *request, std::move(whole), effort);
+  }
+  const int64_t began_us = monotonic_us() - whole.taken_us;
   Table table = aggregate(*request, std::move(whole), effort);
-  effort.has_failed() ? refuse(c, effort.error()) : reply_aggregate(c, *request, std::move(table));
+  if (effort.has_failed()) return refuse(c, effort.error());
+  if (request->kind == Request::Kind::kAggregate)
+    return reply_aggregate(c, *request, std::move(table));
+  reply_hybrid(table, monotonic_us() - began_us, c.reply);
 }
 
 // Each under its own lock, so that no client waits for all.
@@ -259,9 +334,15 @@ void ft_drop(Context& c) {
   const SharedIndex index = find_index(c, c.args[1]);
   if (index == nullptr) return;
   const Definition& definition = *index->definition();
+  // Such a definition comes from an import, or was stored by 4c0317af.
+  if (deletes && definition.skips_initial_scan()) {
+    return refuse(c,
+                  "ERR the index was created with SKIPINITIALSCAN, and may hold keys that were to "
+                  "be left out: drop it without its documents");
+  }
   for (bool has_more = deletes; has_more;) {
     std::string error;
-    const std::optional<Request> request = Request::parse(c.args, index->definition(), &error);
+    const std::optional<Request> request = parse_request(c, index->definition(), &error);
     Effort effort(request->timeout_ms);
     // A ring has deleted them by now, and has no rows.
     const Part whole = whole_of(c, *index, *request, effort);
@@ -297,21 +378,31 @@ void ft_cursor(Context& c) {
 void ft_part(Context& c) {
   const RingNode* ring = parts_of<SearchFamily>(c).ring;
   PartOrder order;
-  if (ring == nullptr || !c.session.is_forwarded || c.in_exec || !read_body(c.args[1], &order)) {
-    return c.error("ERR FT._PART is only for the nodes of a ring");
+  std::optional<Settings> settings;
+  if (ring == nullptr || !c.session.is_forwarded || c.in_exec ||
+      !decode_order(c.args[1], &order, &settings)) {
+    return c.error(kNoOrder);
   }
-  const SharedIndex index = keeper_of(c).indexes().find(order.index);
+  const Args asked = c.args.subspan(2);
+  std::string error;
+  const SharedDefinition proposed =
+      is_word(asked[0], "FT.CREATE") ? Definition::parse(asked, &error) : nullptr;
+  const SharedIndex index =
+      proposed ? std::make_shared<LiveIndex>(proposed) : keeper_of(c).indexes().find(order.index);
   if (index == nullptr || index->definition()->digest != order.digest) {
     return c.error(ring->catalog() != nullptr
                        ? "TRYAGAIN a node has another definition of the index"
                        : "ERR a node lacks this definition of the index: with ring.scope = "
                          "\"node\", define it alike at each node");
   }
-  std::string error(refusal_of_part(*ring, order));
+  error = refusal_of_part(*ring, order);
   if (!error.empty()) return c.error(error);
-  const auto request = Request::parse(c.args.subspan(2), index->definition(), &error);
+  const auto request =
+      Request::parse(asked, index->definition(), settings.value_or(Settings()), &error);
   if (!request) return refuse(c, error);
-  if (order.has_others && !index->is_built() && request->kind != Request::Kind::kInfo) {
+  if (!settings && request->has_changed_meaning()) return c.error(kNeedsUpgrade);
+  if (order.has_others && !index->is_built() && request->kind != Request::Kind::kInfo &&
+      request->kind != Request::Kind::kPresence) {
     return c.error("LOADING the index is being built");
   }
   const uint64_t drops = ring->drops();
@@ -319,10 +410,12 @@ void ft_part(Context& c) {
   Part part = own_part(c, *index, *request, order, effort);
   effort.fail(refusal_of_part(*ring, order));
   if (drops != ring->drops()) effort.fail("LOADING a node has dropped its data");
-  effort.has_failed() ? refuse(c, effort.error()) : c.reply.bulk(body_of(part));
+  if (effort.has_failed()) return refuse(c, effort.error());
+  c.reply.bulk(encode_part(std::move(part), /*has_nulls=*/settings.has_value()));
 }
 
 constexpr uint32_t kDefines = kWrite | kDenyOom;
+constexpr uint32_t kMayScan = kDefines | kLocksItself;
 constexpr uint32_t kDrops = kWrite | kLocksItself | kDangerous;
 constexpr uint32_t kSearches = kReadonly | kLocksItself;
 constexpr auto kOf = kSearchGroup;
@@ -336,9 +429,9 @@ constexpr std::string_view kQuery = "name query [option [option ...]]";
 
 // clang-format off
 const CommandSpec kSearchRows[] = {
-    {"FT.CREATE", -5, kDefines, {}, kOf, kFrom, "O(1), and O(N) keys in the background",
+    {"FT.CREATE", -5, kMayScan, {}, kOf, kFrom, "O(1), and O(N) keys in the background",
      "Creates an index of hashes or JSON documents.", kSchema, ft_create},
-    {"FT.ALTER", -6, kDefines, {}, kOf, kFrom, "O(1), and O(N) keys in the background",
+    {"FT.ALTER", -6, kMayScan, {}, kOf, kFrom, "O(1), and O(N) keys in the background",
      "Adds fields to an index, which is built anew.", "name SCHEMA ADD field [field ...]",
      ft_alter},
     {"FT.DROPINDEX", -2, kDrops, {}, kOf, kFrom, "O(1), or O(N) documents with DD",
@@ -350,6 +443,8 @@ const CommandSpec kSearchRows[] = {
     {"FT.ALIASUPDATE", 3, kDefines, {}, kOf, kFrom, "O(1)", "Points an alias at an index.",
      "alias name", ft_alias},
     {"FT.ALIASDEL", 2, kWrite, {}, kOf, kFrom, "O(1)", "Removes an alias.", "alias", ft_alias},
+    {"FT.ALIASLIST", 2, kReadonly, {}, kOf, "8.10.0", "O(N) for N aliases",
+     "Returns the aliases of an index.", "name", ft_list_aliases},
     {"FT._LIST", 1, kReadonly, {}, kOf, kFrom, "O(N) for N indexes",
      "Returns the names of all indexes.", "", ft_list},
     {"FT.INFO", 2, kSearches, {}, kOf, kFrom, "O(1)",
@@ -358,6 +453,9 @@ const CommandSpec kSearchRows[] = {
      "Returns the documents that match a query.", kQuery, ft_query},
     {"FT.AGGREGATE", -3, kSearches, {}, kOf, kFrom, kPerDocument,
      "Groups, computes with and sorts the documents that match a query.", kQuery, ft_query},
+    {"FT.HYBRID", -7, kSearches, {}, kOf, "8.4.0", kPerDocument,
+     "Combines a search by text and one by a vector into one ranking.",
+     "name SEARCH query VSIM field vector [option [option ...]]", ft_query},
     {"FT.TAGVALS", 3, kSearches, {}, kOf, kFrom, "O(N) for N tags",
      "Returns the distinct tags of a field.", "name field", ft_query},
     {"FT.EXPLAIN", -3, kReadonly, {}, kOf, kFrom, "O(1)", "Shows how a query is understood.",

@@ -231,7 +231,8 @@ std::string_view ConfigTable::name_in_file(std::string_view name) const {
 // Secrets, files, the sizes of a machine, its exposure and its log stay with the node, as does
 // every setting that is not named here. Heartbeats carry the consistency levels.
 bool ConfigTable::is_shared(std::string_view name) const {
-  static constexpr std::string_view kSharedHeads[] = {"client.acl_log_length",
+  static constexpr std::string_view kSharedHeads[] = {"bloom.",
+                                                      "client.acl_log_length",
                                                       "client.acl_pubsub_default",
                                                       "client.output_buffer_limit",
                                                       "client.proto_max_bulk_len",
@@ -250,6 +251,7 @@ bool ConfigTable::is_shared(std::string_view name) const {
                                                       "ring.move_rate",
                                                       "ring.redirect",
                                                       "ring.timeout",
+                                                      "search.",
                                                       "sentinel.",
                                                       "server.active_expire_effort",
                                                       "server.hz",

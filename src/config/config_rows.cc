@@ -491,6 +491,7 @@ std::vector<ConfigRow> config_rows(Config& config, Limits& limits) {
   add_log_rows(rows, config.log);
   add_syslog_rows(rows, config.log);
   add_notify_rows(rows, config.notify);
+  add_module_rows(rows, limits.modules);
   add_redis_rows(rows);
   return rows;
 }
@@ -503,7 +504,7 @@ std::vector<ConfigView> config_views() {
 }
 
 std::string_view config_section_doc(std::string_view section) {
-  static constexpr std::array<std::pair<std::string_view, std::string_view>, 17> kDocs = {{
+  static constexpr std::array<std::pair<std::string_view, std::string_view>, 19> kDocs = {{
       {"client", "Connections from clients."},
       {"sentinel", "How the node answers clients of Redis Sentinel."},
       {"peer", "Connections from the other nodes of the ring."},
@@ -521,6 +522,8 @@ std::string_view config_section_doc(std::string_view section) {
       {"latency", "What is recorded about slow commands."},
       {"log", "The log."},
       {"notify", "Keyspace notifications."},
+      {"search", "The defaults and limits of searches."},
+      {"bloom", "Bloom filters whose command names no size or error rate."},
   }};
   for (const auto& [name, doc] : kDocs) {
     if (name == section) return doc;

@@ -118,6 +118,13 @@ void add_redis_rows(std::vector<ConfigRow>& rows) {
   fixed("cluster-require-full-coverage", flag(), "no", "keys whose owners are there are served");
   fixed("supervised", text, "no", kNoDaemon);
   fixed("oom-score-adj", text, "no", kNoDaemon);
+  static constexpr std::string_view kOnTimeout[] = {"return", "fail", "return-strict"};
+  static constexpr std::string_view kOnFullMemory[] = {"return", "fail", "ignore"};
+  fixed("search-on-timeout", one_of(kOnTimeout), "fail", "an answer is complete, or an error");
+  fixed("search-on-oom", one_of(kOnFullMemory), "ignore", "searches run while memory is full");
+  constexpr std::string_view kAlike = "all nodes build their indexes alike";
+  fixed("search-min-stem-len", integer(2, kUint32Max), "4", kAlike);
+  fixed("search-multi-text-slop", integer(1, kUint32Max), "100", kAlike);
   add_ignored_rows(rows);
 }
 

@@ -5,6 +5,7 @@
 
 #include <algorithm>
 #include <array>
+#include <bit>
 #include <charconv>
 #include <numeric>
 #include <utility>
@@ -219,6 +220,12 @@ std::string format_file_mode(int64_t mode) {
   return {digits.data(), std::to_chars(digits.data(), digits.data() + digits.size(), mode, 8).ptr};
 }
 
+ParsedConfigValue parse_fraction(const ConfigShape& shape, std::string_view text) {
+  const double number = parse_double(text).value_or(0);
+  if (number <= 0 || number >= 1) return refuse(shape, "argument must be above 0 and below 1");
+  return {{std::bit_cast<int64_t>(number), {}}, {}};
+}
+
 ParsedConfigValue parse_enum(const ConfigShape& shape, std::string_view text) {
   for (size_t i = 0; i < shape.choices.size(); ++i) {
     if (equals_ignore_case(text, shape.choices[i])) return {{static_cast<int64_t>(i), {}}, {}};
@@ -280,6 +287,8 @@ ParsedConfigValue parse_config_value(const ConfigShape& shape, std::string_view 
       return parse_enum(shape, text);
     case ConfigKind::kFileMode:
       return parse_file_mode(shape, text);
+    case ConfigKind::kFraction:
+      return parse_fraction(shape, text);
     case ConfigKind::kText:
       break;
     case ConfigKind::kList: {
@@ -313,6 +322,8 @@ std::string format_config_value(const ConfigShape& shape, const ConfigValue& val
       return std::string(shape.choices[static_cast<size_t>(value.number)]);
     case ConfigKind::kFileMode:
       return format_file_mode(value.number);
+    case ConfigKind::kFraction:
+      return format_double(std::bit_cast<double>(value.number));
     case ConfigKind::kText:
     case ConfigKind::kList:
       break;
@@ -347,6 +358,7 @@ std::string format_config_toml(const ConfigShape& shape, const ConfigValue& valu
     }
     case ConfigKind::kEnum:
     case ConfigKind::kFileMode:
+    case ConfigKind::kFraction:
     case ConfigKind::kText:
       break;
   }
@@ -374,6 +386,8 @@ std::string describe_config_shape(const ConfigShape& shape) {
       return "one of " + join(shape.choices);
     case ConfigKind::kFileMode:
       return "permissions in octal, such as 770";
+    case ConfigKind::kFraction:
+      return "a number above 0 and below 1, such as \"0.01\"";
     case ConfigKind::kText:
       return "text in quotes";
     case ConfigKind::kList:

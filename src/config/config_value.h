@@ -20,7 +20,17 @@
 
 namespace dyno {
 
-enum class ConfigKind : uint8_t { kBool, kInt, kBytes, kDuration, kEnum, kText, kList, kFileMode };
+enum class ConfigKind : uint8_t {
+  kBool,
+  kInt,
+  kBytes,
+  kDuration,
+  kEnum,
+  kText,
+  kList,
+  kFileMode,
+  kFraction,  // Between 0 and 1. Its number has the bits of the double.
+};
 enum class ConfigUnit : uint8_t { kNone, kMicroseconds, kMilliseconds, kSeconds };
 
 struct ConfigShape {

@@ -10,6 +10,7 @@ dyno_config_sources += files(
   'config_format.cc',
   'config_load.cc',
   'config_rows.cc',
+  'config_rows_modules.cc',
   'config_rows_redis.cc',
   'config_rows_ring.cc',
   'config_rows_sentinel.cc',

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "engine/search/search_module.h"
+#include "engine/search/settings.h"
 #include "engine/types/data_type.h"
 #include "protocol/words.h"
 
@@ -42,6 +43,16 @@ constexpr std::string_view kMeaningless =
     "tls-session-cache-timeout tls-session-caching use-exit-on-panic "
     "vset-force-single-threaded-execution watchdog-period";
 
+// Each follows "search-".
+constexpr std::string_view kMeaninglessForSearch =
+    "bg-index-sleep-duration-us bg-index-sleep-gap conn-per-shard connect-timeout "
+    "cursor-reply-threshold disk-buffer-percentage enable-unstable-features "
+    "fork-gc-clean-threshold fork-gc-retry-interval fork-gc-run-interval fork-gc-sleep-before-exit "
+    "gc-scan-size indexer-yield-every-ops io-threads max-doctablesize min-operation-workers "
+    "min-phonetic-term-len no-gc no-mem-pools partial-indexed-docs raw-docid-encoding threads "
+    "tiered-hnsw-buffer-limit topology-validation-timeout union-iterator-heap vss-max-resize "
+    "workers workers-priority-bias-threshold";
+
 constexpr std::string_view kNoPinning = "threads are not pinned; use taskset or a cpuset";
 constexpr std::string_view kNoCiphers = "OpenSSL's defaults apply; set them in openssl.cnf";
 constexpr std::string_view kNoPassphrase = "keys have no passphrase; remove it with openssl pkey";
@@ -59,6 +70,9 @@ constexpr UnkeptPromise kUnkeptPromises[] = {
     {"gopher-enabled", "no", "only RESP is served; use a Redis client"},
     {"import-mode", "no", "keys expire during an import; use replicaof to import"},
     {"rdma-port", "0", "there is no RDMA; use port"},
+    {"search-ext-load", "", "search has no extensions; remove the line"},
+    {"search-friso-ini", "", "Chinese text is not split into words; remove the line"},
+    {"search-monitor-expiration", "yes", "searches never show what has expired; remove the line"},
     {"sentinel", "", "each node of a ring answers as a Sentinel; use sentinel.master_name"},
     {"server-cpulist", "", kNoPinning},
     {"shutdown-on-sigint", "default", kOneShutdown},
@@ -89,6 +103,12 @@ bool takes_several_words(std::string_view name) {
 bool is_meaningless_directive(std::string_view name) {
   // A ring has no cluster bus.
   if (name.starts_with("cluster-")) return name != "cluster-enabled" && !find_unkept_promise(name);
+  // Nor are there cuckoo filters or time series. Names with an underscore tune Redis' own index.
+  if (name.starts_with("cf-") || name.starts_with("ts-") || name.starts_with("search-_"))
+    return true;
+  constexpr std::string_view kOfSearch = "search-";
+  if (name.starts_with(kOfSearch))
+    return is_listed(kMeaninglessForSearch, name.substr(kOfSearch.size()));
   return is_listed(kMeaningless, name);
 }
 
@@ -102,6 +122,12 @@ bool names_built_in_module(std::string_view text) {
          std::ranges::any_of(all_types(), [text](const DataType* type) {
            return !type->module.name.empty() && text.ends_with(type->module.file);
          });
+}
+
+std::string_view setting_of_module_argument(std::string_view argument) {
+  if (is_word(argument, "ERROR_RATE")) return "bf-error-rate";
+  if (is_word(argument, "INITIAL_SIZE")) return "bf-initial-size";
+  return search::setting_of_option(argument);
 }
 
 std::string_view name_in_redis(std::string_view name) {

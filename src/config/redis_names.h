@@ -21,11 +21,12 @@ struct UnkeptPromise {
 };
 [[nodiscard]] const UnkeptPromise* find_unkept_promise(std::string_view name);
 
-// Whether loadmodule with this text asks for nothing more than Dyno has.
+// Whether loadmodule with this file asks for nothing more than Dyno has.
 [[nodiscard]] bool names_built_in_module(std::string_view text);
 inline constexpr std::string_view kOnlyBuiltInModules =
-    "modules cannot be loaded; rejson.so, redisbloom.so and redisearch.so are built in, and "
-    "take no arguments";
+    "modules cannot be loaded; rejson.so, redisbloom.so and redisearch.so are built in";
+// The setting that an argument of loadmodule stands for; empty if there is none.
+[[nodiscard]] std::string_view setting_of_module_argument(std::string_view argument);
 
 // Redis' name for what Valkey has renamed; otherwise `name`.
 [[nodiscard]] std::string_view name_in_redis(std::string_view name);

@@ -45,6 +45,24 @@ std::string words_as_text(const RedisDirective& directive) {
   return text;
 }
 
+// The file's name may have spaces, and a flag may have all in one argument.
+void read_module(const RedisDirective& directive, Translation& out) {
+  const std::string text = words_as_text(directive);
+  if (names_built_in_module(text)) return;
+  const std::vector<std::string_view> words = plain_words(text);
+  auto at = std::ranges::find_if(words, names_built_in_module);
+  if (at == words.end()) return out.refuse(directive.place, directive.name, kOnlyBuiltInModules);
+  for (++at; at != words.end(); at += 2) {
+    const std::string_view setting = setting_of_module_argument(*at);
+    if (setting.empty() || at + 1 == words.end()) {
+      return out.refuse(
+          directive.place, directive.name,
+          "expected settings with their values, such as TIMEOUT 500; got " + shown_in_quotes(*at));
+    }
+    out.set(directive.place, setting, std::string(at[1]));
+  }
+}
+
 // What Redis has as its working directory.
 std::filesystem::path redis_dir(const Config& config, const ConfigPlaces& places) {
   return places.contains("storage.path") ? config.storage.path.get() : "";
@@ -107,7 +125,7 @@ void RedisTranslator::read(const RedisDirective& directive, Translation& out) {
     if (!is_harmless) return out.refuse(place, name, promise->instead);
     out.ignored.push_back(name);
   } else if (name == "loadmodule") {
-    if (!names_built_in_module(text)) out.refuse(place, name, kOnlyBuiltInModules);
+    read_module(directive, out);
   } else if (is_meaningless_directive(name)) {
     out.ignored.push_back(name);
   } else if (is_translated && (words.empty() || is_overlong)) {

@@ -14,6 +14,10 @@ bool deletes_documents(const CommandSpec& spec, Args args) {
          is_word(args[2], "DD");
 }
 
+bool alters_without_scan(const CommandSpec& spec, Args args) {
+  return spec.name == "FT.ALTER" && is_word(args[2], "SKIPINITIALSCAN");
+}
+
 std::string refusal_of_index(const Session& session, const CommandSpec& spec, Args args,
                              const search::Definition& definition) {
   if (session.db != 0) return "ERR indexes exist only in database 0";

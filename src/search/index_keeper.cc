@@ -232,15 +232,24 @@ std::shared_ptr<const search::Request> IndexKeeper::request_of(const Client& cli
                                                                const CommandSpec& spec,
                                                                Args args) const {
   const bool needs_contents = spec.name == "FT.SEARCH" || spec.name == "FT.AGGREGATE" ||
-                              spec.name == "FT.INFO" || spec.name == "FT.TAGVALS" ||
-                              deletes_documents(spec, args);
-  const search::SharedIndex index = needs_contents ? indexes_.find(args[1]) : nullptr;
-  if (index == nullptr || !refusal_of_index(client, spec, args, *index->definition()).empty()) {
+                              spec.name == "FT.HYBRID" || spec.name == "FT.INFO" ||
+                              spec.name == "FT.TAGVALS" || alters_without_scan(spec, args);
+  const bool deletes = deletes_documents(spec, args);
+  const bool creates = spec.name == "FT.CREATE";
+  if (!needs_contents && !deletes && !creates) return nullptr;
+  const search::SharedIndex index = indexes_.find(args[1]);
+  if (creates != (index == nullptr)) return nullptr;
+  std::string error;
+  const search::SharedDefinition definition =
+      creates ? search::Definition::parse(args, &error) : index->definition();
+  if (definition == nullptr || !refusal_of_index(client, spec, args, *definition).empty()) {
     return nullptr;
   }
-  std::string error;
+  // The first has to ask whether there is anything to skip, and the second is refused.
+  if (definition->skips_initial_scan() ? deletes : creates) return nullptr;
+  const search::Settings settings(parts_.executor.limits().modules);
   std::optional<search::Request> request =
-      search::Request::parse(args, index->definition(), &error);
+      search::Request::parse(args, definition, settings, &error);
   return request ? std::make_shared<search::Request>(std::move(*request)) : nullptr;
 }
 

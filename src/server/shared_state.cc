@@ -9,6 +9,7 @@
 #include "engine/script/lua_interpreter.h"
 #include "engine/script/sha1.h"
 #include "engine/script/shebang.h"
+#include "engine/search/settings.h"
 #include "protocol/words.h"
 #include "src/clients/client.h"
 #include "src/clients/client_home.h"
@@ -74,6 +75,7 @@ SharedState::SharedState(Parts parts)
       {"SCRIPT|LOAD", Change::kScript},
       {"SCRIPT|FLUSH", Change::kAllScripts},
       {"CONFIG|SET", Change::kSettings},
+      {"FT.CONFIG|SET", Change::kSettings},
   };
   for (const auto& [name, change] : kChanges) {
     changes_[parts.commands.index_of(*parts.commands.find_name(name))] = change;
@@ -81,6 +83,10 @@ SharedState::SharedState(Parts parts)
 }
 
 bool SharedState::record(Change change, Args args) {
+  if (change == Change::kSettings && is_word(args[0], "FT.CONFIG")) {
+    const std::string_view pair[] = {search::setting_of_option(args[2]), args[3]};
+    return record_settings(pair);
+  }
   if (change == Change::kSettings) return record_settings(args.subspan(2));
   // Only what is needed: further words of ACL SETUSER may be passwords.
   const size_t count = change == Change::kUsersGone                           ? args.size() - 2

@@ -142,6 +142,11 @@ class RedisIndexReader {
     if ((flags & kHasSynonyms) != 0) found_.problem = "one has synonyms";
     if (!is_good()) return;
     read_rule(&command);
+    static constexpr std::pair<uint64_t, std::string_view> kOptionsIfUnset[] = {
+        {1, "NOOFFSETS"}, {2, "NOFIELDS"}, {16, "NOFREQS"}, {64, "NOHL"}};
+    for (const auto& [bit, word] : kOptionsIfUnset) {
+      if ((flags & bit) == 0) command.emplace_back(word);
+    }
     if ((flags & kHasStopwords) != 0) add_list("STOPWORDS", &command);
     const std::string timeout = number();
     if ((flags & kIsTemporary) != 0) command.insert(command.end(), {"TEMPORARY", timeout});

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Any bytes as the arguments of FT.CREATE, FT.SEARCH and FT.AGGREGATE, one on each line. What is
-// accepted runs on a small index, and lists exactly the documents that pass its test.
+// Any bytes as the arguments of FT.CREATE, FT.SEARCH, FT.AGGREGATE and FT.HYBRID, one on each line.
+// What is accepted runs on a small index, and lists exactly the documents that pass its test.
 #include <algorithm>
 #include <cstdint>
 
@@ -45,9 +45,9 @@ void run_lines(std::string_view text) {
   if (const SharedDefinition made = Definition::parse(args, &error)) {
     DYNO_CHECK(Definition::decode(made->bytes, &error)->digest == made->digest);
   }
-  for (const std::string_view name : {"FT.SEARCH", "FT.AGGREGATE"}) {
+  for (const std::string_view name : {"FT.SEARCH", "FT.AGGREGATE", "FT.HYBRID"}) {
     args.front() = name;
-    const std::optional<Request> request = Request::parse(args, kDefinition, &error);
+    const std::optional<Request> request = Request::parse(args, kDefinition, Settings(), &error);
     DYNO_CHECK(request.has_value() == error.empty());
     if (!request) continue;
     DYNO_CHECK(!explain(request->query, *kDefinition).empty());
@@ -63,6 +63,10 @@ void run_lines(std::string_view text) {
     Finder finder(index, *request, order, effort);
     Part part;
     finder.find_rows(finder.statistics(), request->offset + request->count, &part);
+    for (const Row& row : part.rows) {
+      Cell cell{"w", "a red dog runs, Running cats"};
+      request->markings.apply(*kDefinition, "w", row.matches, &cell, effort);
+    }
     ByteBuffer bytes;
     Reply reply(&bytes);
     const Part whole = join_parts(*request, {part});

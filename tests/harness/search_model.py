@@ -1,6 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
 """Random documents and queries for FT.SEARCH, and what a scan of the documents says to them."""
 
+import fnmatch
+import itertools
 import json
 import math
 import struct
@@ -48,20 +50,56 @@ def escaped(tag):
     return "".join(each if each.isalnum() else "\\" + each for each in tag)
 
 
+def edits(a, b):
+    row = list(range(len(b) + 1))
+    for i, left in enumerate(a):
+        above, row = row, [i + 1]
+        for j, right in enumerate(b):
+            row.append(min(above[j] + (left != right), above[j + 1] + 1, row[j] + 1))
+    return row[-1]
+
+
+def is_kin(word, wanted, field):
+    return word == wanted or (field == "body" and STEMS[word] == STEMS[wanted])
+
+
+def are_near(doc, fields, wanted, slop, in_order):
+    """Tries every choice of one position for each word."""
+    text = [(word, field) for field in ("title", "body") for word in words_of(doc, field)]
+    places = [
+        [i for i, (word, f) in enumerate(text) if f in fields and is_kin(word, each, f)]
+        for each in wanted
+    ]
+    return any(
+        max(choice) - min(choice) - (len(choice) - 1) <= slop
+        and (list(choice) == sorted(choice) if in_order else len(set(choice)) > 1)
+        for choice in itertools.product(*places)
+    )
+
+
 class Model:
     """One index, on hashes or on JSON, whose name is the prefix of its keys."""
 
-    def __init__(self, name, is_json, random, keys=150):
+    def __init__(self, name, is_json, random, keys=150, is_filtered=False):
         self.name, self.is_json, self.random = name, is_json, random
+        self.is_filtered = is_filtered
         self.keys = ["%s:%d" % (name, number) for number in range(keys)]
         self.docs = {}
 
     def create(self):
         words = ["FT.CREATE", self.name, "ON", "JSON" if self.is_json else "HASH"]
-        words += ["PREFIX", 1, self.name + ":", "SCHEMA"]
+        words += ["PREFIX", 1, self.name + ":"]
+        words += ["FILTER", "@n > -4 || @kind == 'b'", "SCHEMA"] if self.is_filtered else ["SCHEMA"]
         for name, options in FIELDS.items():
             words += ["$." + name, "AS", name, *options] if self.is_json else [name, *options]
         return words
+
+    def indexed(self):
+        return {
+            key: doc
+            for key, doc in self.docs.items()
+            if not self.is_filtered or doc.get("n", -4) > -4 or doc["kind"] == "b"
+        }
 
     def vector(self):
         return [self.random.randint(-4, 4) for _ in range(3)]
@@ -124,12 +162,18 @@ class Model:
             lists = [words_of(doc, field) for field in fields]
             return any((word, other) in zip(words, words[1:]) for words in lists)
 
-        def is_kin(each, field):
-            return each == word or (field == "body" and STEMS[each] == STEMS[word])
-
+        near = draw.choices(list(STEMS), k=draw.randint(2, 3))
+        slop, in_order = draw.randint(0, 3), draw.random() < 0.5
+        typo, glob = "u" + word[1:], "?" + word[1:2] + "*"
         text, holds = draw.choice(
             [
-                (word.upper(), has(is_kin)),
+                (word.upper(), has(lambda each, field: is_kin(each, word, field))),
+                ("%" + typo + "%", has(lambda each, _: edits(each, typo) <= 1)),
+                ("w'%s'" % glob, has(lambda each, _: fnmatch.fnmatchcase(each, glob))),
+                (
+                    "(%s)=>{$slop: %d; $inorder: %s}" % ("=".join(near), slop, in_order),
+                    lambda doc: are_near(doc, fields, near, slop, in_order),
+                ),
                 (word[:2] + "*", has(lambda each, _: each.startswith(word[:2]))),
                 ("*" + word[-1:], has(lambda each, _: each.endswith(word[-1:]))),
                 ('"%s the %s"' % (word, other), in_a_row),
@@ -186,7 +230,7 @@ class Model:
         """The command, the total, and the keys of its page. They are None if scores order them."""
         draw, parameters = self.random, {}
         text, holds = self.clause(2, parameters)
-        keys = sorted(key for key, doc in self.docs.items() if holds(doc))
+        keys = sorted(key for key, doc in self.indexed().items() if holds(doc))
         order = draw.choice(["n", "kind", "body", None])
         if draw.random() < 0.25:
             vector, count = self.vector(), draw.randint(0, 12)

@@ -70,6 +70,7 @@ foreach name : [
   'migrate',
   'module_types',
   'search',
+  'search_answers',
   'newer_commands',
   'newer_formats',
   'notifications',

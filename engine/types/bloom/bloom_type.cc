@@ -3,6 +3,7 @@
 // Bloom filters as a data type: the commands BF.* of Redis, with its replies and errors. As
 // there, they publish no keyspace events of their own.
 #include <algorithm>
+#include <bit>
 #include <cstdio>
 
 #include "engine/execution/before_change.h"
@@ -26,9 +27,14 @@ constexpr std::string_view kNotFound = "ERR not found";
 constexpr std::string_view kBadData = "ERR received bad data";
 
 struct Options {
-  double error = 0.01;
-  int64_t capacity = 100;
-  int64_t expansion = 2;
+  explicit Options(const Context& c)
+      : error(std::bit_cast<double>(static_cast<int64_t>(c.limits.modules.bloom_error_bits))),
+        capacity(c.limits.modules.bloom_capacity),
+        expansion(c.limits.modules.bloom_expansion) {}
+
+  double error;
+  int64_t capacity;
+  int64_t expansion;
   bool scales = true;
   bool creates = true;
 };
@@ -81,7 +87,8 @@ bool read_reserve_options(Context& c, Options* options) {
   if (!capacity) return refuse(c, "ERR bad capacity");
   if (!is_in(capacity, 1, kCapacityMax))
     return refuse(c, "ERR capacity must be in the range [1, 1073741824]");
-  *options = {*error, *capacity};
+  options->error = *error;
+  options->capacity = *capacity;
   std::optional<int64_t> expansion;
   for (size_t i = 4; i < c.args.size(); ++i) {
     if (is_word(c.args[i], "NONSCALING")) {
@@ -102,7 +109,7 @@ bool read_reserve_options(Context& c, Options* options) {
 }
 
 void reserve(Context& c) {
-  Options options;
+  Options options(c);
   if (!read_reserve_options(c, &options)) return;
   Key key(c, c.args[1], Key::Use::kWrite);
   if (!key.allows(kBloom)) return;
@@ -165,11 +172,11 @@ void add_items(Context& c, const Options& options, size_t first, bool is_array) 
 }
 
 void add(Context& c) {
-  add_items(c, {}, 2, false);
+  add_items(c, Options(c), 2, false);
 }
 
 void add_several(Context& c) {
-  add_items(c, {}, 2, true);
+  add_items(c, Options(c), 2, true);
 }
 
 bool read_insert_option(Context& c, size_t* at, Options* options) {
@@ -193,7 +200,7 @@ bool read_insert_option(Context& c, size_t* at, Options* options) {
 }
 
 void insert(Context& c) {
-  Options options;
+  Options options(c);
   size_t at = 2;
   for (; at < c.args.size() && !is_word(c.args[at], "ITEMS"); ++at) {
     if (!read_insert_option(c, &at, &options)) return;

@@ -44,6 +44,7 @@ SpecialCommands::SpecialCommands(const CommandTable& commands)
       {"TRANSFER|FEED", Special::kFeed},
       {"FT.SEARCH", Special::kSearch},
       {"FT.AGGREGATE", Special::kSearch},
+      {"FT.HYBRID", Special::kSearch},
       {"FT.INFO", Special::kSearch},
       {"FT.TAGVALS", Special::kSearch},
   };

@@ -9,7 +9,6 @@
 #include "engine/search/part.h"
 #include "engine/search/request.h"
 #include "protocol/contains.h"
-#include "protocol/peer_codec.h"
 #include "protocol/words.h"
 #include "ring/consensus/leaders.h"
 #include "src/peers/serving/request_text.h"
@@ -54,7 +53,8 @@ Take RingSearches::take(Client& client, const CommandSpec& spec, Args args) {
                                                       std::move(request),
                                                       std::make_shared<GatheredParts>()});
   search->order.index = search->request->definition->name;
-  search->order.digest = search->gathered->digest = search->request->definition->digest;
+  search->order.digest = search->request->definition->digest;
+  search->gathered->digest = search->request->digest();
   search->order.has_others = true;
   begin(search);
   return park(client);
@@ -132,7 +132,7 @@ void RingSearches::ask(const SharedSearch& search, const Client& client) {
   std::vector<RoutedRequest> requests;
   for (const auto& [node, ranges] : search->ranges) {
     search->order.ranges = ranges;
-    const std::string order = body_of(search->order);
+    const std::string order = search->request->encode(search->order);
     const std::vector<std::string_view> words = part_command(order, args);
     RoutedRequest& request =
         requests.emplace_back(parts_.planner.request_for_keys_of(node, client, words, false));
@@ -168,7 +168,8 @@ void RingSearches::receive(const SharedSearch& search, const std::vector<std::st
   }
   for (const std::string& reply : replies) {
     search::Part part;
-    if (!read_body(bulk_of_reply(reply).value_or(""), &part)) return end(search, kNotUnderstood);
+    if (!search::decode_part(bulk_of_reply(reply).value_or(""), &part))
+      return end(search, kNotUnderstood);
     order.statistics.add(part.statistics);
     search->has_more_keys |= part.total > part.rows.size();
     for (search::Row& row : part.rows) search->keys.push_back(std::move(row.key));

@@ -6,7 +6,6 @@
 #include "engine/base/system_clock.h"
 #include "engine/search/part.h"
 #include "engine/search/request.h"
-#include "protocol/peer_codec.h"
 #include "src/peers/serving/request_text.h"
 #include "src/routing/requests/merged_replies.h"
 #include "src/routing/scatter/ring_searches.h"
@@ -32,14 +31,15 @@ std::string gather_by_steps(LockedSteps& steps, const search::Request& request, 
       if (owner == owners.end()) return resp_error("TRYAGAIN some keys are moving to another node");
       order.ranges.clear();
       for (const TokenRange range : ranges) order.ranges.push_back({range});
-      replies->push_back(steps.run_at(*owner, part_command(body_of(order), args), false));
+      replies->push_back(steps.run_at(*owner, part_command(request.encode(order), args), false));
       if (is_error_reply(replies->back())) return replies->back();
     }
     if (order.round != Round::kStatistics) return "";
     order.round = Round::kRows;
     for (const std::string& reply : *replies) {
       search::Part part;
-      if (!read_body(bulk_of_reply(reply).value_or(""), &part)) return std::string(kNotUnderstood);
+      if (!search::decode_part(bulk_of_reply(reply).value_or(""), &part))
+        return std::string(kNotUnderstood);
       order.statistics.add(part.statistics);
     }
   }
@@ -53,7 +53,7 @@ std::string run_search(LockedSteps& steps, const CommandSpec& spec, Args args) {
   // Without a request, the command words the error.
   if (const auto request = host == nullptr ? nullptr : host->request_of(session, spec, args)) {
     auto gathered = std::make_shared<GatheredParts>();
-    gathered->digest = request->definition->digest;
+    gathered->digest = request->digest();
     std::string error = gather_by_steps(steps, *request, args, &gathered->replies);
     if (!error.empty()) return error;
     session.gathered = std::move(gathered);

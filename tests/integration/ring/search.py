@@ -389,12 +389,14 @@ class Imports(unittest.TestCase):
         graph = "v", 1, "$.v", 16, 0, -1, 6, *tiers, 3, 3, 2, 0, *links
         flat = "$.f", 0, 16, 0, -1, 8, 0, 0, 2, 0, 0, *((1024, 1024) if version < 25 else ())
         rule = 1, "k", 0, 0, 0, 0, 1.0, 9, *((0,) if version >= 24 else ())
-        index = "i", 8, 4, *tag, *text, *graph, *flat, "JSON", *rule, 1, "der", 0, 1, "other"
+        flags = 1 + 2 + 8 + 64  # Offsets, fields, stop words and highlights, but no frequencies.
+        index = "i", flags, 4, *tag, *text, *graph, *flat, "JSON", *rule, 1, "der", 0, 1, "other"
         absent = (32, 0, -1, 0)[: 3 if version < 23 else 4]
         if version >= 25:
             absent = 16, 0, -1, 8, 2, 3, 0, 0, 2, 0, 0, 0, 32, 200, 0, 10, 0.01
         shape = "shapes", 0, 1, "s", 0, *absent, "HASH", *rule, 0, 0
-        same = "ON JSON PREFIX 1 k LANGUAGE german STOPWORDS 1 der SCHEMA $.t AS t TAG SORTABLE "
+        same = "ON JSON PREFIX 1 k LANGUAGE german STOPWORDS 1 der NOFREQS "
+        same += "SCHEMA $.t AS t TAG SORTABLE "
         same += "CASESENSITIVE INDEXMISSING $.w TEXT NOSTEM WEIGHT 2 $.v AS v VECTOR HNSW 10 "
         same += "TYPE FLOAT16 DIM 3 DISTANCE_METRIC COSINE M 12 EF_CONSTRUCTION 100 "
         same += "$.f VECTOR FLAT 6 TYPE FLOAT32 DIM 2 DISTANCE_METRIC L2"

@@ -3,6 +3,7 @@
 // What replies do not show of an index: its distances, its graph, and the memory that it keeps.
 #include <doctest/doctest.h>
 
+#include <algorithm>
 #include <cmath>
 #include <numeric>
 #include <random>
@@ -187,6 +188,61 @@ TEST_CASE_FIXTURE(Churn, "equal vectors do not trap a walk, and all are found") 
     index.put({std::to_string(i % 4 == 0 ? i / 2 : kDocuments - 1 - i / 2)});
   }
   CHECK(index.vectors(1).linked_count() == kDocuments / 2);
+}
+
+TEST_CASE("neither a vector in the middle nor rounded copies hide the others") {
+  constexpr size_t kDimensions = 64;
+  constexpr DocId kOthers = 300;
+  for (const std::string metric : {"L2", "COSINE"}) {
+    for (const bool is_central : {true, false}) {
+      std::string error;
+      const std::string words =
+          "FT.CREATE i SCHEMA v VECTOR HNSW 6 TYPE FLOAT32 DIM 64 DISTANCE_METRIC " + metric;
+      search::Index index(search::Definition::parse(plain_words(words), &error));
+      std::mt19937_64 random{1};
+      const auto share = [&] { return static_cast<double>(random() % 10'000) / 10'000; };
+      std::vector<double> copied(kDimensions, 0.5);
+      if (!is_central) std::ranges::generate(copied, share);
+      // The copies come first.
+      for (DocId doc = 0; doc < 2 * kOthers; ++doc) {
+        std::vector<double> numbers = copied;
+        for (double& number : numbers) number = doc < kOthers ? number + share() / 1e6 : share();
+        search::Document document{std::to_string(doc), 0, search::Document::State::kFit};
+        document.fields = {{{}, {}, vector_of(index.definition().fields[0].shape, numbers)}};
+        index.put(document);
+        REQUIRE(index.link_vector());
+      }
+      size_t missed = 0;
+      for (DocId doc = 0; doc < 2 * kOthers; ++doc) {
+        const search::VectorField& vectors = index.vectors(0);
+        // A walk that gives up leaves it to a scan.
+        const auto walked = vectors.walk(vectors.rows().vector_at(doc), 1, 16, {});
+        missed += walked && std::ranges::count(*walked, doc, &search::Neighbour::doc) == 0;
+      }
+      CHECK(missed <= 3);
+      for (DocId doc = 0; doc < 2 * kOthers; ++doc) index.put({std::to_string(doc)});
+      CHECK(index.vectors(0).linked_count() == 0);
+    }
+  }
+}
+
+TEST_CASE("documents of other languages leave no stems behind") {
+  std::string error;
+  search::Index index(search::Definition::parse(
+      plain_words("FT.CREATE i LANGUAGE_FIELD l SCHEMA w TEXT x TEXT"), &error));
+  for (const std::string_view language : {"german", "english", "italian", "german"}) {
+    for (const std::string key : {"a", "b"}) {
+      search::Document document{key, 0, search::Document::State::kFit};
+      document.language = search::find_language(language);
+      document.fields = {{{"kinder arance cats kinder"}, {}, {}}, {{"kindern"}, {}, {}}};
+      index.put(document);
+    }
+    const bool has_stem = index.terms().find(search::Terms::kStems, "kind") != search::kNoTerm;
+    CHECK(has_stem == (language == "german"));
+  }
+  index.put({"a"});
+  index.put({"b"});
+  CHECK(index.terms().size() == 0);
 }
 
 }  // namespace dyno::search_index_test
