@@ -37,17 +37,28 @@ SECTIONS = {
 FAMILY = re.compile(r"^# HELP (\w+) (.*)\n# TYPE \w+ (\w+)\n((?:[^#].*\n)*)", re.MULTILINE)
 
 
+def metrics_of(node):
+    url = f"http://127.0.0.1:{node.admin}/metrics"
+    with urllib.request.urlopen(url, timeout=tally.PATIENCE) as page:
+        return page.read().decode("ascii")
+
+
 def metrics_of_a_leader():
+    """Labels show only on samples, and only a leader has those of its followers."""
     with tempfile.TemporaryDirectory() as backups:
         options = ["--storage-mode=durable", "--backup-path=" + backups]
         with local_ring.DiskRing(base=(), options=options) as ring:
-            leader = ring.nodes[0]
-            ring.await_leader(leader, "key")
-            with ring.client(leader) as client:
-                client.must("SET", "key", 1)
-            url = f"http://127.0.0.1:{leader.admin}/metrics"
-            with urllib.request.urlopen(url, timeout=tally.PATIENCE) as page:
-                return page.read().decode("ascii")
+            first, metrics = ring.nodes[0], ""
+            with ring.client(first) as client:
+                client.must("PING")
+
+            def leads():
+                nonlocal metrics
+                metrics = metrics_of(first)
+                return "dyno_group_follower_lag_entries{" in metrics
+
+            tally.until(leads, "the first node leads")
+            return metrics
 
 
 def row(name, help_text, kind, samples):
