@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // The bodies of the messages by which nodes serve each other's clients. They go by lane 0, with the
-// flag kSkip, to nodes of version 2 or later. peer_message.h has their grammar.
+// flag kSkip. peer_message.h has their grammar.
 #pragma once
 
 #include <cstdint>

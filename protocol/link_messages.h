@@ -15,14 +15,9 @@ namespace dyno {
 // Reads as "DYNO" in a dump.
 inline constexpr uint32_t kPeerMagic = 0x4f4e5944;
 
-// Bits of Hello::flags. See PeerTraits.
+// Bits of Hello::flags. See PeerTraits. The other bits of the lowest 16 are retired.
 inline constexpr uint64_t kTakesHints = 32;
 inline constexpr uint64_t kKeepsCatalog = 1024;
-// Releases before 65b616d2 also call themselves version 1, but lack some of these bits. A node of
-// 65b616d2 has them all, and holds back from peers that do not.
-inline constexpr uint64_t kFlagsOfVersion1 = 0xeadf;
-// Lets such a node create streams before it has met all nodes.
-inline constexpr uint64_t kAllKnowStreams = 256;
 
 // The dialer's first message on a link. The acceptor answers with the same struct as a kWelcome, or
 // with a kRefusal.

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The messages of the groups' logs (ring/consensus/). They are sent on the links of lane 0, and
-// only to nodes of version 2 or later. The id of each but kLeads is that of its group.
+// The messages of the groups' logs (ring/consensus/). They are sent on the links of lane 0.
+// The id of each but kLeads is that of its group.
 #pragma once
 
 #include <compare>

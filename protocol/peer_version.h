@@ -1,18 +1,16 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // The versions of the peer protocol. A node talks to peers of its own version and the two adjacent
-// ones, and sends none of them what it cannot read.
+// ones, from kPeerVersionOldest on, and sends none of them what it cannot read.
 #pragma once
 
 #include <cstdint>
 
 namespace dyno {
 
-// Commit 65b616d2.
-inline constexpr uint16_t kPeerVersion1 = 1;
-// Adds the leaders' logs, news for clients, search, databases beyond 15, documents that reuse
-// numbers, the types from number 8 on, and the parts of streams for XNACK and idempotent producers.
+// Dyno 0.3.0.
 inline constexpr uint16_t kPeerVersion2 = 2;
+inline constexpr uint16_t kPeerVersionOldest = kPeerVersion2;
 inline constexpr uint16_t kPeerVersion = kPeerVersion2;
 
 // What a process says of itself when it greets.

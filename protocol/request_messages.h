@@ -88,7 +88,7 @@ enum class Outcome : uint8_t {
 struct ForwardReply {
   uint8_t outcome = 0;
   std::string_view bytes;            // RESP
-  std::string_view extensions = {};  // See append_extension(). Never to a node of 65b616d2.
+  std::string_view extensions = {};  // See append_extension().
 
   void visit(auto& codec) {
     codec(outcome, bytes);

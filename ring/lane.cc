@@ -387,8 +387,7 @@ Outbox& Lane::drain(Now now) {
   if (steward_ == nullptr) {
     if (logs_.take_wake()) outbox_.notes.emplace_back(EntriesWritten{});
   } else {
-    for (const Consensus::Committed& each : steward_->advance(now))
-      outbound_.ship(each, *steward_->view());
+    for (const Consensus::Committed& each : steward_->advance(now)) outbound_.ship(each);
   }
   coordinator_.end_turn(now);
   fill_streams();

@@ -111,7 +111,7 @@ void Steward::link_up(Now now, NodeIndex node, const PeerTraits& traits) {
   members_.detector.link_up(now, node);
   repairs_.allow_pulls_from(node);
   repairs_.anti_entropy.link_up(now, node);
-  consensus_.link_up(node, traits.version);
+  consensus_.link_up(node);
   data_.bootstrap.greeted(node, traits.takes_hints);
 }
 

@@ -60,14 +60,11 @@ Executor::Executor(Keyspace& keyspace, const CommandTable& commands, const Limit
     : keyspace_(keyspace), commands_(commands), limits_(limits) {}
 
 int Executor::database_count() const {
-  if (keyspace_.is_redis_cluster()) return 1;
-  const auto count = static_cast<int>(limits_.databases);
-  return refuse_database(count - 1).empty() ? count : kFirstDatabaseCount;
+  return keyspace_.is_redis_cluster() ? 1 : static_cast<int>(limits_.databases);
 }
 
 std::string Executor::refuse_database(int64_t db) const {
-  if (db < 0 || db >= limits_.databases) return std::string(errors::kDbRange);
-  return db >= kFirstDatabaseCount && further_refusal_ ? further_refusal_() : "";
+  return db < 0 || db >= limits_.databases ? std::string(errors::kDbRange) : "";
 }
 
 std::string Executor::refuse_databases(const CommandSpec& spec, Args args) const {

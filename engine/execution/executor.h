@@ -93,17 +93,12 @@ class Executor {
   void prefetch_elements(const Session& session, const Prefetch& prefetch, std::string_view name,
                          std::span<const std::string_view> elements) const;
 
-  // How many databases clients may use by now.
+  // How many databases clients may use.
   [[nodiscard]] int database_count() const;
   // The error for a client that names this database; empty if it may.
   [[nodiscard]] std::string refuse_database(int64_t db) const;
   // The same for those that a command names in its arguments.
   [[nodiscard]] std::string refuse_databases(const CommandSpec& spec, Args args) const;
-  // `refusal` returns the error for a further database (database.h) while a ring cannot have one,
-  // and is called on any thread, also with slots locked. To be set while no command runs.
-  void guard_further_databases(std::function<std::string()> refusal) {
-    further_refusal_ = std::move(refusal);
-  }
 
   // Requests the values that a request needs while it is queued behind one that awaits the disk.
   void ask_ahead(const Session& session, Args args) const;
@@ -267,7 +262,6 @@ class Executor {
   std::atomic<EffectRecorder*> recorder_ = nullptr;  // a single rack gets one when it first grows
   ResidencyCheck* cold_gate_ = nullptr;
   KeyLocks* key_locks_ = nullptr;
-  std::function<std::string()> further_refusal_;
   std::mutex deferred_mutex_;
   std::set<std::pair<int, std::string>> deferred_;  // Keys by physical database; guarded by it.
   std::atomic<uint64_t> deferred_epoch_{0};         // The oldest of their KeyLocks::epoch(), or 0.

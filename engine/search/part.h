@@ -111,7 +111,7 @@ struct Part {
   }
 };
 
-// What visit() leaves out travels in an extension. A node of 4c0317af skips it, and so
+// What visit() leaves out travels in an extension. A node of 0.3.0 skips it, and so
 // must not get nulls: `has_nulls` says whether they stay.
 [[nodiscard]] std::string encode_part(Part part, bool has_nulls);
 [[nodiscard]] bool decode_part(std::string_view bytes, Part* part);

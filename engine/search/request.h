@@ -50,7 +50,7 @@ struct Request {
 
   // Parts that were made for a request with the same arguments and this digest fit this one.
   [[nodiscard]] uint64_t digest() const;
-  // A node of 4c0317af may take it too, but would mean something else by it. So neither answers
+  // A node of 0.3.0 may take it too, but would mean something else by it. So neither answers
   // the other's order for it.
   [[nodiscard]] bool has_changed_meaning() const;
   // The first argument of FT._PART.

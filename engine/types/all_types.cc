@@ -39,7 +39,7 @@ void enter(const DataType& type, ByNumber* types) {
   const auto number = static_cast<size_t>(type.type);
   DYNO_CHECK(number < types->size() && number != kTypeLimit && (*types)[number] == nullptr);
   DYNO_CHECK(!has_parts(type.type) || (type.format != nullptr && type.parts != nullptr));
-  DYNO_CHECK(is_added(type.type) == (type.peer_version > kPeerVersion1));
+  DYNO_CHECK(is_added(type.type) == (type.peer_version != 0));
   (*types)[number] = &type;
 }
 

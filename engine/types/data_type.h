@@ -43,8 +43,9 @@ struct DataType {
   // Null: a value goes to disk as a whole if it has at most a megabyte, and else stays in memory.
   const PagingOps* paging = nullptr;  // paging_ops.h
   Module module = {};
-  // For a new type, the version after that of the last release: no older node can read it.
-  uint16_t peer_version = kPeerVersion1;
+  // For a new type, the version after that of the last release: no older node can read it. 0 for
+  // the types that are not added ones.
+  uint16_t peer_version = 0;
 };
 
 // Null if no type has that number.

@@ -54,16 +54,10 @@ class MemberWatch {
   }
   // Why its voters cannot agree on the document at present; empty if they can.
   [[nodiscard]] std::string obstacle_to(const RingDocument& wanted) const {
-    const uint16_t needed = wanted.reuses_numbers() ? kPeerVersion2 : kPeerVersion1;
     for (const NodeIndex node : voters_on(wanted)) {
-      if (node == self_) continue;
-      const uint16_t version = members_.reports.of(node).traits.version;
-      const char* why = !is_linked(node)   ? " is down: start it, replace it, or REMOVE it"
-                        : version < needed ? " runs an older version"
-                                           : nullptr;
-      if (why == nullptr) continue;
+      if (is_linked(node)) continue;
       return "all nodes must agree, but " + (*addresses_.shared())[node].dialed.front().text() +
-             why;
+             " is down: start it, replace it, or REMOVE it";
     }
     return "";
   }

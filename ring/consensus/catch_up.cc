@@ -65,7 +65,7 @@ bool KeyCatchUp::add_former(const Facts& facts, Sources* sources) const {
       continue;
     }
     // Too few of its members are left to seal it.
-    const auto counts = [this](NodeIndex node) { return !links_.peers[node].is_excused(); };
+    const auto counts = [this](NodeIndex node) { return !links_.peers[node].is_given_up; };
     if (std::cmp_greater_equal(std::ranges::count_if(former.members, counts),
                                former.quorum(links_.topology))) {
       return false;
@@ -98,10 +98,8 @@ bool KeyCatchUp::add_all(Sources* sources) const {
     if (status != nullptr && status->applied >= needed_) {
       sources->push_back({node, group_.id, status->losses});
       intact += status->has_lost ? 0 : 1;
-    } else if (peer.is_old && peer.is_up) {
-      sources->push_back({node});
     } else {
-      has_all &= peer.is_excused();
+      has_all &= peer.is_given_up;
     }
   }
   return has_all || intact >= group_.quorum(links_.topology);

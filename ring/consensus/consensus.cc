@@ -192,8 +192,8 @@ void Consensus::lose_keys() {
 }
 
 bool Consensus::may_elect(const Group& group) const {
-  const auto keeps_log = [this](NodeIndex node) { return !links_.peers[node].is_excused(); };
-  return std::cmp_greater_equal(std::ranges::count_if(group.members, keeps_log),
+  const auto counts = [this](NodeIndex node) { return !links_.peers[node].is_given_up; };
+  return std::cmp_greater_equal(std::ranges::count_if(group.members, counts),
                                 group.quorum(topology_));
 }
 
@@ -218,10 +218,8 @@ void Consensus::look_at_peers() {
   for (size_t i = 0; i < links_.peers.size(); ++i) {
     const auto node = static_cast<NodeIndex>(i);
     if (node == links_.self) continue;
-    const PeerReports::Report& report = membership_.reports.of(node);
     LogPeer& peer = links_.peers[node];
     peer.is_up = !membership_.is_down(node);
-    if (report.lanes != 0 && !peer.is_linked) peer.is_old = report.traits.version < kPeerVersion2;
     peer.is_given_up = topology_.is_gone(node) || membership_.absence.is_given_up(node);
   }
 }
@@ -239,9 +237,8 @@ void Consensus::note_trust(Now now, NodeIndex node, bool is_trusted) {
   peer.is_distrusted = now.mono_us - since_us > kDistrustUs;
 }
 
-void Consensus::link_up(NodeIndex node, uint16_t version) {
+void Consensus::link_up(NodeIndex node) {
   links_.peers[node].is_linked = true;
-  links_.peers[node].is_old = version < kPeerVersion2;
   for (const auto& [id, member] : members_) member->link_up(node);
   rollbacks_->link_up(node);
   tell_leads(node);
@@ -486,20 +483,11 @@ int64_t Consensus::next_timeout() const {
 }
 
 void Consensus::assess(const Group& group, Leaders::OfGroup* of) {
-  size_t with_logs = 0;
-  NodeIndex older = kNoNode;
   for (const NodeIndex node : group.members) {
-    const LogPeer& peer = links_.peers[node];
-    if (node != links_.self && !peer.is_up) continue;
-    ++of->members_up;
-    with_logs += peer.is_old ? 0 : 1;
-    if (peer.is_old && older == kNoNode) older = node;
+    if (node == links_.self || links_.peers[node].is_up) ++of->members_up;
   }
-  const size_t quorum = group.quorum(topology_);
-  const bool has_older = of->members_up - with_logs >= quorum;
-  of->has_majority = with_logs >= quorum || has_older;
-  if (has_older) of->older = older;
-  if (of->node != kNoNode || has_older || group.members.size() == 1) served_us_[group.id] = now_us_;
+  of->has_majority = of->members_up >= group.quorum(topology_);
+  if (of->node != kNoNode || group.members.size() == 1) served_us_[group.id] = now_us_;
   const auto served = served_us_.find(group.id);
   of->is_in_service =
       of->has_majority && served != served_us_.end() && now_us_ - served->second < kLeaderlessUs;
@@ -509,7 +497,6 @@ bool Consensus::decide(View* view, uint16_t own_rank) {
   look_at_peers();
   for (size_t node = 0; node < links_.peers.size(); ++node) {
     links_.peers[node].rank = view->nodes[node].primary_rank;
-    view->nodes[node].lacks_logs = links_.peers[node].is_old;
   }
   links_.peers[links_.self].rank = own_rank;
   auto leaders = std::make_shared<Leaders>(
@@ -560,13 +547,9 @@ bool Consensus::decide(View* view, uint16_t own_rank) {
     if (const GroupMember* member = find(group.id)) {
       leaders->by_group[i].read_lease = member->read_lease();
     }
-    leaders->has_older_nodes |= std::ranges::any_of(group.members, [this](NodeIndex node) {
-      return links_.peers[node].is_old && !links_.peers[node].is_given_up;
-    });
   }
-  // Only the leader is sure to have what other data centers, or older nodes, have acknowledged.
+  // Only the leader is sure to have what other data centers have acknowledged.
   may_read_ = leaders->has_read_leases =
-      !leaders->has_older_nodes &&
       std::ranges::all_of(groups_->all(), [dc](const Group& each) { return each.dc == dc; });
   leaders->has_been_sound = has_been_sound_ = has_been_sound_ || is_sound();
   view->leaders = std::move(leaders);

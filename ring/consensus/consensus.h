@@ -54,7 +54,7 @@ class Consensus {
   void use_disk(RecordDisk& disk, const Records& records);
   // Another epoch is installed. `is_filled`: the node has taken part in the one before.
   void follow(Now now, const Topology& before, bool is_filled);
-  void link_up(NodeIndex node, uint16_t version);
+  void link_up(NodeIndex node);
   void link_down(NodeIndex node);
   // See GroupMember.
   void note_busy(Now now, NodeIndex node);
@@ -97,7 +97,7 @@ class Consensus {
   void erase_ended();
   void look_at_peers();
   [[nodiscard]] GroupMember* find(GroupId id) const;
-  // Enough of its members keep logs.
+  // The members that have not been given up are a majority.
   [[nodiscard]] bool may_elect(const Group& group) const;
   [[nodiscard]] bool has_ended(GroupId id) const { return groups_->find(id) == Groups::kNone; }
   [[nodiscard]] Handled handle_in(GroupMember& member, Now now, LinkId link, NodeIndex from,

@@ -47,7 +47,7 @@ void DirtyKeys::choose(uint64_t base) {
     if (node == links_.self) continue;
     const LogStatus* status = poll_.of(node, group_.id);
     if (status == nullptr) {
-      has_hope |= !links_.peers[node].is_excused();
+      has_hope |= !links_.peers[node].is_given_up;
     } else if (!status->is_whole || !is_usable(node)) {
       useless[node] = status->losses;
     } else if (status->applied < base || repair_.defers(node) || !links_.peers[node].is_up) {

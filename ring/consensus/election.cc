@@ -36,7 +36,7 @@ bool Election::suffice(const Answers& answers, size_t remembering) const {
   const auto remembers = [](const auto& answer) { return !answer.second; };
   if (std::cmp_greater_equal(std::ranges::count_if(answers, remembers), remembering)) return true;
   return std::ranges::all_of(group_.members, [&](NodeIndex node) {
-    return node == links_.self || answers.contains(node) || links_.peers[node].is_excused();
+    return node == links_.self || answers.contains(node) || links_.peers[node].is_given_up;
   });
 }
 

@@ -132,7 +132,7 @@ void Followers::send(Now now, uint64_t commit, const std::vector<uint64_t>& sett
   for (Follower& each : followers_) {
     // A leader's log only grows.
     DYNO_CHECK(each.stored <= log_.last() && each.next <= log_.last() + 1);
-    if (!links_.peers[each.node].may_be_asked()) continue;
+    if (!links_.peers[each.node].is_linked) continue;
     if (each.is_matched && each.told_commit < commit) {
       each.due_us = std::min(each.due_us, each.sent_us + kTellCommitUs);
     }
@@ -165,7 +165,7 @@ void Followers::send(Now now, uint64_t commit, const std::vector<uint64_t>& sett
 int64_t Followers::next_timeout() const {
   int64_t next = look_again_us_;
   for (const Follower& each : followers_) {
-    if (links_.peers[each.node].may_be_asked()) next = std::min(next, each.due_us);
+    if (links_.peers[each.node].is_linked) next = std::min(next, each.due_us);
   }
   return next;
 }

@@ -530,7 +530,7 @@ uint64_t GroupMember::settled_by_all() const {
   uint64_t least = UINT64_MAX;
   for (size_t i = 0; i < settled_.size(); ++i) {
     const NodeIndex node = group_.members[i];
-    if (node != links_.self && !links_.peers[node].is_excused())
+    if (node != links_.self && !links_.peers[node].is_given_up)
       least = std::min(least, settled_[i]);
   }
   return least;
@@ -578,7 +578,7 @@ void GroupMember::summarize(SharedLogs::Summary* summary) const {
   for (size_t i = 0; i < settled_.size(); ++i) {
     const Stamp oldest = owed_.oldest_after(settled_[i]);
     const NodeIndex node = group_.members[i];
-    if (oldest == OwedWrites::kNone || node == links_.self || links_.peers[node].is_old) continue;
+    if (oldest == OwedWrites::kNone || node == links_.self) continue;
     Stamp& owed = summary->owed.try_emplace(node, oldest).first->second;
     owed = std::min(owed, oldest);
   }

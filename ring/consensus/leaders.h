@@ -22,9 +22,7 @@ struct Leaders {
     uint64_t elections = 0;  // The terms in which this process has seen a leader serve.
     // The rest is for the groups of this data center.
     size_t members_up = 0;
-    bool has_majority = true;  // Of members that are up.
-    // Too few of them keep logs: this older one runs its commands in its own way.
-    NodeIndex older = kNoNode;
+    bool has_majority = true;              // Of members that are up.
     bool is_in_service = false;            // It has a majority, and has had a leader a moment ago.
     SharedReadLease read_lease = nullptr;  // This node's, held or not, if it is a member.
   };
@@ -45,10 +43,9 @@ struct Leaders {
   uint64_t undone = 0;     // Its entries that were not committed.
   uint64_t log_bytes = 0;
   uint64_t open_transactions = 0;  // In its logs.
-  bool has_older_nodes = false;  // In this data center, without logs; not those that are given up.
-  bool has_read_leases = false;  // Its followers may get them.
-  bool has_been_sound = false;   // See Consensus::is_sound().
-  bool has_heirs = false;        // Some group that this node leads could be led by another.
+  bool has_read_leases = false;    // Its followers may get them.
+  bool has_been_sound = false;     // See Consensus::is_sound().
+  bool has_heirs = false;          // Some group that this node leads could be led by another.
 };
 
 [[nodiscard]] inline uint64_t elections_of(const std::shared_ptr<const Leaders>& leaders) {

@@ -17,14 +17,9 @@ namespace dyno {
 struct LogPeer {
   bool is_linked = false;
   bool is_up = false;
-  bool is_old = false;         // Its version keeps no logs. It gets writes through its streams.
-  bool is_given_up = false;    // Or removed.
+  bool is_given_up = false;    // Or removed. Nothing waits for its answer.
   bool is_distrusted = false;  // For long: nothing is pulled from it (ring/repair/completeness.h).
   uint16_t rank = UINT16_MAX;
-
-  [[nodiscard]] bool may_be_asked() const { return is_linked && !is_old; }
-  // Nothing waits for its answer.
-  [[nodiscard]] bool is_excused() const { return is_old || is_given_up; }
 };
 
 struct LogLinks {
@@ -43,7 +38,7 @@ struct LogLinks {
 
   // False if there is no link.
   bool send(NodeIndex to, MessageKind kind, GroupId group, auto& body) const {
-    if (!peers[to].may_be_asked()) return false;
+    if (!peers[to].is_linked) return false;
     write_message(kind, group, body, &outbox.to_nodes[to]);
     return true;
   }

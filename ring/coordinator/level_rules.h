@@ -13,8 +13,7 @@
 // With one rack, the only owner is primary and leader, and needs no log.
 //
 // The default is DC_QUORUM. But two racks cannot outvote a silent node, so there it is the primary,
-// whose writes wait for the other rack while that is up. And it stays what it was in versions
-// without leaders (SharedLevel::former()) until the data center has none of those.
+// whose writes wait for the other rack while that is up.
 #pragma once
 
 #include <array>
@@ -62,9 +61,7 @@ class LevelRules {
     if (level == Level::kDcPair && !of(level).awaits_other_rack) return Level::kDcQuorum;
     return level == Level::kDcPrimary && !of(level).has_one_runner() ? Level::kDcOne : level;
   }
-  [[nodiscard]] Level by_default(bool has_older_nodes, Level former = Level::kDcOne) const {
-    return in_force(has_older_nodes ? former : Level::kDcPair);
-  }
+  [[nodiscard]] Level by_default() const { return in_force(Level::kDcPair); }
 
  private:
   std::array<LevelRule, static_cast<size_t>(Level::kDcPair) + 1> rules_;

@@ -49,7 +49,6 @@ void ReplicaSelector::set_view(SharedView view) {
   }
   if (view_->leaders == nullptr) return;
   const Leaders& leaders = *view_->leaders;
-  has_older_nodes_ = leaders.has_older_nodes;
   const bool has_one_group = std::ranges::count(leaders.groups->all(), dc_, &Group::dc) == 1;
   sole_leader_ = has_one_group ? leader_of(0).node : kNoNode;
 }
@@ -102,7 +101,7 @@ bool ReplicaSelector::belong_together(std::span<const Token> tokens) const {
 
 bool ReplicaSelector::spans_logs(std::span<const Token> tokens, bool write, Level level) const {
   return tokens.size() > 1 && write && rule(level).has_leader() && sole_leader_ == kNoNode &&
-         !has_older_nodes_ && !belong_together(tokens);
+         !belong_together(tokens);
 }
 
 NodeIndex ReplicaSelector::owner_of_all(RackNumber rack, std::span<const Token> tokens) const {
@@ -142,7 +141,6 @@ ReplicaSelector::Runner ReplicaSelector::leader_of(Token token) const {
   if (group.node != kNoNode && (group.has_majority || group.node != self_)) {
     return {Runner::kOne, group.node};
   }
-  if (group.older != kNoNode) return {Runner::kOne, group.older};
   if (group.has_majority) return {Runner::kSoon};
   for (uint16_t dc = 0; may_leave_dc_ && group.members_up == 0 && dc < topology_.dcs().size();
        ++dc) {

@@ -108,9 +108,7 @@ class ReplicaSelector {
 
   [[nodiscard]] const LevelRule& rule(Level level) const { return rules_.of(level); }
   [[nodiscard]] Level in_force(Level level) const { return rules_.in_force(level); }
-  [[nodiscard]] Level default_level(Level former = Level::kDcOne) const {
-    return rules_.by_default(has_older_nodes_, former);
-  }
+  [[nodiscard]] Level default_level() const { return rules_.by_default(); }
   // A request that names its node has no primary.
   [[nodiscard]] Level level_of(const Request& request) const {
     const bool is_pinned = request.only_node != kNoNode;
@@ -198,7 +196,6 @@ class ReplicaSelector {
   NodeIndex sole_leader_ = kNoNode;
   std::vector<Link> links_;  // By node.
   LevelRules rules_;
-  bool has_older_nodes_ = false;
 };
 
 }  // namespace dyno

@@ -33,9 +33,6 @@ class SharedLevel {
   [[nodiscard]] bool is_chosen() const { return is_chosen_.load(std::memory_order_relaxed); }
   // Nobody has asked for the level that it has now.
   void set_default() { is_chosen_.store(false); }
-  // The default that the ring has had in versions without leaders.
-  [[nodiscard]] Level former() const { return former_.load(std::memory_order_relaxed); }
-  void set_former(Level level) { former_.store(level); }
   // The level is this node's own from now on, and yields to every change.
   void set_configured() { word_.store(word_of(0, get())); }
 
@@ -66,7 +63,6 @@ class SharedLevel {
 
   std::atomic<uint64_t> word_{0};
   std::atomic<bool> is_chosen_{false};
-  std::atomic<Level> former_{Level::kDcOne};
 };
 
 struct SharedLevels {

@@ -78,7 +78,6 @@ struct View {
     Stamp untold_horizon = 0;
     uint16_t primary_rank = kNoCandidate;
     bool holds_up_primary = false;  // This node waits for it to yield, or for its writes.
-    bool lacks_logs = false;        // Its last process was of version 1.
 
     // It has run commands on keys that this node now owns, and may not have stopped, or this node
     // lacks its last writes. See ring/change/handoff.h.

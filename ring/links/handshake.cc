@@ -40,12 +40,10 @@ uint16_t own_version(const Identity& identity) {
 
 // Returns why a node of the version `own` cannot talk to the sender; empty: it can.
 std::string check_version(const Hello& hello, uint16_t own) {
+  if (hello.version < kPeerVersionOldest) return std::string(Handshake::kIsTooOld);
   if (hello.version < own - 1 || hello.version > own + 1) {
     return "protocol version " + std::to_string(hello.version) + ": expected one next to " +
            std::to_string(own);
-  }
-  if (hello.version == kPeerVersion1 && (hello.flags & kFlagsOfVersion1) != kFlagsOfVersion1) {
-    return std::string(Handshake::kIsTooOld);
   }
   ToldVersion told;
   return read_extension(hello.extensions, kRingVersionTag, &told) ? "" : "a broken ring version";
@@ -107,7 +105,6 @@ Hello Handshake::own_hello(uint16_t lane, uint64_t next, std::string_view extens
   hello.lane = lane;
   hello.lanes = identity_.lanes;
   hello.topology = topology_.fingerprint();
-  hello.flags = kFlagsOfVersion1 | kAllKnowStreams;
   if (view_->takes_hints) hello.flags |= kTakesHints;
   if (identity_.keeps_catalog) hello.flags |= kKeepsCatalog;
   hello.next = next;

@@ -42,7 +42,8 @@ class Handshake {
   static constexpr std::string_view kHasEarlierEpoch = "an earlier epoch";
   static constexpr std::string_view kHasLaterEpoch = "a later epoch, whose document is needed";
   static constexpr std::string_view kIsTooOld =
-      "a release before 65b616d2: upgrade all nodes to 65b616d2 first, and then to a later one";
+      "a node of Dyno 0.2.0 or earlier: upgrade all nodes to 0.3.0 first, and then to a later "
+      "version";
 
   // The sender of a hello or a welcome.
   struct Sender {

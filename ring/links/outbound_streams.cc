@@ -56,13 +56,10 @@ void OutboundStreams::follow_states(Now now, const View& before) {
   }
 }
 
-void OutboundStreams::ship(const Consensus::Committed& committed, const View& latest) {
+void OutboundStreams::ship(const Consensus::Committed& committed) {
   const Group& group = *committed.group;
-  const auto keeps_log = [&](NodeIndex node) {
-    return group.has(node) && !latest.nodes[node].lacks_logs;
-  };
   const auto lacks_it = [&](NodeIndex node) {
-    return !keeps_log(node) && intersect(topology_.node(node).held, group.ranges);
+    return !group.has(node) && intersect(topology_.node(node).held, group.ranges);
   };
   if (std::ranges::none_of(topology_.node(identity_.self).sharers, lacks_it)) return;
   std::vector<NodeIndex> except;

@@ -45,8 +45,8 @@ class OutboundStreams {
   void follow_states(Now now, const View& before);
 
   // Gives a committed entry to the holders that do not keep the group's log: other data centers,
-  // nodes that gain its ranges, and members of an older version. `latest` is the steward's view.
-  void ship(const Consensus::Committed& committed, const View& latest);
+  // and nodes that gain its ranges.
+  void ship(const Consensus::Committed& committed);
   // For a message of the kind kAck or kRefused. Requests that wait for a refused frame learn that
   // it was skipped. The result is not valid if the message is broken.
   [[nodiscard]] StreamSender::Acknowledged handle_ack(Now now, NodeIndex node,

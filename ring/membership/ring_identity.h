@@ -11,8 +11,7 @@
 // A directory that never saw its ring complete has no seal. It is refused if it shares no mark with
 // the ring, and brings a flush from after the sealing.
 //
-// Peers of version 1 send no identity. They are accepted, and nothing is sealed while they are
-// members. Thread-safe: all lanes of a node share one.
+// Thread-safe: all lanes of a node share one.
 #pragma once
 
 #include <cstdint>

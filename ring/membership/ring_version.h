@@ -45,8 +45,8 @@ class RingVersion {
 
   const uint16_t own_;
   const OfData of_data_;
-  std::vector<std::atomic<uint16_t>> versions_;  // By node.
-  std::atomic<uint16_t> told_{kPeerVersion1};    // The highest that a peer has told.
+  std::vector<std::atomic<uint16_t>> versions_;     // By node.
+  std::atomic<uint16_t> told_{kPeerVersionOldest};  // The highest that a peer has told.
 };
 
 }  // namespace dyno

@@ -69,8 +69,7 @@ Transaction::Transaction(TransactionHost& host, Level level, uint64_t client)
       counts_(host.counts()),
       level_(level),
       client_(client),
-      is_atomic_(host.has_leader(level) && host.leaders() != nullptr &&
-                 !host.leaders()->has_older_nodes),
+      is_atomic_(host.has_leader(level) && host.leaders() != nullptr),
       timeout_us_(host.timeout_us()),
       lock_us_(is_atomic_ ? timeout_us_ / 2 : timeout_us_),
       born_us_(host.now().mono_us),

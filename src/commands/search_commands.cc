@@ -334,7 +334,7 @@ void ft_drop(Context& c) {
   const SharedIndex index = find_index(c, c.args[1]);
   if (index == nullptr) return;
   const Definition& definition = *index->definition();
-  // Such a definition comes from an import, or was stored by 4c0317af.
+  // Such a definition comes from an import, or was stored by 0.3.0.
   if (deletes && definition.skips_initial_scan()) {
     return refuse(c,
                   "ERR the index was created with SKIPINITIALSCAN, and may hold keys that were to "

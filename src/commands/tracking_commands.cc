@@ -107,12 +107,6 @@ void client_tracking(Context& c) {
   if (!is_word(c.args[2], "ON")) return c.error(errors::kSyntax);
   const std::string_view refusal = conflict(client, request);
   if (!refusal.empty()) return c.error(refusal);
-  // An older node tells of no changes.
-  RingNode* ring = parts_of<TrackingFamily>(c).ring;
-  if (request.broadcasts && ring != nullptr && !ring->topology()->owns_all(ring->self()) &&
-      ring->view()->leaders->has_older_nodes) {
-    return c.error("ERR BCAST needs a node that has all keys, until all nodes are upgraded");
-  }
   request.options.mode = request.mode();
   const std::string error = parts_of<TrackingFamily>(c).tracking.start(client, request.options);
   error.empty() ? c.reply.ok() : c.error(error);

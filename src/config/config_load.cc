@@ -331,12 +331,6 @@ std::string ConfigTable::unknown(const ConfigSource& source) const {
   for (const ConfigRow& row : rows_) {
     if (row.name.find('.') != row.name.npos) sections.push_back(section_of(row.name));
   }
-  if (source.key == "ring.retired" || source.key == "ring-retired" ||
-      source.key == "ring_retired") {
-    return source.place +
-           ": ring.retired is gone. Under 65b616d2, let a spare join the ring, so that all nodes "
-           "store its members; then remove this setting";
-  }
   const std::string start = source.place + ": unknown ";
   const bool whole_section = source.key.find('.') == std::string::npos;
   if (source.origin == Origin::kFile && whole_section && source.kind == FileValueKind::kTable) {

@@ -43,8 +43,8 @@ constexpr Shared kShared[] = {{"ring.cluster", Bond::kFixed},
                               {"ring.primary_rack", Bond::kOfDc},
                               {"appendonly", Bond::kContext},
                               {"ring.dc", Bond::kContext}};
-// No setting: it names the levels that somebody has chosen. Versions without leaders lack it, and
-// have passed on their defaults like any other value.
+// No setting: it names the levels that somebody has chosen. The membership files of 0.2.0 lack it.
+// Those, and the files and answers of 0.3.0, have dc_one or dc_primary in place of a default.
 constexpr std::string_view kChosenLevels = "chosen_levels";
 
 std::string setting_in(const ConfigTable& table, std::string_view name) {
@@ -72,10 +72,7 @@ std::vector<RingSetting> ring_settings(const ConfigTable& table) {
   std::string chosen;
   for (const Shared& each : kShared) {
     const SharedLevel* level = table.level(each.name);
-    if (level != nullptr && !level->is_chosen()) {
-      settings.push_back({std::string(each.name), to_lower(level_name(level->former()))});
-      continue;
-    }
+    if (level != nullptr && !level->is_chosen()) continue;
     if (level != nullptr) chosen += std::string(each.name) + " ";
     settings.push_back({std::string(each.name), setting_in(table, each.name)});
   }
@@ -92,11 +89,15 @@ std::vector<RingSetting> ring_settings(const ConfigTable& table) {
   return settings;
 }
 
-bool is_former_default(std::span<const RingSetting> settings, const RingSetting& setting) {
+std::optional<std::string> chosen_level(std::span<const RingSetting> settings,
+                                        std::string_view name) {
+  const auto level = std::ranges::find(settings, name, &RingSetting::name);
+  if (level == settings.end()) return std::nullopt;
+  if (level->value != "dc_one" && level->value != "dc_primary") return level->value;
   const auto chosen = std::ranges::find(settings, kChosenLevels, &RingSetting::name);
-  return setting.name.ends_with("_consistency") &&
-         (setting.value == "dc_one" || setting.value == "dc_primary") &&
-         (chosen == settings.end() || chosen->value.find(setting.name) == std::string::npos);
+  if (chosen == settings.end() || chosen->value.find(name) == std::string::npos)
+    return std::nullopt;
+  return level->value;
 }
 
 std::vector<RingSetting> demanded_settings(const ConfigTable& table) {
@@ -121,10 +122,7 @@ std::string adopt_settings(std::span<const RingSetting> settings, bool only_fixe
     }
     // Otherwise those that have joined would share nothing with founders that set no scope.
     if (name == "ring.scope" && is_of_older) continue;
-    if (is_former_default(settings, *ring)) {
-      table.level(name)->set_former(ring->value == "dc_one" ? Level::kDcOne : Level::kDcPrimary);
-      continue;
-    }
+    if (table.level(name) != nullptr && !chosen_level(settings, name)) continue;
     if (!is_configured(table, name)) {
       if (table.adopt(name, ring->value)) continue;
       return unknown_value(*ring);

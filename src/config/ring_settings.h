@@ -4,6 +4,7 @@
 // travel in the answer to its request, and are stored with its membership (member_record.h).
 #pragma once
 
+#include <optional>
 #include <span>
 #include <string>
 #include <string_view>
@@ -14,12 +15,12 @@
 
 namespace dyno {
 
-// All of them, as this node has them now. Those that CONFIG SET may share are among them, unless
-// they have their default.
+// All of them, as this node has them now. The levels, and those that CONFIG SET may share, are left
+// out while they have their default.
 [[nodiscard]] std::vector<RingSetting> ring_settings(const ConfigTable& table);
-// One of `settings` is a level that nobody is known to have chosen: see SharedLevel::former().
-[[nodiscard]] bool is_former_default(std::span<const RingSetting> settings,
-                                     const RingSetting& setting);
+// The value of the level with this name, if somebody has chosen one.
+[[nodiscard]] std::optional<std::string> chosen_level(std::span<const RingSetting> settings,
+                                                      std::string_view name);
 // Those that are configured here, and in which a ring that admits this node must not differ.
 [[nodiscard]] std::vector<RingSetting> demanded_settings(const ConfigTable& table);
 

@@ -45,10 +45,4 @@ FeedPlan FeedPlan::of(const RingNode* ring) {
   return tokens == token_count({&kAllTokens, 1}) ? plan : FeedPlan{};
 }
 
-bool FeedPlan::has_older_nodes(const RingNode* ring) {
-  if (ring == nullptr) return false;
-  const SharedView view = ring->view();
-  return view->leaders != nullptr && view->leaders->has_older_nodes;
-}
-
 }  // namespace dyno

@@ -26,8 +26,6 @@ struct FeedPlan {
 
   // `ring` is null on a single node.
   [[nodiscard]] static FeedPlan of(const RingNode* ring);
-  // Whether the datacenter has nodes of a release that is no source.
-  [[nodiscard]] static bool has_older_nodes(const RingNode* ring);
 
   friend bool operator==(const FeedPlan&, const FeedPlan&) = default;
 

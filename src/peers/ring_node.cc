@@ -69,7 +69,7 @@ uint16_t version_of_program() {
 }
 
 uint16_t version_of_data(Replica& replica) {
-  uint16_t version = replica.keyspace().has_further_databases() ? kPeerVersion2 : kPeerVersion1;
+  uint16_t version = kPeerVersionOldest;
   for (const DataType* type : all_types()) {
     if (replica.has_had(type->type)) version = std::max(version, type->peer_version);
   }
@@ -161,8 +161,6 @@ RingNode::RingNode(RingContext context, RingMembership membership, int lanes)
   replica_.type_refusal = [this](Type type) {
     return refusal_by_version(data_type(type).peer_version, data_type(type).title);
   };
-  context_.executor.guard_further_databases(
-      [this] { return refusal_by_version(kPeerVersion2, "databases beyond 15"); });
   static_assert(kNodesMax <= 1 << ElementCursor::kNodeBits);
   ElementCursor::sign_as(self(), identity_.claim.draw);
   replica_.set_conflict_log([this](std::string_view key, Type type, Stamp lost) {
@@ -569,9 +567,7 @@ LevelRule RingNode::rule_of(const View& view, bool write) const {
   const Config::Ring& ring = context_.config.ring;
   const LevelRules rules(*view.epoch, view.epoch->serving_dc(self()), may_leave_dc(ring));
   const SharedLevel& level = write ? ring.levels.write : ring.levels.read;
-  return rules.of(level.is_chosen()
-                      ? level.get()
-                      : rules.by_default(view.leaders->has_older_nodes, level.former()));
+  return rules.of(level.is_chosen() ? level.get() : rules.by_default());
 }
 
 bool RingNode::needs_leaders(const View& view) const {

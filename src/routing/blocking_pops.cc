@@ -219,8 +219,7 @@ std::vector<std::string> BlockingPops::rest_of(const Waiter& waiter) {
 }
 
 void BlockingPops::begin_slice(const Client& client, const Blocked& blocked) {
-  const bool keeps_place =
-      planner_.rule_of(client, true).has_leader() && !planner_.may_have_older_nodes();
+  const bool keeps_place = planner_.rule_of(client, true).has_leader();
   const bool takes = (blocked->spec->flags & kWrite) != 0;
   blocked->request.facts.wait.id = keeps_place && takes ? blocked->place_id : 0;
   if (blocked->streams) {

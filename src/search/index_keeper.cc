@@ -127,10 +127,6 @@ void IndexKeeper::adopt_anyway(search::Declarations declarations) {
   worker_.wake(indexes_.adopt(std::move(declarations)));
 }
 
-std::string IndexKeeper::refusal_by_ring() const {
-  return parts_.ring == nullptr ? "" : parts_.ring->refusal_by_version(kPeerVersion2, "indexes");
-}
-
 void IndexKeeper::share(std::function<void(Catalog&)> edit) {
   if (catalog() == nullptr) return;
   ++unshared_;
@@ -154,9 +150,6 @@ std::string IndexKeeper::change(const Edit& edit) {
   if (std::max(next.indexes.size(), next.aliases.size()) > search::Declarations::kMost &&
       after.all.size() > before.all.size()) {
     return "ERR there are at most 1024 indexes, and as many aliases";
-  }
-  if (after.all.size() >= before.all.size()) {
-    if (std::string refusal = refusal_by_ring(); !refusal.empty()) return refusal;
   }
   if (const std::string failure = store(next); !failure.empty()) {
     return "ERR the definitions of indexes cannot be written to disk: " + failure;

@@ -69,7 +69,6 @@ class IndexKeeper final : public SearchHost {
 
  private:
   [[nodiscard]] CatalogKeeper* catalog() const;
-  [[nodiscard]] std::string refusal_by_ring() const;
   void note_flush(const Session& session, const CommandSpec& spec);
   void clear();
   // mutex_ is held for these.

@@ -182,16 +182,13 @@ class RingFinder {
   }
 
   void warn_of_own_levels(const std::vector<RingSetting>& of_ring) const {
-    for (const RingSetting& each : of_ring) {
-      if (table_.level(each.name) == nullptr) continue;
-      const std::string value = is_former_default(of_ring, each) ? "dc_quorum" : each.value;
-      const std::string_view known = each.name;
-      for (const auto& [same_name, own] : table_.get({&known, 1})) {
-        if (own == value) continue;
-        log_.write(LogLevel::kWarning,
-                   "this node is configured with another level than its contact, and keeps it",
-                   {{"name", each.name}, {"value", own}, {"contact", value}});
-      }
+    constexpr std::string_view kLevels[] = {"ring.read_consistency", "ring.write_consistency"};
+    for (const auto& [name, own] : table_.get(kLevels)) {
+      const std::string value = chosen_level(of_ring, name).value_or("dc_quorum");
+      if (own == value) continue;
+      log_.write(LogLevel::kWarning,
+                 "this node is configured with another level than its contact, and keeps it",
+                 {{"name", name}, {"value", own}, {"contact", value}});
     }
   }
 

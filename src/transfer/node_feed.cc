@@ -91,7 +91,6 @@ std::optional<std::string> NodeFeed::changed_libraries() {
 }
 
 std::string NodeFeed::reach_instant(const Feed::Sink& sink) {
-  if (FeedPlan::has_older_nodes(context_.ring)) return kHasOlderNodes;
   while (!feed_->is_whole()) {
     if (!feed_->step(sink)) return feed_->error();
   }

@@ -21,8 +21,6 @@ namespace dyno {
 
 class RdbWriter;
 
-inline constexpr char kHasOlderNodes[] =
-    "the datacenter has nodes of an earlier release, which cannot be followed";
 inline constexpr char kIndexesUnread[] = "the definitions of indexes cannot be read";
 
 // Asks the nodes of the ring, by way of this one. Used by one thread.

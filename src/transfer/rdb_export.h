@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Writes the data of a node, or of its whole ring, as an RDB file of one instant (node_feed.h).
-// While the ring has nodes of a release without feeds, it is a client that scans one rack instead.
 #pragma once
 
 #include <cstdint>

@@ -173,7 +173,7 @@ foreach row : process_tests
 endforeach
 
 # The last release is built beside the unit tests, and upgraded after them.
-last_release = '65b616d2'
+last_release = '4c0317af'
 git = find_program('git', required: false)
 upgrade_args = ['ring_upgrade', '--server', dyno_server.full_path()] + with_bench
 upgrade_depends = [dyno_server, dyno_bench]

@@ -15,7 +15,6 @@
 #include "engine/execution/before_change.h"
 #include "engine/execution/blocking.h"
 #include "engine/keyspace/value.h"
-#include "engine/types/data_type.h"
 #include "engine/types/stream/stream_part.h"
 #include "protocol/check.h"
 
@@ -107,10 +106,7 @@ void will_erase(Key& key, IdRange range, uint64_t count) {
 }
 
 void record_whole(Key& key) {
-  StreamData& data = stream_of(key.entry());
-  if (data.has_later_parts() && !later_parts_refusal(key.context()).empty())
-    data.drop_later_parts();
-  for_each_effect(data, [&](const Effect& effect) { key.record(effect); });
+  for_each_effect(stream_of(key.entry()), [&](const Effect& effect) { key.record(effect); });
   if (key.entry()->has_deadline()) {
     key.record(EffectKind::kDeadline, {}, {}, key.entry()->deadline());
   }
@@ -128,17 +124,6 @@ Entry* make_stream_entry(int db, std::string_view name, bool has_deadline, Strea
       Entry::make(Type::kStream, Encoding::kLarge, db, name, has_deadline, sizeof(StreamData*));
   entry->set_large(data);
   return entry;
-}
-
-// They came with the release that has the first added type.
-std::string later_parts_refusal(const Context& context) {
-  if (!context.records()) return {};
-  constexpr Type kOfSameRelease{kFirstAddedType};
-  std::string refusal = context.effects->type_refusal(kOfSameRelease);
-  const std::string_view title = data_type(kOfSameRelease).title;
-  const size_t at = refusal.find(title);
-  return at == refusal.npos ? refusal
-                            : refusal.replace(at, title.size(), "XNACK and idempotent producers");
 }
 
 template <class Value>

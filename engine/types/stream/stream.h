@@ -37,10 +37,6 @@ extern const ValueOps kStreamOps;
 [[nodiscard]] Entry* make_stream_entry(int db, std::string_view name, bool has_deadline,
                                        StreamData* data);
 
-// The error for a command that would make parts for which StreamData::has_later_parts() holds,
-// while the ring may have a node that refuses them; else empty.
-[[nodiscard]] std::string later_parts_refusal(const Context& context);
-
 class Stream {
  public:
   explicit Stream(Key& key) : key_(key) {}

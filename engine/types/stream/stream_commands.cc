@@ -74,11 +74,8 @@ void xadd(Context& c) {
   if (!key.allows(Type::kStream)) return;
   Stream stream(key);
   std::string digest;
-  bool has_producer = !add.name.producer.empty();
+  const bool has_producer = !add.name.producer.empty();
   if (has_producer) {
-    const std::string refusal = later_parts_refusal(c);
-    if (!add.is_replayed && refuses(c, refusal)) return;
-    has_producer = refusal.empty();
     if (add.name.message.empty()) add.name.message = digest = digest_of_fields(add.fields);
     if (!add.is_replayed && key.exists() && answers_duplicate(c, stream, add.name)) return;
   }

@@ -116,7 +116,7 @@ class StreamData : public memory::Counted {
   // Whether Redis' format can say all of it: see StreamGroup::is_plain().
   [[nodiscard]] bool is_plain() const;
 
-  // --- What Redis has had since 8.6, and nodes of 65b616d2 do not know ---
+  // --- What Redis has had since 8.6 ---
 
   // Null: as a new one.
   [[nodiscard]] const StreamProducers* producers() const { return producers_.get(); }

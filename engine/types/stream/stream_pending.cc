@@ -228,10 +228,7 @@ void xnack(Context& c) {
   Key key(c, c.args[1], Key::Use::kRead);
   StreamGroup* group = named_group(c, key);
   ReleaseOptions options;
-  if (group == nullptr || refuses(c, parse_release(c.args.subspan(3), &options)) ||
-      refuses(c, later_parts_refusal(c))) {
-    return;
-  }
+  if (group == nullptr || refuses(c, parse_release(c.args.subspan(3), &options))) return;
   Stream stream(key);
   int64_t count = 0;
   for (const std::string_view text : options.ids) {

@@ -52,7 +52,6 @@ void xcfgset(Context& c) {
   ProducerHead head = stream.data().producer_head();
   if (refuses(c, parse_producer_settings(c.args.subspan(2), &head))) return;
   if (head == stream.data().producer_head()) return c.reply.ok();
-  if (refuses(c, later_parts_refusal(c))) return;
   stream.forget_messages();
   stream.set_producer_head(head);
   stream.changed_groups();
@@ -73,7 +72,6 @@ void xidmprecord(Context& c) {
     if (known == id) return c.reply.ok();
     return c.error("ERR IID already exists for this producer with a different stream ID");
   }
-  if (refuses(c, later_parts_refusal(c))) return;
   stream.remember_message(name, *id);
   stream.changed_groups();
   c.reply.ok();

@@ -38,17 +38,14 @@ void LinkAuthentication::dialed(PeerLink& link) {
   link.withhold_output();
 }
 
-// A version without secrets closes the link at the challenge, and says nothing.
+// A node of Dyno 0.2.0 or earlier closes the link at the challenge, and says nothing.
 std::optional<std::string> LinkAuthentication::lost(const PeerLink& link) {
   if (link.proof == nullptr || link.proof->stage() == LinkProof::Stage::kProven)
     return std::nullopt;
-  if (link.proof->stage() == LinkProof::Stage::kOtherHasNone ||
-      link.proof->stage() == LinkProof::Stage::kAwaitsChallenge) {
-    without_secret_.insert(link.node);
-  }
+  if (link.proof->stage() == LinkProof::Stage::kOtherHasNone) without_secret_.insert(link.node);
   if (!link.proof->is_under_way()) return "refused: " + link.proof->trouble();
-  return "no welcome before the link was closed; if that node's version has no peer.secret, set "
-         "peer.allow_unauthenticated";
+  return "no welcome before the link was closed; if that node runs Dyno 0.2.0 or earlier, upgrade "
+         "all nodes to 0.3.0 first";
 }
 
 LinkAuthentication::Verdict LinkAuthentication::take(PeerLink& link) {

@@ -28,7 +28,7 @@ std::vector<GroupReport> report_groups(const View& view, uint16_t dc, bool needs
                        .first_token = group.ranges.front().first,
                        .tokens = token_count(group.ranges),
                        .leader = of.node,
-                       .needs_leader = needs_leaders && group.dc == dc && of.older == kNoNode,
+                       .needs_leader = needs_leaders && group.dc == dc,
                        .elected_ms = static_cast<int64_t>(of.term),
                        .elections = of.elections};
     for (size_t place = 0; place < group.members.size(); ++place) {

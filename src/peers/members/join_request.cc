@@ -35,28 +35,26 @@ class JoinLink {
     if (tls != nullptr) socket_.encrypt(*tls);
     const bool is_proven = secrets.empty() || prove(secrets);
     if (!proof_.trouble().empty()) return {.answer = {JoinResult::kRefused, proof_.trouble()}};
-    if (!is_proven) return again(trouble("ring.join and peer.secret"));
+    if (!is_proven) return again(trouble());
     JoinOutcome outcome;
-    if (!socket_.write(question) || !receive(&outcome.answer)) return again(trouble("ring.join"));
+    if (!socket_.write(question) || !receive(&outcome.answer)) return again(trouble());
     if (socket_.tls()) outcome.certified = socket_.tls()->uris();
     return outcome;
   }
 
-  // The contact has answered no challenge, which one without a secret would not.
-  [[nodiscard]] bool may_lack_secret() const {
-    return proof_.stage() == LinkProof::Stage::kOtherHasNone ||
-           proof_.stage() == LinkProof::Stage::kAwaitsChallenge;
+  [[nodiscard]] bool lacks_secret() const {
+    return proof_.stage() == LinkProof::Stage::kOtherHasNone;
   }
 
  private:
-  // Why the socket has failed. `unknown`: what a contact that hangs up may not know.
-  [[nodiscard]] std::string trouble(const std::string& unknown) const {
+  // Why the socket has failed.
+  [[nodiscard]] std::string trouble() const {
     using enum BlockingSocket::Failure;
     const std::optional<TlsStream>& tls = socket_.tls();
     const bool has_hung_up = socket_.failure() == kClosed || socket_.failure() == kBroken;
     if (!has_hung_up || (tls && !tls->error().empty())) return socket_.error();
     if (tls && !tls->is_established()) return "no TLS handshake: expected a node with peer.encrypt";
-    return "no answer: expected the peer port of a node of a version that knows " + unknown;
+    return "no answer: expected the peer port of a node of Dyno 0.3.0 or later";
   }
 
   [[nodiscard]] bool prove(LinkProof::Secrets secrets) {
@@ -152,8 +150,7 @@ class Application {
     const std::vector<std::string> secrets = peer_secrets(config_);
     JoinLink link;
     JoinOutcome outcome = link.ask(address, question_, tls, secrets);
-    const bool is_waived =
-        !secrets.empty() && link.may_lack_secret() && config_.allow_unauthenticated;
+    const bool is_waived = !secrets.empty() && link.lacks_secret() && config_.allow_unauthenticated;
     return is_waived ? JoinLink().ask(address, question_, tls, {}) : outcome;
   }
 

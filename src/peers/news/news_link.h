@@ -37,7 +37,7 @@ class NewsHost : public RingState {
 
 [[nodiscard]] inline bool takes_news(const NewsHost& ring, const View& view, NodeIndex node) {
   return node != ring.self() && node < view.nodes.size() &&
-         view.nodes[node].state != NodeState::kDown && !view.nodes[node].lacks_logs;
+         view.nodes[node].state != NodeState::kDown;
 }
 
 // Lane 0's thread.

@@ -371,8 +371,7 @@ Quiet RemoteRuns::quiet_of(const Job& job, AtomicWrite own) {
   const Outbox::Run& run = job.run;
   // All that a transaction sees was written before its locks.
   if (job.order && job.order->order().verb != LockOrder::Verb::kLock) return {};
-  const std::shared_ptr<const Leaders>& leaders = lane_.replicas().view().leaders;
-  if (run.tenures == nullptr || leaders == nullptr || leaders->has_older_nodes) return {};
+  if (run.tenures == nullptr || lane_.replicas().view().leaders == nullptr) return {};
   note_elections();
   return {node_.locks.atomic_writes().quiet_us(monotonic_us(), run.keys, own)};
 }

@@ -4,7 +4,7 @@
 // request's context (docs/internals/peer-protocol.md, Forward).
 //
 //   facts := kind:u8  database  protocol:u8  flags:u8  watched*              protocol/database.h
-//            kind: 1, or 4 if the commands are of several clients. Never 4 to a node of 65b616d2
+//            kind: 1, or 4 if the commands are of several clients
 //            flags: 1 CLIENT NO-TOUCH
 //                   2 the command is a transaction: MULTI, its commands and EXEC, of which the
 //                     last reply is the answer
@@ -13,8 +13,7 @@
 //                   8 not everything is allowed to a script or a transaction: then size:u32
 //                     byte[size] follows, the user as Acl::describe_for() has it
 //                   16 after the parts of all other flags follow place:u64 step:u8 size:u32
-//                     byte[size] writer:u64, for `wait`, `part_of` and `writer`. Never to a node of
-//                     65b616d2
+//                     byte[size] writer:u64, for `wait`, `part_of` and `writer`
 //                   32 scripts may use keys that they have not declared
 //                   64 the command is on all keys that the node owns in one layout: then
 //                     switched:u32 follows. Never in epoch 0

@@ -104,9 +104,7 @@ void RequestBatcher::join(Client& client, const Member& member, bool follows) {
     request.may_use_lease = member.may_use_lease;
   }
   request.write |= member.write;
-  if (!request.facts.is_shared && !group->owed.empty() && group->owed.back().client != client.id) {
-    request.facts.is_shared = !planner_.may_have_older_nodes();
-  }
+  request.facts.is_shared |= !group->owed.empty() && group->owed.back().client != client.id;
   const bool has_key =
       member.chain == 0 && !request.keys.empty() &&
       request.keys.back().token == member.tokens.front() &&

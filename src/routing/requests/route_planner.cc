@@ -171,8 +171,7 @@ SessionFacts RoutePlanner::facts_of(const Client& client) const {
 }
 
 uint64_t RoutePlanner::writer_of(const Client& client) const {
-  const bool is_named = client.tracks_keys && client.tracker->no_loop.load();
-  return is_named && !may_have_older_nodes() ? client.id : 0;
+  return client.tracks_keys && client.tracker->no_loop.load() ? client.id : 0;
 }
 
 ScriptReach RoutePlanner::script_reach(const Client& client, bool write) const {

@@ -42,7 +42,7 @@ class RoutePlanner {
   [[nodiscard]] Level level_of(const Client& client, bool write) const {
     const std::optional<Level>& own = write ? client.write_level : client.read_level;
     const SharedLevel& shared = write ? levels_.write : levels_.read;
-    if (!own && !shared.is_chosen()) return replicas_.default_level(shared.former());
+    if (!own && !shared.is_chosen()) return replicas_.default_level();
     return replicas_.in_force(own.value_or(shared.get()));
   }
   [[nodiscard]] const LevelRule& rule(Level level) const { return replicas_.rule(level); }
@@ -55,9 +55,6 @@ class RoutePlanner {
   }
   // See Leaders.
   [[nodiscard]] uint64_t elections() const { return elections_of(replicas_.view().leaders); }
-  [[nodiscard]] bool may_have_older_nodes() const {
-    return replicas_.view().leaders == nullptr || replicas_.view().leaders->has_older_nodes;
-  }
   [[nodiscard]] SharedLogs& logs() const { return lane_.logs(); }
   [[nodiscard]] const SharedTenures& tenures() const { return replicas_.tenures(); }
   // Whether the request must not run beside another one of its client on the same key. Reads may

@@ -50,7 +50,7 @@ uint64_t listener_of_tracking(Args args) {
 }
 
 bool answers_for_clients(const View::NodeView& node) {
-  return (node.may_read() || node.is_resting()) && !node.lacks_logs;
+  return node.may_read() || node.is_resting();
 }
 
 }  // namespace
@@ -545,8 +545,7 @@ Take ClusterWideCommands::take_clients(Client& client, const CommandSpec& spec, 
                                               const auto& missed) {
     if (Client* found = replies_.find_client(id)) found->close_after_reply |= closes;
     if (!done.empty() && !missed.empty()) {
-      return missed_error(std::string(done) + ", but not on the nodes that are away or older",
-                          missed);
+      return missed_error(std::string(done) + ", but not on the nodes that are away", missed);
     }
     std::erase(replies, kNoSuchClient);
     return replies.empty() ? std::string(kNoSuchClient) : merged_reply(merging, replies);

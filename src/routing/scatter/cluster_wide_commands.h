@@ -5,8 +5,7 @@
 //
 // PUBSUB asks the whole ring, since subscribers may be anywhere. It leaves out nodes that are away:
 // messages do not reach their subscribers either. RING CONSISTENCY names the nodes that it missed.
-// CLIENT does as PUBSUB, but also leaves out older nodes, whose ids of clients are not unique.
-// PAUSE and UNPAUSE name the nodes that they missed.
+// CLIENT does as PUBSUB, but PAUSE and UNPAUSE name the nodes that they missed.
 //
 // A read at a quorum level still asks one rack, but first waits until that has *caught up*: it has
 // applied all that the nodes of the data center had written when the command came. A scan does so

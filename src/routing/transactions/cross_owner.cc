@@ -135,7 +135,7 @@ bool CrossOwner::needs_turn(const QueuedCommand& command, bool is_atomic) const 
 bool CrossOwner::may_try_at_owner(const Job& job) const {
   const QueuedCommand& command = job.commands.front();
   if (job.is_multi || (command.spec->flags & kRunsScript) == 0 || job.request.keys.empty() ||
-      host_.leaders() == nullptr || host_.leaders()->has_older_nodes) {
+      host_.leaders() == nullptr) {
     return false;
   }
   const auto script = script_of(*command.spec, command.args, executor_.commands());

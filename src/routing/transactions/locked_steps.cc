@@ -97,10 +97,7 @@ std::string LockedSteps::run(const StepWords& words) {
 }
 
 std::string LockedSteps::run_for(const CommandSpec& whole, const StepWords& words) {
-  await([&](const StepWorkers::Done& done) {
-    if (!context_.planner.may_have_older_nodes()) part_of_ = whole.name;
-    done();
-  });
+  part_of_ = whole.name;
   std::string reply = run(words);
   part_of_ = {};
   return reply;

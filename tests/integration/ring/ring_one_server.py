@@ -103,7 +103,7 @@ class OneServerTest(unittest.TestCase):
             a, b = self.connect(ring, first, "a"), self.connect(ring, second, "b")
             ring.kill(third)
             until(lambda: b"DOWN" in ring.status_line(first, third), "the first knows")
-            missed = rb"^CLUSTERDOWN .* away or older: 127.0.0.1:%d$" % third.peer
+            missed = rb"^CLUSTERDOWN .* away: 127.0.0.1:%d$" % third.peer
             self.assertRegex(a.call("CLIENT", "PAUSE", 600_000, "WRITE"), missed)
             b.send("PUBLISH", "news", "v")
             until(lambda: b"flags=b" in a.must("CLIENT", "LIST"), "it is held")

@@ -11,9 +11,7 @@ import collections
 import functools
 import os
 import random
-import shutil
 import signal
-import subprocess
 import sys
 
 import local_ring
@@ -25,6 +23,10 @@ from ring_join import DURABLE, GrowingRing, SingleNode
 from ring_mixed import add_fractions, words_of
 from ring_verify import await_commands, end_load, start_load
 from tally import require, same
+
+
+def options_for(level):
+    return ["--ring-%s-consistency=%s" % (of, level) for of in ("read", "write") if level]
 
 
 class TwoBuilds:
@@ -45,7 +47,7 @@ class TwoBuilds:
         node.process.send_signal(signal.SIGTERM)
         same(local_ring.ended(node.process), 0, "exit code of the former process")
         meanwhile()
-        self.builds[node] = self.new + local_ring.WITH_SECRET + ["--peer-allow-unauthenticated=yes"]
+        self.builds[node] = self.new
         self.start(node)
         self.await_normal(self.nodes)
         self.await_true("it is ready", lambda: self.is_ready(node))
@@ -65,9 +67,7 @@ class UpgradedRing(TwoBuilds, local_ring.DiskRing):
     """Two data centers of three racks. One rack has two nodes, which forward to each other."""
 
     def __init__(self, mode, old, new, level=None):
-        options = ["--storage-mode=" + mode]
-        if level:
-            options += ["--ring-read-consistency=" + level, "--ring-write-consistency=" + level]
+        options = ["--storage-mode=" + mode, *local_ring.WITH_SECRET, *options_for(level)]
         shape = {"dcs": 2, "nodes": lambda *place: 2 if place == (1, 0) else 1}
         super().__init__(old, new, options=options, base=(), **shape)
 
@@ -111,108 +111,80 @@ def upgrades_under_load(name, mode, level, old, new):
                 for upgraded in ring.nodes[:number]:
                     same(ring.call(upgraded, "SET", "upgraded", number), b"OK")
                 print("%s: %d of %d nodes upgraded" % (name, number, len(ring.nodes)), flush=True)
-            for node in ring.nodes:
-                same(ring.call(node, "CONFIG", "SET", "peer-allow-unauthenticated", "no"), b"OK")
             await_commands(ring, ring.nodes[0], 500)
-            run = end_load(load, is_quorum=level == "dc_quorum")
+            run = end_load(load, is_quorum=level is None)
         finally:
             load.kill()
         failed = sum(error["count"] for error in run["errors"])
         print("%s: %d requests verified, %d failed" % (name, run["requests"], failed))
         require_only_interruptions(ring, run["errors"])
-        # At a quorum, a data center has none while its second rack restarts, and then its last
-        # rack refuses until it is upgraded.
-        percent = 25 if level == "dc_quorum" else 1
-        require(failed * 100 < percent * run["requests"], "too many failed: %r" % run["errors"])
+        require(failed * 100 < run["requests"], "too many failed: %r" % run["errors"])
         ring.await_settled()
         for node in ring.nodes:
             with ring.client(node) as client:
                 after = everything(client, among=before)
             same(differences(before, after), "", "%s %s" % (node.dc, node.rack))
-        same(ring.serves_alone(ring.nodes[1]), level == "dc_primary", "one rack serves alone")
+        same(ring.serves_alone(ring.nodes[1]), level is not None, "one rack serves alone")
 
 
-def a_node_that_has_joined_gets_the_default(old, new):
-    """The old build has stored its own defaults there."""
-    with JoinedRing(old, new, storage=DURABLE, base=()) as ring:
-        joined = ring.join(rack="rack1")
-        for node in reversed(ring.nodes):
+def nodes_join_by_the_other_build(level, old, new):
+    """Each takes the ring's level, also from what it has stored under the old build."""
+    with JoinedRing(old, new, storage=DURABLE, base=(), options=options_for(level)) as ring:
+        ring.upgrade(ring.nodes[0])
+        joined = []
+        for build, contact in (old, ring.nodes[0]), (new, ring.nodes[1]):
+            node = ring.newcomer(rack=contact.rack, contacts=[contact.peer])
+            ring.builds[node] = build
+            joined.append(ring.add(node))
+            ring.await_stable()
+            same(ring.setting(node, "ring.write_consistency"), level or "dc_quorum")
+        for node in reversed(ring.nodes[1:]):
             ring.upgrade(node)
         same(ring.call(ring.nodes[0], "ACL", "SETUSER", "shared"), b"OK")
-        require(b"shared" in ring.call(joined, "ACL", "USERS"), "the user is not at all nodes")
-        same(ring.serves_alone(joined), False, "one rack serves alone")
+        for node in joined:
+            require(b"shared" in ring.call(node, "ACL", "USERS"), "the user is not at all nodes")
+            same(ring.setting(node, "ring.write_consistency"), level or "dc_quorum")
+        same(ring.serves_alone(joined[0]), bool(level), "one rack serves alone")
 
 
-def a_created_ring_gets_the_default(level, old, new):
-    """It keeps its primary until the last node is upgraded, and a level that a node is given."""
+def a_created_ring_keeps_its_level(level, old, new):
     chosen = ["--ring-write-consistency=" + level] if level else []
     with CreatedRing(old, new, *chosen, storage=DURABLE) as ring:
         ring.await_true("it is a ring", lambda: ring.create() == b"OK")
         for rack in "rack2", "rack3":
-            node = ring.join(*chosen, rack=rack)
+            node = ring.join(rack=rack)
             if ring.ring_info(node)["ring_role"] == "spare":
                 plan = ring.call(node, "RING", "PLAN", "ADD", "127.0.0.1:%d" % node.peer)
                 ring.call(node, "RING", "COMMIT", plan.split()[-1])
                 ring.await_true("it holds keys", lambda n=node: n in ring.holders("n"))
                 ring.await_stable()
         number = 0
-        for node in ring.nodes[2], ring.nodes[2], ring.nodes[1], ring.nodes[0]:
+        for node in reversed(ring.nodes):
             ring.upgrade(node)
             for each in ring.nodes:
-                ring.call(each, "CONFIG", "RESETSTAT")
-            for each in ring.nodes:
                 same(ring.call(each, "INCR", "n"), number := number + 1)
-                same(ring.call(each, "GET", "n"), b"%d" % number)
-            require(ring.figure(ring.nodes[2], "keyspace_hits") == 0, "the last rack has read")
         same(ring.serves_alone(ring.nodes[0]), bool(level), "one rack serves alone")
 
 
-def further_databases_wait_for_the_last_node(old, new):
-    ring = UpgradedRing("durable", old, new)
-    first, last = ring.nodes[0], ring.nodes[-1]
-    ring.new = new + ["--databases=1024"]
-    ring.builds = {node: old if node is last else ring.new for node in ring.nodes}
-    with ring, ring.client(first) as client:
-        client.must("SET", "k", "v")
-        for words in ["SELECT", 16], ["MOVE", "k", 200], ["COPY", "k", "j", "DB", 16]:
-            require(b"upgrade 127.0.0.1:%d" % last.peer in client.call(*words), words)
-        require(b"upgrade 127" in client.call("JSON.SET", "document", "$", "1"), "JSON is taken")
-        client.must("XADD", "stream", "*", "field", "value")
-        client.must("FLUSHALL")
-        client.must("SET", "later", "v")
-        ring.await_true("it follows", lambda: ring.call(last, "KEYS", "*") == [b"later"])
-        last.process.send_signal(signal.SIGTERM)
-        local_ring.ended(last.process)
-        ring.builds[last] = ring.new
-        ring.start(last)
-        ring.await_normal(ring.nodes)
-        same(client.call("MOVE", "later", 200), 1)
-        client.must("JSON.SET", "document", "$", "1")
-
-
-def a_ring_does_without_ring_retired(old, new):
-    """By the steps of the changelog."""
-
-    class RetiredRing(JoinedRing):
-        retired = [local_ring.Node("a", "gone", 0)]
-
-        def seeds(self, dialer):
-            return super().seeds(dialer) + [node.seed(node.peer) for node in self.retired]
-
-    with RetiredRing(old, new, storage=DURABLE, base=(), options=["--ring-retired=a"]) as ring:
-        same(ring.call(ring.nodes[0], "SET", "kept", "v"), b"OK")
-        spare = ring.add(ring.newcomer("--ring-tokens=none"))
-        ring.await_stable()
-        ring.options = []
+def both_builds_take_all_kinds_of_data(old, new):
+    many = ["--databases=1024"]
+    with JoinedRing(old + many, new + many, storage=DURABLE, base=()) as ring:
+        ring.upgrade(ring.nodes[0])
+        for number, node in enumerate(ring.nodes):
+            with ring.client(node) as client:
+                client.must("SELECT", 200)
+                client.must("JSON.SET", "document%d" % number, "$", number)
+                client.must("BF.ADD", "filter", number)
+                client.must("XADD", "stream", "IDMP", "producer", number, "*", "field", "value")
+        ring.await_settled()
         for node in ring.nodes:
-            ring.upgrade(node)
-        ring.kill(ring.nodes[1])
-        shutil.rmtree(ring.path(ring.nodes[1]))
-        ring.start(ring.nodes[1])
-        ring.await_normal(ring.nodes)
-        for node in ring.nodes:
-            same(ring.call(node, "GET", "kept"), b"v")
-        require(b"gone" not in ring.call(spare, "RING", "STATUS"), "the data center is back")
+            with ring.client(node) as client:
+                client.must("CLIENT", "CONSISTENCY", "READ", "dc_one")
+                client.must("SELECT", 200)
+                for number in range(3):
+                    same(client.must("JSON.GET", "document%d" % number), b"%d" % number)
+                same(client.must("BF.MEXISTS", "filter", 0, 1, 2), [1, 1, 1])
+                same(client.must("XLEN", "stream"), 3)
 
 
 def main():
@@ -227,19 +199,17 @@ def main():
     ring_verify.BENCH.append(os.path.abspath(given.bench))
     builds = words_of(given.old), words_of(given.server)
     count = tally.Tally("ring_upgrade")
-    cases = [("joined", a_node_that_has_joined_gets_the_default)]
-    cases += [("created", a_created_ring_gets_the_default, None)]
-    cases += [("created at dc_primary", tally.heavy(a_created_ring_gets_the_default), "dc_primary")]
-    cases += [("retired", a_ring_does_without_ring_retired)]
-    for level in None, "dc_quorum", "dc_primary":
+    cases = [("joined", nodes_join_by_the_other_build, None)]
+    cases += [("joined at dc_one", tally.heavy(nodes_join_by_the_other_build), "dc_one")]
+    cases += [("created", a_created_ring_keeps_its_level, None)]
+    cases += [("created at dc_primary", tally.heavy(a_created_ring_keeps_its_level), "dc_primary")]
+    cases += [("all kinds of data", both_builds_take_all_kinds_of_data)]
+    for level in None, "dc_primary", "dc_one":
         for kind, mode in ("durable", "durable"), ("in memory", "off"):
             name = "%s, %s" % (kind, level or "no level")
             is_default = (mode, level) == ("durable", None)
             case = upgrades_under_load if is_default else tally.heavy(upgrades_under_load)
             cases.append((name, case, name, mode, level))
-    if subprocess.run(builds[0] + ["--databases=17", "--check-config"], capture_output=True,
-                      check=False).returncode != 0:
-        cases.append(("further databases", further_databases_wait_for_the_last_node))
     for case in cases:
         if given.only in case[0]:
             count.run(*case, *builds)

@@ -95,7 +95,6 @@ class Cases:
             ('seeds = ["h:1:r1:dc1:0", "h:1:r1:dc1:9"]', "expected all tokens of the node at h:1"),
             ('seeds = ["h:1:r2:dc1"]', "expected host:port:rack:dc:token"),
             ('dcs = ["dc2"]\nseeds = ["h:1:r2:dc1:0"]', "data center 'dc2': expected one that has"),
-            ('retired = ["dc1"]\nseeds = ["h:1:r:d:0"]', "let a spare join the ring"),
             ('seeds = ["h:0:r2:dc1:0"]', "expected a port from 1 to 65535"),
             ('seeds = ["h:65536:r2:dc1:0"]', "expected a port from 1 to 65535"),
             ('seeds = ["h:1:r2:dc1:99999999999"]', "a token from 0 to 4294967295"),

@@ -67,8 +67,6 @@ TEST_CASE("who is refused, and why") {
   hello = good;
   hello.version = kPeerVersion + 2;
   CHECK(greet(ring, hello) == "protocol version 4: expected one next to 2");
-  hello.version = 0;
-  CHECK(greet(ring, hello) == "protocol version 0: expected one next to 2");
   hello = good;
   hello.cluster = "other";
   CHECK(greet(ring, hello) == "cluster 'other': expected 'ring'");
@@ -111,14 +109,17 @@ TEST_CASE("a horizon in the future makes no node drop its data") {
   CHECK(ring.stewards[0]->own_state() == NodeState::kNormal);
 }
 
-TEST_CASE("a node of 65b616d2 is accepted, and one of 0.1.0 is told the way") {
+TEST_CASE("a node of 0.3.0 is accepted, and an earlier one is told the way") {
   SmallRing ring;
   Hello hello = hello_of(ring, 1);
-  hello.version = kPeerVersion1;
-  hello.flags = 0x5f;
-  CHECK(greet(ring, hello) ==
-        "a release before 65b616d2: upgrade all nodes to 65b616d2 first, and then to a later one");
-  hello.flags = 0xeadf;
+  hello.flags = 0xebdf;  // As both 0.2.0 and 0.3.0 send them.
+  for (const uint16_t version : {0, 1}) {
+    hello.version = version;
+    CHECK(greet(ring, hello) ==
+          "a node of Dyno 0.2.0 or earlier: upgrade all nodes to 0.3.0 first, and then to a later "
+          "version");
+  }
+  hello.version = kPeerVersion2;
   CHECK(greet(ring, hello) == "welcome");
 }
 

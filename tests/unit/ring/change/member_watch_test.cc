@@ -11,7 +11,7 @@
 
 namespace dyno::member_watch_test {
 
-TEST_CASE("no document is proposed that a voter cannot read") {
+TEST_CASE("no document is proposed while a voter is down") {
   ChangingRing ring({{0}, {0}});
   const Topology topology = ring.topology();
   Membership members(topology, 0, {1, 0}, {});
@@ -19,17 +19,14 @@ TEST_CASE("no document is proposed that a voter cannot read") {
   RegisterStore store(1);
   const OwnProgress own(topology, 0, 1, store, store, store);
   const MemberWatch watch(topology, 0, members, addresses, own);
+  ring.join("r1");
+  CHECK(watch.obstacle_to(ring.document)
+            .ends_with("host:2 is down: start it, replace it, or REMOVE it"));
+
   members.detector.link_up({}, 1);
   Heartbeat answer = members.detector.heartbeat({}, 1);
   answer.state = static_cast<uint8_t>(NodeState::kNormal);
   members.detector.handle_answer({}, 1, answer);
-
-  const NodeIndex joined = ring.join("r1");
-  members.reports.greeted(1, 1, {.version = kPeerVersion1});
-  CHECK(watch.obstacle_to(ring.document) == "");
-  ring.document.members[joined].succeeded = ring.document.epoch;
-  CHECK(watch.obstacle_to(ring.document).ends_with("host:2 runs an older version"));
-  members.reports.greeted(1, 1, {.version = kPeerVersion2});
   CHECK(watch.obstacle_to(ring.document) == "");
 }
 

@@ -32,13 +32,12 @@ TEST_CASE("with three racks the quorum levels run at the leader, and wait only f
   for (const Level level : {kDcQuorum, kDcSafeQuorum, kDcEachSafeQuorum, kDcPair}) {
     CHECK((rules.of(level).has_leader() && !rules.of(level).awaits_streams(true)));
   }
-  CHECK(rules.by_default(/*has_older_nodes=*/false) == kDcQuorum);
-  CHECK(rules.by_default(/*has_older_nodes=*/true) == kDcOne);
+  CHECK(rules.by_default() == kDcQuorum);
 }
 
 TEST_CASE("with two racks the default runs at the primary, whose writes wait for the other") {
   const LevelRules rules = rules_of({2, 3});
-  const LevelRule& usual = rules.of(rules.by_default(/*has_older_nodes=*/false));
+  const LevelRule& usual = rules.of(rules.by_default());
   CHECK((usual.place == kPrimary && usual.awaits_streams(true) && !usual.awaits_streams(false)));
   CHECK(rules.of(kDcQuorum).has_leader());
 }

@@ -32,7 +32,6 @@ TEST_CASE_FIXTURE(CoordinatorParts, "a group without a leader is waited for if i
     return replicas.runner_of(tokens, Level::kDcQuorum);
   };
   CHECK(runner_with({.members_up = 2}).kind == Runner::kSoon);
-  CHECK(runner_with({.members_up = 3, .older = 2}).node == 2);
   CHECK(runner_with({.node = 1, .members_up = 1, .has_majority = false}).node == 1);
   CHECK(runner_with({.node = 0, .members_up = 1, .has_majority = false}).kind == Runner::kNone);
   CHECK(replicas.refusal_for(tokens, true, Level::kDcQuorum).starts_with("-NOREPLICAS"));
