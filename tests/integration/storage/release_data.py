@@ -16,12 +16,14 @@ import durable_node
 import local_ring
 import tally
 from durable_node import Node
+from followed_data import must_restore
 from ring_mixed import words_of
 from server_process import free_port
 from tally import require, same
 
 RELEASES = os.path.join(os.path.dirname(os.path.abspath(__file__)), "releases")
-RING_OPTIONS = ["--storage-mode=durable", "--storage-fsync=always"]
+OPTIONS = ["--databases=256"]
+RING_OPTIONS = OPTIONS + ["--storage-mode=durable", "--storage-fsync=always"]
 
 
 def ask(client, words):
@@ -54,7 +56,7 @@ def require_counts_on(client):
 
 
 def single_node_opens(archive):
-    node = Node(options=["--peer-listen=127.0.0.1:%d" % free_port()])
+    node = Node(options=OPTIONS + ["--peer-listen=127.0.0.1:%d" % free_port()])
     replies = unpack(archive, node.path)
     with node:
         with node.client() as client:
@@ -79,8 +81,8 @@ class RestoredRing(local_ring.DiskRing):
 def node_fills_its_ring(archive):
     ring = RestoredRing(options=RING_OPTIONS)
     replies = unpack(archive, ring.path(ring.nodes[0]))
-    # Functions are not copied to other nodes.
-    of_keys = [each for each in replies if each[0][0] not in ("FUNCTION", "FCALL_RO")]
+    # Functions and indexes are not copied to other nodes.
+    of_keys = [each for each in replies if each[0][0] not in ("FUNCTION", "FCALL_RO", "FT._LIST")]
     with ring:
         for node in ring.nodes:
             with ring.client(node) as client:
@@ -90,12 +92,49 @@ def node_fills_its_ring(archive):
         ring.assert_equal(["counter"])
 
 
+def ring_goes_on_with_its_logs(archive):
+    """One of its nodes has missed the last writes."""
+    ring = local_ring.DiskRing(options=RING_OPTIONS, base=())
+    replies = unpack(archive, ring.directory + "/nodes")
+    for node in ring.nodes:
+        shutil.move("%s/nodes/%s" % (ring.directory, node.rack), ring.path(node))
+    with ring:
+        ring.await_true("all are ready", lambda: all(map(ring.is_ready, ring.nodes)))
+        for node in ring.nodes:
+            with ring.client(node) as client:
+                require_replies(client, replies)
+        # At dc_one, each node answers from its own copy.
+        for node in ring.nodes:
+            with ring.client(node) as client:
+                client.must("CLIENT", "CONSISTENCY", "READ", "dc_one")
+                require_replies(client, replies)
+        with ring.client(ring.nodes[0]) as client:
+            require_counts_on(client)
+
+
+def backup_is_restored(archive):
+    with Node(options=OPTIONS) as node, node.client() as client:
+        replies = unpack(archive, node.root + "/backups")
+        must_restore(node.root + "/backups", "latest", node)
+        require_replies(client, replies)
+        require_counts_on(client)
+
+
+CASES = {
+    "single": single_node_opens,
+    "databases": single_node_opens,
+    "member": single_node_opens,
+    "ring": node_fills_its_ring,
+    "logs": ring_goes_on_with_its_logs,
+    "backup": backup_is_restored,
+}
+
+
 def main():
     given = tally.arguments(__doc__).parse_args()
     durable_node.SERVER[:] = local_ring.SERVER[:] = words_of(given.server)
     count = tally.Tally("release_data")
-    cases = {"single": single_node_opens, "member": single_node_opens, "ring": node_fills_its_ring}
-    for kind, case in cases.items():
+    for kind, case in CASES.items():
         for archive in sorted(glob.glob("%s/*-%s.tar.xz" % (RELEASES, kind))):
             count.run(os.path.basename(archive), case, archive)
     count.finish()
