@@ -1,7 +1,7 @@
 project(
   'dyno',
   'cpp',
-  version: '0.2.0-dev',
+  version: '0.4.0-dev',
   license: 'Apache-2.0',
   meson_version: '>=1.0',
   default_options: [

@@ -18,8 +18,7 @@ namespace dyno {
 using DatabaseIndex = uint16_t;
 
 inline constexpr int kDatabaseCount = 16384;
-// Every node has room for these. The *further* ones take memory only once they are used, and only
-// nodes of peer protocol 2 may be told of them.
+// Every node has room for these. The *further* ones take memory only once they are used.
 inline constexpr int kFirstDatabaseCount = 16;
 
 [[nodiscard]] constexpr size_t database_bytes(int db) {
