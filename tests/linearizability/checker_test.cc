@@ -94,6 +94,39 @@ TEST_CASE("a pipeline keeps its order, and a transaction is all or nothing") {
   CHECK(is_bad({both, done_at(1, 2, "GET a ; GET b", "*2 $1 1 $-1")}));
 }
 
+TEST_CASE("hashes, sets, sorted sets and parts of strings have the replies of Redis") {
+  const std::vector<std::pair<std::string, std::string>> calls = {
+      {"HSET k f 1", ":1"},
+      {"HSET k f 2", ":0"},
+      {"HINCRBY k f -2", ":0"},
+      {"HGET k f", "$1 0"},
+      {"SADD k a", "-WRONGTYPE"},
+      {"HDEL k f", ":1"},
+      {"SADD k a b a", ":2"},
+      {"SMEMBERS k", "*2 $1 b $1 a"},
+      {"SREM k a", ":1"},
+      {"SISMEMBER k a", ":0"},
+      {"DEL k", ":1"},
+      {"ZADD k 5 a", ":1"},
+      {"ZADD k 4 a", ":0"},
+      {"ZADD k GT 3 a", ":0"},
+      {"ZSCORE k a", "$1 4"},
+      {"ZINCRBY k -1 b", "$2 -1"},
+      {"ZPOPMIN k", "*2 $1 b $2 -1"},
+      {"ZREM k a", ":1"},
+      {"APPEND k abc", ":3"},
+      {"SETRANGE k 2 xy", ":4"},
+      {"GETRANGE k 1 -1", "$3 bxy"},
+  };
+  CHECK(is_good(one_by_one(calls)));
+  for (size_t i = 0; i < calls.size(); ++i) {
+    CAPTURE(calls[i].first);
+    auto changed = calls;
+    changed[i].second = ":7";
+    CHECK(is_bad(one_by_one(changed)));
+  }
+}
+
 TEST_CASE("each command has the reply of Redis, and no other") {
   const History history = one_by_one({
       {"SET k a NX GET", "$-1"},

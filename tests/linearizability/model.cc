@@ -2,6 +2,7 @@
 #include "tests/linearizability/model.h"
 
 #include <algorithm>
+#include <type_traits>
 #include <utility>
 
 namespace dyno::linearizability {
@@ -72,12 +73,105 @@ Reply model_del(Call& call) {
   return number_reply(was_absent ? 0 : 1);
 }
 
-Reply model_incr(Call& call) {
-  std::optional<int64_t> count = call.is_absent() ? 0 : integer_of(call.created<std::string>());
-  const int64_t step = call.words.size() > 2 ? call.integer(2) : 1;
+Reply add_to(std::string& number, int64_t step) {
+  std::optional<int64_t> count = integer_of(number);
   if (!count || __builtin_add_overflow(*count, step, &*count)) return error_reply("ERR");
-  call.value = std::to_string(*count);
+  number = std::to_string(*count);
   return number_reply(*count);
+}
+
+Reply model_incr(Call& call) {
+  if (call.is_absent()) call.value = "0";
+  return add_to(call.created<std::string>(), call.words.size() > 2 ? call.integer(2) : 1);
+}
+
+Reply model_append(Call& call) {
+  return number_reply(std::ssize(call.created<std::string>() += call.words[2]));
+}
+
+Reply model_setrange(Call& call) {
+  if (call.integer(2) < 0) return error_reply("ERR");
+  const std::string& part = call.words[3];
+  if (part.empty() && call.is_absent()) return number_reply(0);
+  auto& text = call.created<std::string>();
+  if (part.empty()) return number_reply(std::ssize(text));
+  const auto at = static_cast<size_t>(call.integer(2));
+  text.resize(std::max(text.size(), at + part.size()));
+  return number_reply(std::ssize(text.replace(at, part.size(), part)));
+}
+
+Reply model_getrange(Call& call) {
+  const std::string text = model_get(call).text;
+  const int64_t first = call.integer(2) + (call.integer(2) < 0 ? std::ssize(text) : 0);
+  return text_reply(
+      text.substr(static_cast<size_t>(std::clamp<int64_t>(first, 0, std::ssize(text)))));
+}
+
+template <typename Collection>
+Reply model_remove(Call& call) {
+  return number_reply(static_cast<int64_t>(call.created<Collection>().erase(call.words[2])));
+}
+
+Reply model_hset(Call& call) {
+  const bool is_new =
+      call.created<HashValue>().insert_or_assign(call.words[2], call.words[3]).second;
+  return number_reply(is_new ? 1 : 0);
+}
+
+Reply model_hget(Call& call) {
+  const auto& fields = call.created<HashValue>();
+  const auto found = fields.find(call.words[2]);
+  return found == fields.end() ? Reply{} : text_reply(found->second);
+}
+
+Reply model_hincrby(Call& call) {
+  return add_to(call.created<HashValue>().try_emplace(call.words[2], "0").first->second,
+                call.integer(3));
+}
+
+Reply model_sadd(Call& call) {
+  auto& members = call.created<SetValue>();
+  const int64_t before = std::ssize(members);
+  members.insert(call.words.begin() + 2, call.words.end());
+  return number_reply(std::ssize(members) - before);
+}
+
+Reply model_sismember(Call& call) {
+  return number_reply(call.created<SetValue>().contains(call.words[2]) ? 1 : 0);
+}
+
+// Any order is right.
+Reply model_smembers(Call& call) {
+  const auto& members = call.created<SetValue>();
+  const Reply sorted = texts_reply({members.begin(), members.end()});
+  const bool is_seen = call.seen != nullptr && call.seen->kind == sorted.kind &&
+                       std::ranges::is_permutation(call.seen->items, sorted.items);
+  return is_seen ? *call.seen : sorted;
+}
+
+Reply model_zadd(Call& call) {
+  const int64_t score = call.integer(call.words.size() - 2);
+  const auto [member, is_new] = call.created<ScoreValue>().try_emplace(call.words.back(), score);
+  member->second = call.words[2] == "GT" ? std::max(member->second, score) : score;
+  return number_reply(is_new ? 1 : 0);
+}
+
+Reply model_zincrby(Call& call) {
+  return text_reply(std::to_string(call.created<ScoreValue>()[call.words[3]] += call.integer(2)));
+}
+
+Reply model_zscore(Call& call) {
+  const auto& scores = call.created<ScoreValue>();
+  const auto found = scores.find(call.words[2]);
+  return found == scores.end() ? Reply{} : text_reply(std::to_string(found->second));
+}
+
+Reply model_zpopmin(Call& call) {
+  auto& scores = call.created<ScoreValue>();
+  if (scores.empty()) return array_reply({});
+  const auto least =
+      scores.extract(std::ranges::min_element(scores, {}, &ScoreValue::value_type::second));
+  return texts_reply({least.key(), std::to_string(least.mapped())});
 }
 
 Reply model_lpush(Call& call) {
@@ -212,7 +306,8 @@ Reply model_xack(Call& call) {
   return number_reply(static_cast<int64_t>(std::erase_if(group->pending, is_named)));
 }
 
-enum class Needs : uint8_t { kAnything, kString, kList, kStream };  // In the order of Value.
+// In the order of Value.
+enum class Needs : uint8_t { kAnything, kString, kList, kStream, kHash, kSet, kScores };
 
 // In a syntax, K is the key, # an integer, _ any word, V a word that is only stored, and ... any
 // more of the last.
@@ -233,6 +328,23 @@ const std::vector<Form>& modelled_forms() {
       {{"DEL", "K"}, Needs::kAnything, model_del},
       {{"INCR", "K"}, Needs::kString, model_incr},
       {{"INCRBY", "K", "#"}, Needs::kString, model_incr},
+      {{"APPEND", "K", "_"}, Needs::kString, model_append},
+      {{"SETRANGE", "K", "#", "_"}, Needs::kString, model_setrange},
+      {{"GETRANGE", "K", "#", "-1"}, Needs::kString, model_getrange},
+      {{"HSET", "K", "_", "V"}, Needs::kHash, model_hset},
+      {{"HGET", "K", "_"}, Needs::kHash, model_hget},
+      {{"HDEL", "K", "_"}, Needs::kHash, model_remove<HashValue>},
+      {{"HINCRBY", "K", "_", "#"}, Needs::kHash, model_hincrby},
+      {{"SADD", "K", "_", "..."}, Needs::kSet, model_sadd},
+      {{"SREM", "K", "_"}, Needs::kSet, model_remove<SetValue>},
+      {{"SISMEMBER", "K", "_"}, Needs::kSet, model_sismember},
+      {{"SMEMBERS", "K"}, Needs::kSet, model_smembers},
+      {{"ZADD", "K", "#", "_"}, Needs::kScores, model_zadd},
+      {{"ZADD", "K", "GT", "#", "_"}, Needs::kScores, model_zadd},
+      {{"ZINCRBY", "K", "#", "_"}, Needs::kScores, model_zincrby},
+      {{"ZREM", "K", "_"}, Needs::kScores, model_remove<ScoreValue>},
+      {{"ZSCORE", "K", "_"}, Needs::kScores, model_zscore},
+      {{"ZPOPMIN", "K"}, Needs::kScores, model_zpopmin},
       {{"LPUSH", "K", "V", "..."}, Needs::kList, model_lpush},
       {{"RPOP", "K"}, Needs::kList, model_rpop},
       {{"BRPOP", "K", "_"}, Needs::kList, model_rpop},
@@ -282,6 +394,16 @@ size_t position_in(const Form& form, std::string_view mark) {
                              form.syntax.begin());
 }
 
+// Nothing, or a collection without elements.
+bool is_no_key(const Value& value) {
+  const auto is_empty = []<typename Type>(const Type& each) {
+    if constexpr (requires { each.empty(); })
+      return each.empty() && !std::is_same_v<Type, std::string>;
+    return std::is_same_v<Type, std::monostate>;
+  };
+  return std::visit(is_empty, value);
+}
+
 bool run_command(Keys& keys, const Words& command, const Reply* seen) {
   const Form& form = *form_of(command);
   const auto place = keys.try_emplace(command[position_in(form, "K")]).first;
@@ -289,19 +411,22 @@ bool run_command(Keys& keys, const Words& command, const Reply* seen) {
   const bool fits = call.is_absent() || form.needs == Needs::kAnything ||
                     call.value.index() == static_cast<size_t>(form.needs);
   const Reply reply = fits ? form.run(call) : error_reply("WRONGTYPE");
-  const Words* list = std::get_if<Words>(&call.value);
-  if (call.is_absent() || (list != nullptr && list->empty())) keys.erase(place);
+  if (is_no_key(call.value)) keys.erase(place);
   return seen == nullptr || reply == *seen;
 }
 
 bool changed_nothing(const Words& command, const Reply& seen) {
   const std::string& name = command[0];
-  if (name == "GET" || name == "LRANGE" || seen.kind == Reply::Kind::kError) return true;
+  static const std::set<std::string> reads = {"GET",       "GETRANGE", "HGET",  "LRANGE",
+                                              "SISMEMBER", "SMEMBERS", "ZSCORE"};
+  static const std::set<std::string> blind_writes = {"APPEND", "HINCRBY", "HSET",
+                                                     "INCR",   "INCRBY",  "ZADD"};
+  if (reads.contains(name) || seen.kind == Reply::Kind::kError) return true;
   if (name == "SET") {
     const bool is_null = seen.kind == Reply::Kind::kNull;
     return command.size() > 3 && command[3] == "NX" && is_null == (command.size() == 4);
   }
-  if (name == "INCR" || name == "INCRBY") return false;
+  if (blind_writes.contains(name)) return false;
   return seen.kind == Reply::Kind::kNull || seen == number_reply(0) || seen == number_reply(-1);
 }
 

@@ -1,7 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 // One Redis that does not fail, as far as histories use it. Words are in upper case:
 //
-//   GET, SET [NX] [GET], GETDEL, DEL, INCR, INCRBY
+//   GET, SET [NX] [GET], GETDEL, DEL, INCR, INCRBY, APPEND, SETRANGE, GETRANGE key n -1
+//   HSET, HGET, HDEL, HINCRBY; SADD, SREM, SISMEMBER, SMEMBERS
+//   ZADD [GT], ZINCRBY, ZREM, ZSCORE, ZPOPMIN, all with integers as scores
 //   LPUSH, RPOP, BRPOP, LRANGE 0 -1, LINSERT, LREM, LTRIM
 //   XADD key [MAXLEN n] * ..., XGROUP CREATE key group 0|$ [MKSTREAM],
 //   XREADGROUP GROUP group consumer COUNT 1 [BLOCK ms] STREAMS key >, XACK
@@ -10,6 +12,7 @@
 #pragma once
 
 #include <compare>
+#include <cstdint>
 #include <map>
 #include <set>
 #include <span>
@@ -42,7 +45,11 @@ struct StreamValue {
   auto operator<=>(const StreamValue&) const = default;
 };
 
-using Value = std::variant<std::monostate, std::string, Words, StreamValue>;
+using HashValue = std::map<std::string, std::string>;
+using SetValue = std::set<std::string>;
+using ScoreValue = std::map<std::string, int64_t>;
+using Value =
+    std::variant<std::monostate, std::string, Words, StreamValue, HashValue, SetValue, ScoreValue>;
 using Keys = std::map<std::string, Value>;
 
 bool is_modelled(const Words& command);

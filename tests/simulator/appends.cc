@@ -191,7 +191,7 @@ void Appends::next() {
 void Appends::disturb(NodeIndex owner, const LockOrder& order) {
   using Verb = LockOrder::Verb;
   if (world_.scene_ == Scene::kCalmChanges) return;
-  if (order.verb != trigger_ || world_.now_us_ < armed_us_ || !world_.may_lose(owner)) return;
+  if (order.verb != trigger_ || world_.now_us_ < armed_us_) return;
   constexpr Verb kSteps[] = {Verb::kLock,   Verb::kStep,   Verb::kPrepare, Verb::kPrepare,
                              Verb::kDecide, Verb::kDecide, Verb::kFinish};
   trigger_ = kSteps[random_.below(std::ssize(kSteps))];
@@ -207,10 +207,10 @@ void Appends::disturb(NodeIndex owner, const LockOrder& order) {
 }
 
 void Appends::strike(NodeIndex node) {
-  if (world_.calm_ || !world_.processes_[node].up || !world_.may_lose(node)) return;
+  if (world_.calm_ || !world_.processes_[node].up || world_.processes_[node].paused) return;
   const int64_t for_us = random_.between(100, 2500) * kMs;
   const int64_t dice = random_.below(100);
-  if (dice < 15 && world_.conditions_.awaits_syncs && !world_.has_operators()) {
+  if (dice < 15 && world_.conditions_.awaited() != Awaited::kNothing && !world_.has_operators()) {
     world_.probe<"scene: all killed in a transaction">();
     for (NodeIndex each = 0; each < world_.processes_.size(); ++each) {
       world_.restart_after(each, random_.between(10, 600) * kMs);

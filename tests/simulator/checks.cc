@@ -13,34 +13,13 @@
 // without cause. checks_end.cc has what must hold at the end.
 #include <algorithm>
 #include <limits>
+#include <utility>
 
 #include "protocol/number.h"
 #include "src/peers/serving/request_text.h"
 #include "tests/simulator/world.h"
 
 namespace dyno::simulator {
-
-bool World::is_alive(const WrittenFrame& frame) const {
-  const Process& origin = processes_[frame.origin];
-  // Its node may have handed the key over, to nodes that have all lost it. Or it has dropped the
-  // key to undo a write, on the word of a successor that had lost its data since, as had all
-  // others.
-  const int64_t began_us = ledger_.ops.at(frame.op).began_us;
-  const bool is_void =
-      began_us <= void_before_us_ && (has_operators() || began_us <= origin.has_undone_alone_us);
-  return origin.up && origin.incarnation == frame.incarnation && is_member(frame.origin) &&
-         !is_void;
-}
-
-// True when the process that ran the write is still alive or was drained, or a quorum acknowledged
-// it, and no excess of faults has broken that promise since.
-bool World::must_survive(const WrittenFrame& frame) const {
-  if (is_alive(frame)) return true;
-  const Op& op = ledger_.ops.at(frame.op);
-  if (drained_.contains({frame.origin, frame.incarnation})) return op.began_us > void_before_us_;
-  const bool is_promised = op.began_us > void_before_us_ || op.ended_us < restored_before_us_;
-  return op.done && op.is_quorum() && is_promised && op.had_replicas;
-}
 
 // True when the node holds a write of the key that began after the read did, or that began after
 // the due removal of its place was acknowledged. Since clocks differ, such a write may have an
@@ -60,13 +39,14 @@ bool World::was_written_meanwhile(const std::string& key, const HeldKey& held, c
 
 // A node that was given up may bring back what only it knew, and what was written just before it
 // was cut off, even if others have removed that since and forgotten the removal.
-bool World::came_back_late(const std::string& key, const HeldKey& held, const Write& write) const {
+bool World::came_back_late(const std::string& key, const HeldKey& held, const Write& write) {
   if (late_from_ == 0 || !ledger_.is_undone(key, write)) return false;
-  return std::all_of(held.cells.begin(), held.cells.end(), [&](const auto& entry) {
+  const bool is_back = std::all_of(held.cells.begin(), held.cells.end(), [&](const auto& entry) {
     const auto& [place, cell] = entry;
     const bool is_its = write.kind == FactKind::kClear || place == write.place;
     return !cell.alive || !is_its || cell.rank >= write.rank || cell.stamp >= late_from_;
   });
+  return is_back && excuses_return(key);
 }
 
 // The same for the increments that a removal had observed; that node may have added to them.
@@ -91,11 +71,14 @@ std::string World::unseen(NodeIndex node, const Op& op) {
   const auto dues = op.must_see.find(op.dc);
   if (dues == op.must_see.end()) return {};
   for (const auto& [key, due] : dues->second) {
-    if (due.began_us <= void_before_us_ || !is_judged(key)) continue;
+    if (!is_judged(key)) continue;
     auto [at, is_new] = held.try_emplace(key);
     if (is_new) at->second = processes_[node].engine->held(key);
     if (ledger_.is_known(key, at->second, due.write, std::numeric_limits<Stamp>::max())) continue;
     if (was_written_meanwhile(key, at->second, op, due)) continue;
+    if (is_void(ledger_.ops.at(due.op)) && exempt<"write not seen: a majority had lost data">()) {
+      continue;
+    }
     if (came_back_late(key, at->second, due.write)) continue;
     note_frame(node, "holds", processes_[node].engine->state_of(key));
     for (size_t i = 0; i < processes_.size(); ++i) {
@@ -164,6 +147,14 @@ void World::check_shown(const Op& op, const std::string& reply) {
   }
 }
 
+bool World::is_first(const std::string& name, const Op& op) {
+  const auto [seen, is_new] = seen_once_.try_emplace(name, op.id);
+  if (is_new) return true;
+  const Op& earlier = ledger_.ops.at(std::exchange(seen->second, op.id));
+  return (is_void(earlier) || is_void(op)) &&
+         exempt<"answer given twice: a majority had lost data">();
+}
+
 // In a healthy period, one node runs all of a data center's quorum writes of a key. Where there are
 // no others, failures make no difference.
 void World::check_once(const Op& op, const std::string& reply) {
@@ -175,15 +166,11 @@ void World::check_once(const Op& op, const std::string& reply) {
   // A group that another node has created again begins with what that node had not seen.
   if (delivers && ledger_.group_creations(op.keys.front()) > 1) return;
   tally("answer that must be unique: " + op.verb);
-  // Too many faults may have lost the write that gave the first answer.
-  if (is_linearizable(op) && op.began_us <= void_before_us_) return;
-  // See came_back_late().
-  if (late_from_ != 0 && op.family == Family::kQueue) return;
-  const int64_t period =
-      is_linearizable(op) ? -void_before_us_ - 2 : static_cast<int64_t>(op.healthy);
+  const uint64_t period = is_linearizable(op) ? 0 : op.healthy;
   std::string name = std::to_string(period) + " " + std::to_string(op.dc) + " " + op.keys.front();
   if (op.family != Family::kLock) name += " " + reply;
-  if (seen_once_.insert(name).second) return;
+  if (is_first(name, op) || (op.family == Family::kQueue && excuses_return(op.keys.front())))
+    return;
   fail(op.verb + " " + op.keys.front() + " at " + std::string(level_name(op.level)) +
            " was answered twice with " + reply,
        op.keys.front());
@@ -196,8 +183,7 @@ void World::check_lock(const Op& op, const std::string& reply) {
   if (!counts) return;
   probe<"lock given">();
   const std::string name = "lock " + std::to_string(op.dc) + " " + op.keys.front();
-  // Too many faults may also have lost the first winner's write.
-  if (seen_once_.insert(name + " " + std::to_string(void_before_us_)).second) return;
+  if (is_first(name, op)) return;
   fail("the lock " + op.keys.front() + " was given twice", op.keys.front());
 }
 
@@ -213,7 +199,7 @@ void World::check_turn(const Op& op, const std::string& reply) {
   if (!counts || counts->size() != op.keys.size()) return fail("EXEC was answered " + reply);
   for (size_t i = 0; i < op.keys.size(); ++i) {
     const std::string count((*counts)[i]);
-    if (seen_once_.insert("turn " + op.keys[i] + count).second) continue;
+    if (is_first("turn " + op.keys[i] + count, op)) continue;
     fail(op.keys[i] + " has returned twice " + count, op.keys[i]);
   }
 }
@@ -248,6 +234,15 @@ size_t World::known_dcs() const {
   return count;
 }
 
+HeldKey World::held_on_disk(NodeIndex node, const std::string& key) const {
+  HeldKey held;
+  processes_[node].disk.read([&](std::string_view frame) {
+    const auto writes = writes_of(frame);
+    if (!writes.empty() && writes.front().first == key) held = held_of(frame);
+  });
+  return held;
+}
+
 // Other data centers must hold the writes that have waited for them, and so must the other of two
 // racks.
 void World::check_held(const Op& op) {
@@ -256,8 +251,7 @@ void World::check_held(const Op& op) {
   if ((op.level != Level::kDcEachSafeQuorum && !is_pair) || written == ledger_.by_op.end()) return;
   // A merge may have served the pop. A data center that is being added is not waited for.
   if (is_pair ? op.blocks() : topology_.phase() != ChangePhase::kStable) return;
-  const bool is_disturbed = op.began_us <= last_disturbed_us_;
-  if ((is_disturbed && scene_ != Scene::kLostAcks) || op.began_us <= void_before_us_) return;
+  const bool is_disturbed = op.began_us <= last_loss_us_;
   for (const std::string& key : op.keys) {
     if (!is_judged(key) || !ledger_.keys.contains(key)) continue;
     std::vector<const Write*> writes;
@@ -265,6 +259,11 @@ void World::check_held(const Op& op) {
       const WrittenFrame& frame = ledger_.frames[write.frame];
       if (frame.op == op.id) writes.push_back(&write);
     }
+    const auto knows = [&](const HeldKey& held) {
+      return std::ranges::all_of(writes, [&](const Write* write) {
+        return ledger_.is_known(key, held, *write, horizon_);
+      });
+    };
     for (uint16_t dc = 0; dc < known_dcs(); ++dc) {
       const Topology::DataCenter& center = topology_.dcs()[dc];
       if ((dc == op.dc) != is_pair) continue;
@@ -273,14 +272,15 @@ void World::check_held(const Op& op) {
         if (!process.up) return false;
         // It may have had them when it acknowledged them.
         if (process.engine->is_lost(key)) return true;
-        HeldKey held = process.engine->held(key);
-        const auto is_known = [&](const Write& write) {
-          return ledger_.is_known(key, held, write, horizon_);
-        };
-        return std::ranges::all_of(writes, [&](const Write* write) { return is_known(*write); });
+        return knows(process.engine->held(key));
       };
       std::vector<RackNumber> holding;
       std::ranges::copy_if(center.racks, std::back_inserter(holding), holds);
+      for (const RackNumber rack : center.racks) {
+        const NodeIndex node = owner(rack, key);
+        if (holding.size() >= center.quorum() || processes_[node].up) continue;
+        if (knows(held_on_disk(node, key))) holding.push_back(rack);
+      }
       // A node that has crashed meanwhile counts if it is yet to be filled by one that holds them.
       auto will_hold = [&](RackNumber rack) {
         const Process& process = processes_[owner(rack, key)];
@@ -292,12 +292,16 @@ void World::check_held(const Op& op) {
         });
       };
       const auto holders = static_cast<size_t>(std::ranges::count_if(center.racks, will_hold));
-      if (holders < center.quorum()) {
-        fail("request " + std::to_string(op.id) + " at " + std::string(level_name(op.level)) +
-                 " was acknowledged, and " + std::to_string(holders) + " racks of " + center.name +
-                 " hold it",
-             key);
+      if (holders >= center.quorum()) continue;
+      // In that scene nothing else is amiss, and the others must make up for it.
+      if (is_disturbed && scene_ != Scene::kLostAcks &&
+          exempt<"too few replicas hold a write: one lost its data before the reply">()) {
+        continue;
       }
+      fail("request " + std::to_string(op.id) + " at " + std::string(level_name(op.level)) +
+               " was acknowledged, and " + std::to_string(holders) + " racks of " + center.name +
+               " hold it",
+           key);
     }
   }
 }
@@ -306,7 +310,7 @@ void World::check_held(const Op& op) {
 void World::make_due(const Op& op) {
   if (!is_binding(op) || !op.had_replicas) return;
   auto tell = [&](const std::string& key, const Write& write) {
-    ledger_.make_due(key, op.dc, {write, op.id, op.began_us});
+    ledger_.make_due(key, op.dc, {write, op.id});
   };
   auto frames = ledger_.by_op.find(op.id);
   if (op.write && frames != ledger_.by_op.end()) {
@@ -364,7 +368,8 @@ void World::check_claim(NodeIndex node, Stamp published) {
 // A node that is still being filled may have copied old data before anyone could say that it was.
 void World::check_drop(NodeIndex node) {
   if (may_be_stale_.contains(node)) return;
-  if (!processes_[node].has_published) return probe<"copied data dropped">();
+  if (!processes_[node].has_published)
+    return (void)exempt<"data dropped by a node that was still copying">();
   fail("node " + std::to_string(node) + " drops its data, although all have waited for it");
 }
 

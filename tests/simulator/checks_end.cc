@@ -141,7 +141,7 @@ void World::check_end() {
   check_values();
   check_modules();
   check_flushed();
-  if (scene_ == Scene::kLeaders) check_linearizable();
+  check_linearizable();
   auto pulled = [this] {
     uint64_t keys = 0;
     for (const Process& process : processes_) {
@@ -196,7 +196,8 @@ void World::check_disk(NodeIndex node) {
     const HeldKey held = process.engine->held(key);
     const HeldKey logged = again.held(key);
     auto is_undone = [&, &name = key](const Write& write) {
-      if (write.kind == FactKind::kObserved) return total_came_back_late(held, write);
+      if (write.kind == FactKind::kObserved)
+        return total_came_back_late(held, write) && excuses_return(name);
       auto is_back_in = [&](const HeldKey& copy) {
         return !ledger_.is_known(name, copy, write, horizon_) && came_back_late(name, copy, write);
       };
@@ -225,7 +226,7 @@ void World::check_key(const std::string& key, const KeyHistory& history) {
   }
   for (const Write& write : history.writes) {
     const WrittenFrame& frame = ledger_.frames[write.frame];
-    if (!must_survive(frame) || ledger_.is_known(key, held, write, horizon_)) continue;
+    if (ledger_.is_known(key, held, write, horizon_) || excuses_loss(frame)) continue;
     bool is_removal = !write.alive && write.kind != FactKind::kTotal;
     if (came_back_late(key, held, write)) continue;
     return fail(key + " " + write.place +
@@ -249,10 +250,10 @@ void World::check_values() {
   }
   // A node that was given up may bring back an old state of a removed total, which is then added
   // to.
-  const std::string misadded = late_from_ == 0 ? all.misadded() : std::string();
-  if (!misadded.empty()) {
-    return fail("a total has lost what was added before: " + misadded,
-                misadded.substr(0, misadded.find(' ')));
+  const std::string misadded = all.misadded();
+  const std::string counter = misadded.substr(0, misadded.find(' '));
+  if (!misadded.empty() && !excuses_return(counter)) {
+    return fail("a total has lost what was added before: " + misadded, counter);
   }
   std::map<std::string, std::string> wanted = lines_by_key(state.describe(), is_modelled);
   std::map<std::string, std::string> first_others;
@@ -278,10 +279,19 @@ void World::check_values() {
     return fail("rack " + std::to_string(rack.number) + " shows (>) other than it holds (<):" +
                 ReplicaStorm::difference(joined(wanted), joined(shown)));
   }
-  if (lost_memory_ || late_from_ != 0) return;
-  std::string told = ReplicaStorm::difference(all.describe(), joined(wanted));
-  if (lines_by_key(all.describe(), is_modelled) != wanted)
-    fail("the writes (<) come to another state:" + told);
+  std::map<std::string, std::string> written = lines_by_key(all.describe(), is_modelled);
+  for (const auto& [key, history] : ledger_.keys) {
+    if (written[key] == wanted[key] || excuses_state(key)) continue;
+    return fail("the writes come to " + written[key] + ", and the nodes to " + wanted[key], key);
+  }
+}
+
+// A write that was lost may have been overwritten since, and still have had its effects.
+bool World::excuses_state(const std::string& key) {
+  const auto is_excused = [this](const Write& write) {
+    return excuses_loss(ledger_.frames[write.frame]);
+  };
+  return std::ranges::any_of(ledger_.keys.at(key).writes, is_excused) || excuses_return(key);
 }
 
 }  // namespace dyno::simulator

@@ -57,6 +57,7 @@ void set_leaders(Conditions& c, Random& random) {
   c.sync_every_us = random.between(0, 30) * kMs;
   c.has_streams = random.percent(30);
   c.pops_wait = random.percent(30);
+  if (random.percent(20)) c.absence_us = random.between(1000, 2000) * kMs;
 }
 
 void set_atomic(Conditions& c, Random& random) {
@@ -365,7 +366,8 @@ std::string Conditions::describe() const {
          (history_bytes > 0 ? ", histories of " + std::to_string(history_bytes) + " bytes" : "") +
          (has_disks ? ", disks synced every " + number(sync_every_us / kMs) + " ms" : "") +
          (awaits_syncs ? ", which writes wait for" : "") +
-         (syncs_known ? ", what is known too" : "") +
+         (awaited() == Awaited::kWrite ? ", writes wait for the system" : "") +
+         (hunt_rest_us > 0 ? ", hunts" : "") + (syncs_known ? ", what is known too" : "") +
          (cold_percent > 0 ? ", values on disk " + number(cold_percent) + " %" : "") +
          (has_pages ? ", in pages" : "") + (queues_writes ? ", writes queue" : "") +
          (wish_percent > 0 ? ", operator " + number(wish_percent) + " %" : "") +

@@ -17,6 +17,13 @@ namespace dyno::simulator {
 inline constexpr int64_t kMs = 1000;  // Virtual time is in microseconds.
 inline constexpr int64_t kSecond = 1000 * kMs;
 
+// What replies and acks wait for.
+enum class Awaited : uint8_t {
+  kNothing,  // There is no disk, or storage.await_write is off.
+  kWrite,    // The operating system has the write, as by default.
+  kSync,     // storage.fsync is `always`.
+};
+
 // Drawn from the seed. A class of faults with chance 0 is off.
 struct Conditions {
   int64_t delay_us_min = 0;
@@ -28,7 +35,7 @@ struct Conditions {
   int64_t crash_percent = 0;
   int64_t clock_percent = 0;
   int64_t clog_percent = 0;
-  bool unsafe_crashes = false;  // Nodes crash even while the ring is not whole.
+  bool unsafe_crashes = false;  // Nodes lose their data even if a quorum cannot survive that.
   int64_t fault_every_us = 0;   // 0: none.
   int64_t op_every_us = 0;
   int64_t load_us = 0;
@@ -46,6 +53,7 @@ struct Conditions {
   int64_t sync_every_us = 0;          // Between syncs of a disk; 0: with every write.
   bool syncs_known = false;           // Nodes publish only what is synced.
   bool awaits_syncs = false;          // Replies and acks do: storage.fsync is `always`.
+  bool awaits_writes = false;         // Else they wait until the operating system has them.
   int64_t cold_percent = 0;           // Keys whose values leave memory, whenever some do.
   bool has_pages = false;             // Collections among them leave page by page.
   uint64_t refused_per_thousand = 0;  // Frames that a replica never applies.
@@ -68,9 +76,14 @@ struct Conditions {
   bool has_ragged_cuts = false;       // Majorities overlap, and links go and return one by one.
   int64_t long_cut_us = 0;            // The only partition lasts so long; 0: there may be many.
   int64_t flush_every_us = 0;         // A flush, or a write for one to remove; 0: none.
+  int64_t hunt_rest_us = 0;           // The longest between two hunts (hunter.h); 0: none.
   int64_t hurry = 1;                  // Divides waits of seconds, so that more happens in a run.
   std::vector<int64_t> racks;         // Of each data center; empty: any.
 
+  [[nodiscard]] Awaited awaited() const {
+    if (!has_disks) return Awaited::kNothing;
+    return awaits_syncs ? Awaited::kSync : awaits_writes ? Awaited::kWrite : Awaited::kNothing;
+  }
   [[nodiscard]] std::string describe() const;
 };
 

@@ -56,14 +56,22 @@ void Disk::hand_over(Stamp clock) {
   handed_ = records_.size();
 }
 
-bool Disk::sync() {
-  if (!is_failing_) synced_ = handed_;
-  return std::exchange(is_awaited_, false);
+// As src/peers/store/log_record_disk.cc.
+std::string Disk::survival() {
+  if (awaited_ == Awaited::kNothing) return "of " + std::to_string(incarnation_);
+  return std::to_string(copy_) + (awaited_ == Awaited::kSync ? "" : " " + std::to_string(boots_));
 }
 
 bool Disk::has(LogPosition position) {
-  is_awaited_ |= position > synced_;
-  return position <= synced_;
+  const bool has_it = position <= (awaited_ == Awaited::kSync ? synced_ : handed_);
+  is_awaited_ |= !has_it;
+  return has_it;
+}
+
+void Disk::lose_power(size_t kept) {
+  cut(synced_ + kept);
+  ++boots_;
+  is_intact_ &= awaited_ == Awaited::kSync;
 }
 
 void Disk::cut(size_t count) {

@@ -23,6 +23,7 @@
 #include "protocol/peer_message.h"
 #include "ring/consensus/shared_logs.h"
 #include "ring/core/log_disk.h"
+#include "tests/simulator/conditions.h"
 
 namespace dyno::simulator {
 
@@ -38,10 +39,17 @@ class Disk final : public FrameLog, public LogDisk, public RecordDisk {
   Stamp keep_known(Stamp known, Stamp horizon) override;
   void keep_lineage(const Lineage& lineage) override { lineage_ = lineage; }
 
-  // As WriteLog::put_ahead(). `survival`: see RecordDisk; without it, a sync is waited for.
-  void serve_logs(SharedLogs* logs, std::string survival) {
+  // As WriteLog::put_ahead(), for the process with that incarnation.
+  void serve_logs(SharedLogs* logs, Awaited awaited, uint32_t incarnation) {
     logs_ = logs;
-    survival_ = std::move(survival);
+    awaited_ = awaited;
+    incarnation_ = incarnation;
+    is_intact_ = awaited != Awaited::kNothing;
+  }
+  void stop_serving() { logs_ = nullptr; }
+  // Whether it still has all that this process has acknowledged, but for holes.
+  [[nodiscard]] bool has_all_of(uint32_t incarnation) const {
+    return is_intact_ && incarnation_ == incarnation;
   }
   void put(std::string_view name, std::string_view bytes) override {
     puts_.emplace_back(name, bytes);
@@ -50,23 +58,30 @@ class Disk final : public FrameLog, public LogDisk, public RecordDisk {
     for (const auto& [name, bytes] : records) put(name, bytes.view());
   }
   uint64_t recoveries() override { return 0; }
-  std::string survival() override { return survival_.empty() ? std::to_string(copy_) : survival_; }
+  std::string survival() override;
   [[nodiscard]] Records log_records() const;
   // It is not what the last process has left.
-  void note_copied(uint64_t number) { copy_ = number; }
+  void note_copied(uint64_t number) {
+    copy_ = number;
+    is_intact_ = false;
+  }
 
   // What the log's thread does when it wakes up. `clock` is the largest stamp that the node has
   // issued.
   void hand_over(Stamp clock);
-  // Returns whether a lane has waited for that.
-  [[nodiscard]] bool sync();
+  void sync() {
+    if (!is_failing_) synced_ = handed_;
+  }
+  // True once when a lane has waited for the disk.
+  [[nodiscard]] bool take_awaited() { return std::exchange(is_awaited_, false); }
   // While it fails, syncs achieve nothing.
   void set_failing(bool is_failing) { is_failing_ = is_failing; }
 
   // Positions count records.
+  [[nodiscard]] LogPosition size() const { return records_.size(); }
   LogPosition end() override {
-    if (!survival_.empty()) return 0;
-    return records_.size() + (appended_.empty() && puts_.empty() ? 0 : 1);
+    if (awaited_ == Awaited::kNothing) return 0;
+    return size() + (appended_.empty() && puts_.empty() ? 0 : 1);
   }
   bool has(LogPosition position) override;
   bool is_failing() override { return is_failing_; }
@@ -75,8 +90,11 @@ class Disk final : public FrameLog, public LogDisk, public RecordDisk {
   // survive.
   void end_process() { cut(handed_); }
   [[nodiscard]] size_t unsynced() const { return handed_ - synced_; }
-  void lose_power(size_t kept) { cut(synced_ + kept); }
-  void erase() { cut(0); }
+  void lose_power(size_t kept);
+  void erase() {
+    cut(0);
+    is_intact_ = false;
+  }
   // What a salvage does, and then src/storage when the node serves.
   void lose_keys(std::span<const std::string> keys);
   void note_repaired() { has_holes_ = false; }
@@ -110,7 +128,10 @@ class Disk final : public FrameLog, public LogDisk, public RecordDisk {
   std::vector<Change> appended_;
   Records puts_;
   SharedLogs* logs_ = nullptr;
-  std::string survival_;
+  Awaited awaited_ = Awaited::kNothing;
+  uint32_t incarnation_ = 0;
+  bool is_intact_ = false;
+  uint64_t boots_ = 0;
   uint64_t copy_ = 0;
   std::vector<Record> records_;
   size_t handed_ = 0;

@@ -1,8 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Which faults happen, and when. A quorum survives one fault at a time in a data center. A crash
-// loses all of a node's memory, so nothing else may break until the node is refilled. Seeds with
-// unsafe crashes ignore that; what quorums promised before such a crash is not checked.
+// Which faults happen, and when. Cuts, pauses and restarts come at any time. A node loses its data
+// only while a quorum survives that (promises.cc), except in seeds with unsafe crashes.
 #include <algorithm>
 #include <optional>
 #include <utility>
@@ -25,12 +24,6 @@ bool World::is_whole() const {
     }
   }
   return true;
-}
-
-// Quorums keep their promises if the node loses its memory now.
-bool World::may_lose(NodeIndex node) const {
-  return is_whole() && are_logs_sound() &&
-         topology_.dcs()[topology_.node(node).dc_index].racks.size() > 1;
 }
 
 void World::upset() {
@@ -70,17 +63,6 @@ void World::next_fault() {
   if (calm_) return;
   at(fault_random_.between(conditions_.fault_every_us / 4, conditions_.fault_every_us * 2),
      [this] { next_fault(); });
-  bool recovering = std::ranges::any_of(processes_, [](const Process& process) {
-    return !process.has_ended &&
-           (!process.up || process.steward->own_state() == NodeState::kLoading);
-  });
-  for (NodeIndex node = 0; node < node_count(); ++node) {
-    recovering |= !is_member(node) && !topology_.node(node).held.empty();
-  }
-  if (recovering) {
-    if (!conditions_.unsafe_crashes) return;
-    void_before_us_ = now_us_;
-  }
   const Conditions& c = conditions_;
   if (c.fails_over && fault_random_.percent(25)) return make_outage();
   if (c.wish_percent > 0 && fault_random_.percent(c.wish_percent)) return make_wish();
@@ -128,7 +110,6 @@ void World::hide_last_totals(NodeIndex node, NodeIndex aware) {
   at(fault_random_.between(100, 400) * kMs, [this, node, aware] {
     if (calm_ || !processes_[node].up) return;
     probe<"scene: last totals at one peer">();
-    void_before_us_ = now_us_;
     restart_after(node, fault_random_.between(10, 50) * kMs);
     if (conditions_.has_disks && fault_random_.percent(50)) lose_power(node);
     const int64_t away_us = fault_random_.between(500, 8000) * kMs;
@@ -151,15 +132,12 @@ void World::make_crash() {
 
 void World::crash_one(NodeIndex node) {
   if (!processes_[node].up) return;
-  if (!may_lose(node)) {
-    if (!conditions_.unsafe_crashes) return;
-    void_before_us_ = now_us_;
-  }
+  const bool may_damage = may_lose(node) || conditions_.unsafe_crashes;
+  if (!may_damage && conditions_.awaited() == Awaited::kNothing) return;
   probe<"fault: process lost its memory">();
   crash(node);
-  if (conditions_.has_disks) damage_disk(node);
+  if (conditions_.has_disks) may_damage ? damage_disk(node) : processes_[node].disk.end_process();
   if (has_operators() && processes_[node].disk.is_empty()) lose_document(node);
-  last_disturbed_us_ = now_us_;
   at(fault_random_.between(10, fault_random_.percent(70) ? 500 : 10'000) * kMs, [this, node] {
     if (processes_[node].up) return;
     if (conditions_.starts_off_time && fault_random_.percent(40)) set_clock_far_off(node);
@@ -387,8 +365,7 @@ void World::note_given_up(const View& view) {
     const View::NodeView& seen = view.nodes[node];
     if (!seen.is_awaited) may_be_stale_.insert(node);
     if (seen.is_awaited || (seen.incarnation == 0 && !seen.is_given_up)) continue;
-    // Members that have forgotten go on without it.
-    if (!are_logs_sound(node)) void_before_us_ = now_us_;
+    note_passed_over(node);
     // A process may give up one that it has never heard from.
     const uint32_t current = processes_[node].incarnation;
     const uint32_t incarnation = seen.incarnation != 0 ? seen.incarnation : current;
@@ -396,13 +373,8 @@ void World::note_given_up(const View& view) {
     const bool lives = processes_[node].up && incarnation == current;
     lives ? probe<"node given up that is there">() : probe<"node given up that is dead">();
     note("", "node " + std::to_string(node) + " is given up");
-    if (lives) note_late(processes_[node].steward->frontier().known_by_all());
+    if (lives && has_weak_writes_) note_late(processes_[node].steward->frontier().known_by_all());
   }
-}
-
-void World::note_late(Stamp known_by_all) {
-  const Stamp from = known_by_all + 1;
-  late_from_ = late_from_ == 0 ? from : std::min(late_from_, from);
 }
 
 void World::heal() {

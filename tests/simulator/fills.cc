@@ -26,7 +26,6 @@ void World::lose_all_but(RackNumber rack) {
       if (ledger_.is_known(key, held, write, horizon_)) fill_.kept[key].push_back(write);
     }
   }
-  void_before_us_ = now_us_;
   for (NodeIndex node = 0; node < processes_.size(); ++node) {
     if (topology_.node(node).rack_number == rack) continue;
     restart_after(node, fault_random_.between(10, 20) * kMs);
@@ -60,7 +59,6 @@ void World::disturb_fill() {
             (restarts ? "restarts" : "stands still"));
       if (!restarts) return pause(node, for_us);
       fill_.may_serve_alone = true;
-      void_before_us_ = now_us_;
       restart_after(node, for_us);
     });
   }

@@ -45,7 +45,10 @@ void World::next_flush() {
                       key,
                       verb == "INCRBY",
                       process.lanes[lane]->topology().node(node).ranges,
-                      process.topology->node(node).held};
+                      process.topology->node(node).held,
+                      now_us_,
+                      process.disk.end()};
+  has_weak_writes_ = true;
   (flushes ? flushes_ : flushable_).push_back(done);
   if (flushes) {
     probe<"database flushed">();
@@ -59,12 +62,14 @@ void World::next_flush() {
 }
 
 void World::check_flushed() {
-  const auto is_alive = [this](const Flushing& each) {
-    return processes_[each.node].incarnation == each.incarnation &&
-           !(has_operators() && void_before_us_ >= 0);
+  const auto is_kept = [this](const Flushing& each, const std::string& key) {
+    if (has_operators() && loss_of(key, std::nullopt, each.at_us) != nullptr) return false;
+    return processes_[each.node].incarnation == each.incarnation ||
+           is_on_disk(each.node, each.incarnation, each.position);
   };
   for (const Flushing& write : flushable_) {
-    bool may_be_gone = !is_alive(write);
+    bool may_be_gone = false;
+    bool should_be_gone = false;
     bool must_be_gone = false;
     for (const Flushing& flush : flushes_) {
       const Token token = token_of(write.key, NodeEngine::kHashSeed);
@@ -72,13 +77,19 @@ void World::check_flushed() {
       if (!intersect(flush.held, own) || flush.stamp < write.stamp) continue;
       may_be_gone = true;
       // A flush spares the increments that it has not seen.
-      must_be_gone |= is_alive(flush) && !write.is_increment && intersect(flush.owned, own);
+      if (write.is_increment || !intersect(flush.owned, own)) continue;
+      should_be_gone = true;
+      must_be_gone |= is_kept(flush, write.key);
     }
     NodeEngine& engine = *processes_[owner(first_rack(), write.key)].engine;
     const bool is_gone = engine.run_in(kFlushedDb, {"EXISTS", write.key}) == ":0\r\n";
     is_gone ? probe<"key was flushed">() : probe<"key outlived the flushes">();
-    if (is_gone && !may_be_gone) return fail(write.key + " is gone without a flush", write.key);
-    if (!is_gone && must_be_gone) return fail(write.key + " outlived a flush", write.key);
+    if (is_gone ? may_be_gone : !should_be_gone) continue;
+    if (is_gone ? is_kept(write, write.key) : must_be_gone) {
+      return fail(write.key + (is_gone ? " is gone without a flush" : " outlived a flush"),
+                  write.key);
+    }
+    (void)exempt<"flush or its key lost with its process: no quorum had acknowledged it">();
   }
 }
 

@@ -33,7 +33,12 @@ void World::salvage_disks() {
     if (!has_holes) continue;
     ++hit;
     probe<"fault: disk salvaged">();
-    for (const std::string& key : lost[node]) note(key, "lost at node " + std::to_string(node));
+    assess_crash(node);
+    for (const std::string& key : lost[node]) {
+      note(key, "lost at node " + std::to_string(node));
+      const Token token = token_of(key, NodeEngine::kHashSeed);
+      note_lost(node, {{token, token}});
+    }
     processes_[node].disk.lose_keys(lost[node]);
     at(fault_random_.between(10, 3000) * kMs, [this, node] {
       if (processes_[node].up) interrupt_refill(node);

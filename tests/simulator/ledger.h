@@ -17,6 +17,7 @@
 
 #include "engine/replica/delta/delta.h"
 #include "engine/replica/delta/stamp.h"
+#include "ring/core/log_disk.h"
 #include "ring/core/request.h"
 #include "ring/core/topology.h"
 
@@ -60,15 +61,15 @@ struct WrittenFrame {
   NodeIndex origin = kNoNode;
   uint32_t incarnation = 0;
   std::string bytes;
-  int64_t amount = 0;  // What its command added to a counter.
-  int run = 0;         // Which time its request has run.
+  int64_t amount = 0;        // What its command added to a counter.
+  int64_t run = 0;           // See Moment; 0: a merge has served its request.
+  LogPosition position = 0;  // On the disk of its origin.
 };
 
 // A write that a node must know before it runs a later quorum request.
 struct Due {
   Write write;
   uint64_t op = 0;  // The request that acknowledged or showed it.
-  int64_t began_us = 0;
 };
 
 // The history of a key, in the order of its writes.
@@ -111,6 +112,16 @@ enum class Family : uint8_t {
 // As Op::place.
 inline constexpr const char* kGroupCreation = "creation";
 
+// When a request has run, or has been served as a pop that waits.
+struct Moment {
+  [[nodiscard]] bool is_service() const { return run != order; }
+
+  int64_t order = 0;  // Its place among all moments. Time does not tell: many share a microsecond.
+  int64_t run = 0;    // The order of the run that has made its writes.
+  uint16_t dc = 0;
+  std::string reply;
+};
+
 struct Op {
   [[nodiscard]] bool is_quorum() const {
     return level != Level::kDcOne && level != Level::kDcPrimary && level != Level::kDcPair;
@@ -135,10 +146,10 @@ struct Op {
   int64_t ended_us = -1;  // When it was answered or its node died; -1: not yet.
   bool done = false;      // Answered with the outcome kDone.
   bool refused = false;   // Answered that nothing was or will be applied.
-  // In the scene `leaders`: its answer, and when it ran or was served, with which reply.
+  // At quorum levels: its answer, the order of the last moment before that, and its own moments.
   std::string reply;
-  std::vector<std::pair<int64_t, std::string>> moments;
-  int64_t last_run = 0;    // Its place among all runs.
+  int64_t ended_order = 0;
+  std::vector<Moment> moments;
   bool is_leased = false;  // A follower has answered it.
   int runs = 0;
   bool may_run_again = false;  // Its last run was in a log, and may have been undone.
@@ -156,6 +167,7 @@ struct Ledger {
   std::map<std::string, KeyHistory> keys;
   std::map<uint64_t, std::vector<size_t>> by_op;  // Indexes of frames.
   std::map<uint64_t, Op> ops;
+  std::map<int64_t, int64_t> commits;  // By run: the order of the last moment before its commit.
 
   void add(WrittenFrame frame);
   // Whether a node that holds `held` of the key knows the write, or something that supersedes it.

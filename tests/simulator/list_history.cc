@@ -28,6 +28,7 @@ std::vector<ListHistory::Access> ListHistory::draw(Random& random, int64_t count
     const RequestKey key{0, name, token_of(name, NodeEngine::kHashSeed)};
     world_.use_slot(slot_of(key.token));
     lists_.try_emplace(name);
+    first_used_us_.try_emplace(name, world_.now_us_);
     if (std::ranges::count(accesses, key, &Access::key) != 0) continue;
     const bool appends = !only_reads && random.percent(75);
     accesses.push_back({key, !appends || random.percent(30), appends});
@@ -58,9 +59,10 @@ void ListHistory::end(size_t number, std::string_view error) {
   world_.note("", "transaction " + std::to_string(number) + " ends " + std::string(error));
 }
 
-bool ListHistory::is_judged() const {
-  return !has_lacked_logs_ && world_.void_before_us_ < 0 && world_.late_from_ == 0 &&
-         !world_.has_aborted_alone_;
+bool ListHistory::excuses(const std::string& list) {
+  if (has_lacked_logs_) return world_.exempt<"list not judged: its data center had one rack">();
+  return world_.loss_of(list, 0, first_used_us_.at(list)) != nullptr &&
+         world_.exempt<"list not judged: a majority had lost data">();
 }
 
 std::string ListHistory::difference() const {
@@ -80,16 +82,23 @@ std::string ListHistory::difference() const {
 }
 
 void ListHistory::check_end() {
-  if (!is_judged()) return world_.probe<"transactions with too many faults">();
   for (auto& [key, numbers] : lists_) {
     NodeEngine& engine = *world_.processes_[world_.owner(world_.first_rack(), key)].engine;
     numbers = numbers_in(engine.run(command_of({"LRANGE", key, "0", "-1"})).value());
     const std::string count = engine.run(command_of({"GET", counter_of(key)})).value();
-    if (has_counters_ && parse_uint64(bulk_of_reply(count).value_or("0")) != numbers.size()) {
+    if (has_counters_ && parse_uint64(bulk_of_reply(count).value_or("0")) != numbers.size() &&
+        !excuses(key)) {
       return world_.fail("the counter of " + key + " is not its length", key);
     }
   }
   world_.probe<"transaction judged for serializability">(history_.size());
+  if (judge_lists(history_, lists_).empty()) return;
+  std::erase_if(lists_, [this](const auto& list) { return excuses(list.first); });
+  const auto is_left_out = [this](const auto& each) { return !lists_.contains(each.first); };
+  for (ListTransaction& each : history_) {
+    std::erase_if(each.appends, is_left_out);
+    std::erase_if(each.reads, is_left_out);
+  }
   const std::string wrong = judge_lists(history_, lists_);
   if (!wrong.empty()) world_.fail("not strictly serializable: " + wrong);
 }

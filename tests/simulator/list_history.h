@@ -6,6 +6,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <map>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -49,7 +50,8 @@ class ListHistory {
   // Then nothing is promised.
   void note_lack_of_logs() { has_lacked_logs_ = true; }
   [[nodiscard]] bool has_lacked_logs() const { return has_lacked_logs_; }
-  [[nodiscard]] bool is_judged() const;
+  // Counts an exemption if it is true: call it only if a check would fail otherwise.
+  [[nodiscard]] bool excuses(const std::string& list);
   // Empty once all racks have the same lists.
   [[nodiscard]] std::string difference() const;
   void check_end();
@@ -60,6 +62,7 @@ class ListHistory {
   const bool has_counters_;
   std::vector<ListTransaction> history_;
   Lists lists_;  // The keys so far; filled in the end.
+  std::map<std::string, int64_t> first_used_us_;
   bool has_lacked_logs_ = false;
 };
 

@@ -15,6 +15,7 @@
 // may miss it: then enter the one that is printed into kControls.
 #include <unistd.h>
 
+#include <algorithm>
 #include <chrono>
 #include <csignal>
 #include <cstdio>
@@ -135,6 +136,17 @@ bool run_seed(uint64_t seed, bool verbose, uint64_t hash, Sums* sums) {
   return good;
 }
 
+// What was reached, what was not, and then the exemptions.
+void print_counts(const dyno::simulator::ProbeCounts& probes) {
+  std::vector<std::pair<std::string, uint64_t>> counts(probes.begin(), probes.end());
+  std::ranges::stable_sort(counts, {}, [](const auto& count) {
+    return std::pair(count.first.starts_with(dyno::simulator::kExemptionPrefix), count.second == 0);
+  });
+  for (const auto& [name, times] : counts) {
+    std::printf("%10s %s\n", times == 0 ? "never" : std::to_string(times).c_str(), name.c_str());
+  }
+}
+
 constexpr World::Simplify kSimplifications[] = {
     [](Conditions& c) { c.load_us /= 2; },
     [](Conditions& c) { c.load_us -= c.load_us / 4; },
@@ -153,6 +165,7 @@ constexpr World::Simplify kSimplifications[] = {
     [](Conditions& c) { c.freezes_clocks = false; },
     [](Conditions& c) { c.has_ragged_cuts = false; },
     [](Conditions& c) { c.long_cut_us = 0; },
+    [](Conditions& c) { c.hunt_rest_us = 0; },
     [](Conditions& c) { c.op_every_us *= 4; },
 };
 
@@ -351,13 +364,7 @@ int main(int count, char** words) {
     std::fflush(stdout);
     if (seconds_since(started) > arguments.seconds) break;
   }
-  for (const auto& [name, times] : sums.probes) {
-    if (times != 0)
-      std::printf("%10llu %s\n", static_cast<unsigned long long>(times), name.c_str());
-  }
-  for (const auto& [name, times] : sums.probes) {
-    if (times == 0) std::printf("%10s %s\n", "never", name.c_str());
-  }
+  print_counts(sums.probes);
   std::printf("hash of all traces: %016llx\n", static_cast<unsigned long long>(sums.trace_hashes));
   std::printf("simulator: %d passed, %d failed, 0 skipped\n", passed, failed);
   return failed == 0 ? 0 : 1;

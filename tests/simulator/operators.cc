@@ -74,6 +74,10 @@ void World::note_epoch(NodeIndex proposer, const Topology& topology) {
       if (!processes_[node].up) start(node);
     });
   }
+  for (NodeIndex node = 0; node < node_count(); ++node) {
+    const bool is_removed = topology.member(node).role == Role::kDead;
+    if (is_removed && processes_[node].lost.empty()) note_lost(node, topology.node(node).held);
+  }
   if (document.phase == before) return;
   if (scene_ == Scene::kChanges) disturb_phase(proposer);
   if (scene_ == Scene::kLaggards) hold_back(proposer);
@@ -229,7 +233,6 @@ void World::kill_for_good(NodeIndex node) {
   if (process.up) crash(node);
   process.has_ended = true;
   ++process.incarnation;
-  last_disturbed_us_ = now_us_;
   remove(node, /*is_forced=*/true);
 }
 
@@ -246,7 +249,6 @@ void World::lose_node(NodeIndex node) {
     return kill_for_good(node);
   }
   probe<"operator: removes a node that is cut off">();
-  last_disturbed_us_ = now_us_;
   isolate(node, operator_random_.between(2000, 6000) * kMs);
   at(kSecond, [this, node] { remove(node, /*is_forced=*/false); });
 }
@@ -262,9 +264,7 @@ void World::stop_former_members() {
     if (!has_left && !(topology_.is_gone(node) && knows)) continue;
     has_left ? probe<"node left and was stopped">() : probe<"removed node was stopped">();
     if (has_left) drained_.insert({node, process.incarnation});
-    const bool had_lost_memory = lost_memory_;
     if (process.up) crash(node);
-    lost_memory_ = had_lost_memory || !has_left;
     process.has_ended = true;
     if (!has_left) ++process.incarnation;
   }

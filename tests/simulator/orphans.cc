@@ -15,7 +15,7 @@ bool World::is_orphan(NodeIndex node) const {
 // The others can dial first, so that the orphans hear of the horizon and cannot be filled. Once.
 void World::play_orphans() {
   if (parted_until_us_ != 0 || !is_long_whole()) return;
-  late_from_ = 1;
+  note_late(0);
   const int64_t cut_us = fault_random_.between(4000, 8000) * kMs;
   const int64_t lost_us = cut_us + 3 * kSecond;
   parted_until_us_ = now_us_ + lost_us;
@@ -31,7 +31,6 @@ void World::play_orphans() {
 
 void World::lose_all_but_orphans() {
   if (calm_) return;
-  void_before_us_ = now_us_;
   const bool are_forgotten = fault_random_.percent(40);
   for (NodeIndex node = 0; node < processes_.size(); ++node) {
     if (is_orphan(node)) {

@@ -9,6 +9,7 @@
 #include <cstdint>
 #include <map>
 #include <string>
+#include <string_view>
 
 namespace dyno::simulator {
 
@@ -29,5 +30,13 @@ inline ProbeCounts& named_probes() {
 
 template <ProbeName kName>
 inline const std::string& named_probe = named_probes().try_emplace(kName.text).first->first;
+
+// An exemption is a probe that counts how often a check would have failed without it, or has left
+// something out.
+inline constexpr std::string_view kExemptionPrefix = "exempt: ";
+
+template <ProbeName kName>
+inline const std::string& named_exemption =
+    named_probes().try_emplace(std::string(kExemptionPrefix) + kName.text).first->first;
 
 }  // namespace dyno::simulator

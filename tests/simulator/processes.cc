@@ -25,6 +25,7 @@ void World::move(NodeIndex node) {
 }
 
 void World::start(NodeIndex node) {
+  assess_crash(node);
   if (!is_member(node)) return;
   move(node);
   Process& process = processes_[node];
@@ -38,6 +39,7 @@ void World::start(NodeIndex node) {
   trace(1, node);
   note("", "node " + std::to_string(node) + " starts");
   process.states.clear();
+  process.was_whole = true;
   process.has_published = process.has_published && !process.disk.is_empty();
   upset();
   make_engine(node);
@@ -67,13 +69,14 @@ void World::make_engine(NodeIndex node) {
   }
   StoreListener listener{.is_crowded = conditions_.is_crowded, .is_lied_to = has_lies};
   listener.committed = [this](std::string_view frames) { note_committed(frames); };
-  listener.aborted = [this, node](Token token) { note_abort(node, token); };
   listener.dropped = [this, node](Stamp limit, bool spares) {
     spares ? probe<"old data dropped, but for the best copies">() : probe<"old data dropped">();
     note("",
          "node " + std::to_string(node) + " drops what is not later than " + std::to_string(limit));
     // Only after too many faults may peers have removed what they had never had.
-    if (spares && void_before_us_ > 0) late_from_ = 1;
+    if (spares && !losses_.empty()) note_late(0);
+    processes_[node].kept.clear();
+    note_passed_over(node);
     check_drop(node);
   };
   if (conditions_.refused_per_thousand > 0) {
@@ -140,8 +143,7 @@ void World::make_machines(NodeIndex node) {
   process.steward = std::make_unique<Steward>(topology, node, process.incarnation, steward,
                                               process.stores.front()->parts(), *process.logs);
   if (conditions_.has_disks) {
-    process.disk.serve_logs(process.logs.get(),
-                            conditions_.awaits_syncs ? "" : "of " + std::to_string(process.life));
+    process.disk.serve_logs(process.logs.get(), conditions_.awaited(), process.incarnation);
     process.steward->use_disk(process.disk, process.disk.log_records());
   }
   if (!process.disk.is_empty()) {
@@ -170,7 +172,7 @@ void World::make_machines(NodeIndex node) {
   options.stream.batch_bytes_max = 1024;
   options.stream.shelf = {conditions_.hint_disk_bytes, 400};
   options.hint_disk = make_hint_disk(node);
-  if (conditions_.awaits_syncs) options.log_disk = &process.disk;
+  if (conditions_.awaited() != Awaited::kNothing) options.log_disk = &process.disk;
   options.compresses_wan = conditions_.compresses;
   options.wan_bytes_per_second = conditions_.wan_rate;
   Identity identity{"simulated",
@@ -195,7 +197,8 @@ void World::crash(NodeIndex node) {
   trace(2, node);
   note("", "node " + std::to_string(node) + " loses its memory");
   upset();
-  lost_memory_ = true;
+  process.has_just_crashed = true;
+  at(0, [this, node] { assess_crash(node); });
   collect_probes(process);
   for (auto& [id, op] : ledger_.ops) {
     if (op.node == node && op.ended_us < 0) op.ended_us = now_us_;
@@ -212,7 +215,8 @@ void World::crash(NodeIndex node) {
   process.parked.clear();
   process.waits.clear();
   process.held.clear();
-  process.disk.serve_logs(nullptr, {});
+  process.disk.stop_serving();
+  process.served = nullptr;
   process.last_served = 0;
   process.lanes.clear();
   process.steward.reset();
@@ -254,8 +258,9 @@ void World::write_disk(NodeIndex node) {
   const bool is_due = conditions_.awaits_syncs
                           ? disk_random_.below(every_us + kGatherUs) < kGatherUs
                           : now_us_ / kGatherUs % std::max<int64_t>(every_us / kGatherUs, 1) == 0;
-  if (!is_due || !process.disk.sync()) return;
-  probe<"reply or ack waited for a sync">();
+  if (is_due) process.disk.sync();
+  if ((conditions_.awaits_syncs && !is_due) || !process.disk.take_awaited()) return;
+  probe<"reply or ack waited for the disk">();
   for (size_t lane = 0; lane < process.lanes.size(); ++lane)
     settle(node, static_cast<uint16_t>(lane));
 }
@@ -280,6 +285,7 @@ void World::settle(NodeIndex node, uint16_t lane) {
     Outbox& drained = process.lanes[lane]->drain(now_of(node));
     look_at_commits(node);
     release_replies(node, lane);
+    if (hunter_ && lane == 0) hunter_->look_at(node);
     if (drained.empty()) break;
     Outbox box = std::exchange(drained, {});
     for (auto& [peer, reason] : box.hangups) {
@@ -401,7 +407,7 @@ void World::run_command(NodeIndex node, uint16_t lane, const Outbox::Run& run, u
   auto reply = run_op(node, id, run.command, &receipt, &frames);
   if (begin_wait(node, id, {lane, run.run, run.link})) return;
   if (reply) {
-    const LogPosition logged = conditions_.awaits_syncs && !frames.empty() ? process.disk.end() : 0;
+    const LogPosition logged = frames.empty() ? 0 : process.disk.end();
     process.lanes[lane]->ran(now_of(node), run.run,
                              {std::move(*reply), std::move(frames), logged, std::move(receipt)});
   } else {
@@ -429,7 +435,9 @@ std::optional<std::string> World::run_op(NodeIndex node, uint64_t id, const std:
   if (has_operators() && receipt->tenures() == nullptr) check_runner(node, op);
   if (!op.write || !op.must_see.empty()) op.unseen[node] = unseen(node, op);
   const HeldKey before = op.amount != 0 ? process.engine->held(op.keys.front()) : HeldKey();
+  const int64_t run = running_ = ++runs_;
   std::optional<std::string> reply = process.engine->run(command, receipt);
+  running_ = 0;
   *frames = process.engine->take_written();
   process.last_served = 0;
   if (!reply) {
@@ -440,18 +448,18 @@ std::optional<std::string> World::run_op(NodeIndex node, uint64_t id, const std:
   }
   note(op.keys.front(),
        "node " + std::to_string(node) + " runs request " + std::to_string(id) + ": " + *reply);
-  if (scene_ == Scene::kLeaders) op.moments.emplace_back(now_us_, *reply);
-  op.last_run = ++runs_;
+  if (op.is_quorum()) op.moments.push_back({run, run, op.dc, *reply});
   if (op.write && ++op.runs > 1 && !op.may_run_again) {
     fail("request " + std::to_string(id) + " has run twice", op.keys.front());
   }
   op.may_run_again = receipt->tenures() != nullptr;
-  record(node, op, before, *frames, receipt->tenures());
+  record(node, op, before, *frames, receipt->tenures(), run);
   return reply;
 }
 
 void World::record(NodeIndex node, const Op& op, const HeldKey& before,
-                   std::span<const Frame> frames, const SharedTenures& tenures) {
+                   std::span<const Frame> frames, const SharedTenures& tenures, int64_t run) {
+  Process& process = processes_[node];
   for (const Frame& frame : frames) {
     note_frame(node, "wrote", frame.bytes);
     // The frames of a transaction's slots may be joined.
@@ -459,14 +467,16 @@ void World::record(NodeIndex node, const Op& op, const HeldKey& before,
     for (size_t i = 0; !rest.empty(); ++i) {
       const std::string part(take_frame(&rest));
       if (op.amount != 0) check_continued(node, op.keys.front(), before, part);
-      WrittenFrame written{op.id, node, processes_[node].incarnation, part, op.amount, op.runs};
+      WrittenFrame written{op.id,     node, process.incarnation, part,
+                           op.amount, run,  process.disk.end()};
       if (!frame.is_in_log) {
-        ledger_.add(std::move(written));
+        add_to_ledger(std::move(written));
         continue;
       }
       const SharedTenure& tenure =
           *std::ranges::find(tenures->all, tenures->of(frame.tokens[i]), &SharedTenure::get);
       uncommitted_[part] = {std::move(written), tenure, tenure->last()};
+      if (hunter_) hunter_->notice(Cue::kCommit, node);
     }
   }
 }
@@ -549,6 +559,7 @@ void World::tend(NodeIndex node, const View& view) {
     process.lanes.front()->publish(process.engine->take_written());
   }
   note_given_up(view);
+  look_at_recovery(node);
   std::vector<NodeState> states;
   for (const View::NodeView& seen : view.nodes) states.push_back(seen.state);
   if (states != process.states) {

@@ -129,7 +129,7 @@ class RoutedClients::Connection {
     history_.end(number, error);
     if (!error.empty()) return;
     const auto follow = [&](const std::string& list, size_t before, size_t after) {
-      if (before >= std::exchange(lengths_[list], after) || !history_.is_judged()) return;
+      if (before >= std::exchange(lengths_[list], after) || history_.excuses(list)) return;
       world_.fail("transaction " + std::to_string(number) + " has overtaken one of its connection",
                   list);
     };

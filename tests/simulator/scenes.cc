@@ -56,7 +56,6 @@ void World::lose_with_memory(NodeIndex node, NodeIndex unaware) {
     if (calm_ || !is_whole()) return;
     probe<"scene: writes lost with their memory">();
     crash(node);
-    last_disturbed_us_ = now_us_;
     int64_t back_us = fault_random_.between(10, 50) * kMs;
     at(back_us, [this, node, unaware] {
       start(node);
@@ -110,11 +109,11 @@ void World::start_on_old_disk(NodeIndex node) {
   Process& process = processes_[node];
   process.copy = process.disk;
   process.copy.end_process();
+  process.copy.note_copied(++copies_ << 16);
   at(fault_random_.between(1000, 2200) * kMs, [this, node] {
     if (calm_ || !is_whole()) return;
     probe<"scene: started on an old copy of its disk">();
     crash(node);
-    last_disturbed_us_ = now_us_;
     processes_[node].disk = processes_[node].copy;
     may_be_stale_.insert(node);
     start(node);
@@ -129,7 +128,6 @@ void World::interrupt_refill(NodeIndex node) {
   if (calm_ || process.steward->bootstrap().is_filled()) return;
   probe<"scene: ended while it replaced its old data">();
   crash(node);
-  last_disturbed_us_ = now_us_;
   process.disk.end_process();
   start(node);
   check_claim(node, process.steward->view()->nodes[node].complete);
@@ -163,7 +161,6 @@ void World::survive_alone(NodeIndex node) {
   if (!is_whole()) return;
   probe<"scene: all others lose their data">();
   isolate(node, fault_random_.between(3000, 10'000) * kMs);
-  void_before_us_ = now_us_;
   for (NodeIndex peer = 0; peer < processes_.size(); ++peer) {
     if (peer == node) continue;
     restart_after(peer, 10 * kMs);
@@ -177,15 +174,14 @@ void World::survive_alone(NodeIndex node) {
 
 // The nodes stop, one of them earlier, and all are started without their disks by mistake. Once.
 void World::leave_disks_out(NodeIndex first) {
-  if (void_before_us_ >= 0 || !is_whole()) return;
+  if (has_played_ || !is_whole()) return;
+  has_played_ = true;
   const int64_t earlier_us = fault_random_.between(1, 2000) * kMs;
   crash(first);
-  last_disturbed_us_ = now_us_;
   at(earlier_us, [this] {
     if (calm_) return;
     probe<"scene: started without their disks">();
-    void_before_us_ = now_us_;
-    late_from_ = 1;
+    note_late(0);
     for (NodeIndex node = 0; node < processes_.size(); ++node) {
       restart_after(node, 10 * kMs);
       processes_[node].left_out = processes_[node].disk;
@@ -194,31 +190,33 @@ void World::leave_disks_out(NodeIndex first) {
     }
     const auto node = static_cast<NodeIndex>(fault_random_.below(std::ssize(processes_)));
     at(fault_random_.between(2000, 5000) * kMs,
-       [this, node] { bring_disk_back(node, processes_.size()); });
+       [this, node, left_us = now_us_] { bring_disk_back(node, processes_.size(), left_us); });
   });
 }
 
 // The mistake is corrected node by node, each time when all serve.
-void World::bring_disk_back(NodeIndex node, size_t remaining) {
+void World::bring_disk_back(NodeIndex node, size_t remaining, int64_t left_us) {
   if (calm_) return;
-  if (!is_whole()) return at(100 * kMs, [=, this] { bring_disk_back(node, remaining); });
+  if (!is_whole()) return at(100 * kMs, [=, this] { bring_disk_back(node, remaining, left_us); });
   restart_after(node, 10 * kMs);
   processes_[node].disk = processes_[node].left_out;
   if (remaining == 1) {
     probe<"scene: all disks are back">();
-    restored_before_us_ = void_before_us_;
+    restored_before_us_ = left_us;
     return;
   }
   const auto next = static_cast<NodeIndex>((node + 1) % processes_.size());
-  at(fault_random_.between(100, 3000) * kMs, [=, this] { bring_disk_back(next, remaining - 1); });
+  at(fault_random_.between(100, 3000) * kMs,
+     [=, this] { bring_disk_back(next, remaining - 1, left_us); });
 }
 
 // Two nodes write without the third. Then one loses its disk, and the other stays away until it is
 // given up. Once.
 void World::hide_newest_disk(NodeIndex behind, NodeIndex newest) {
-  if (void_before_us_ >= 0 || !is_whole()) return;
+  if (has_played_ || !is_whole()) return;
+  has_played_ = true;
   const int64_t without_us = fault_random_.between(200, 2900) * kMs;
-  late_from_ = 1;
+  note_late(0);
   const int64_t behind_us = without_us + fault_random_.between(1, 4000) * kMs;
   fault_random_.percent(70) ? restart_after(behind, behind_us) : isolate(behind, behind_us);
   at(without_us, [=, this] {
@@ -229,7 +227,7 @@ void World::hide_newest_disk(NodeIndex behind, NodeIndex newest) {
     const auto emptied = static_cast<NodeIndex>(processes_.size() - behind - newest);
     restart_after(emptied, fault_random_.between(10, 2000) * kMs);
     processes_[emptied].disk.erase();
-    void_before_us_ = restored_before_us_ = now_us_;
+    restored_before_us_ = now_us_;
     const NodeIndex restarted = fault_random_.percent(50) ? behind : emptied;
     at(fault_random_.between(4500, 25'000) * kMs, [=, this] {
       if (!calm_) restart_after(restarted, 10 * kMs);
@@ -256,7 +254,6 @@ void World::restart_beside_absent(NodeIndex node, NodeIndex absent) {
 void World::restart_after(NodeIndex node, int64_t after_us) {
   crash(node);
   processes_[node].disk.end_process();
-  last_disturbed_us_ = now_us_;
   at(after_us, [this, node] {
     if (!processes_[node].up) start(node);
   });
@@ -367,7 +364,6 @@ void World::black_out(NodeIndex last) {
     for (Process& process : processes_) process.disk.set_failing(false);
     if (calm_) return;
     probe<"scene: all lost power">();
-    last_disturbed_us_ = now_us_;
     for (NodeIndex node = 0; node < processes_.size(); ++node) {
       crash(node);
       lose_power(node);

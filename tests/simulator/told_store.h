@@ -18,7 +18,6 @@ struct StoreListener {
   std::function<void(std::string_view frames)> committed;  // They are merged from a log.
   std::function<void(std::string_view frames, bool is_state)> applied;  // May be empty.
   std::function<void(Stamp limit, bool spares)> dropped;
-  std::function<void(Token)> aborted;  // A leader forgets a key that a transaction has written.
   // Asked about each write; may be empty.
   std::function<bool(std::string_view frame)> refuses;
   std::function<bool()> has_no_time;

@@ -74,7 +74,8 @@ void Transfers::open_book() {
 
 bool Transfers::is_judged(const Transfer& transfer) {
   open_book();
-  return transfer.book == book_ && book_health_ != 0;
+  if (transfer.book == book_ && book_health_ != 0) return true;
+  return !world_.exempt<"accounts not summed up: dc_primary during a fault">();
 }
 
 void Transfers::next() {

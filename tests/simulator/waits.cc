@@ -15,7 +15,9 @@ namespace dyno::simulator {
 void World::prepare_wait(NodeIndex node, uint64_t id, bool is_quorum, uint64_t ticket) {
   processes_[node].engine->prepare_wait(is_quorum, ticket, [this, node, id] {
     processes_[node].last_served = id;
-    ledger_.ops.at(id).moments.emplace_back(now_us_, "");
+    Op& op = ledger_.ops.at(id);
+    if (op.is_quorum())
+      op.moments.push_back({++runs_, running_, topology_.node(node).dc_index, {}});
     // The waiter may be of another thread.
     on(node, network_random_.below(kMs), [this, node, id] {
       const uint16_t lane = processes_[node].waits.at(id).lane;
@@ -92,7 +94,7 @@ void World::answer_wait(NodeIndex node, uint64_t id) {
   if (wait.waiter->has_to_ask_again) probe<"pop told to ask again">();
   note(op.keys.front(), "request " + std::to_string(id) + " has waited for " + reply);
   if (!wait.run) return answered(id, Outcome::kDone, reply);
-  const LogPosition logged = conditions_.awaits_syncs && op.has_taken ? process.disk.end() : 0;
+  const LogPosition logged = op.has_taken ? process.disk.end() : 0;
   process.lanes[wait.lane]->ran(
       now_of(node), *wait.run,
       {.reply = std::move(reply), .logged = logged, .was_served = op.has_taken});

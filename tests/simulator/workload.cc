@@ -299,6 +299,13 @@ void World::draw_keys() {
     }
     if (scene_ == Scene::kContention) keys_.back() = {Family::kCounter, "c" + number};
   }
+  // Every run has a history to judge.
+  const auto is_judged_whole = [this](const auto& key) {
+    return key.first <= Family::kPair && has_home(key.second);
+  };
+  if (!is_orderly() && std::ranges::none_of(keys_, is_judged_whole)) {
+    keys_.emplace_back(Family::kCounter, kLedKey);
+  }
 }
 
 // Sends a scene's command about one member of its set; without a verb, asks whether it is there.
@@ -349,7 +356,18 @@ Op World::draw_op() {
     op.level = Level::kDcPrimary;
   }
   op.node = static_cast<NodeIndex>(op_random_.below(std::ssize(processes_)));
+  if (op.write && has_home(op.keys.front())) send_home(&op);
   return op;
+}
+
+void World::send_home(Op* op) {
+  const size_t home = has_operators() ? 0 : seed_ % topology_.dcs().size();
+  std::vector<NodeIndex> nodes;
+  for (NodeIndex node = 0; node < node_count(); ++node) {
+    if (topology_.node(node).dc_index == home) nodes.push_back(node);
+  }
+  if (topology_.node(op->node).dc_index == home || nodes.empty()) return;
+  op->node = nodes[static_cast<size_t>(op_random_.below(std::ssize(nodes)))];
 }
 
 // A quorum write of one counter, or of two, which may have different origins.
@@ -424,6 +442,7 @@ void World::gather_dues(Op* op, uint16_t dc) {
 void World::issue(uint64_t id) {
   Op& op = ledger_.ops.at(id);
   op.began_us = now_us_;
+  has_weak_writes_ |= op.write && !op.is_quorum();
   if (op.write && (op.is_quorum() || op.level == Level::kDcPair)) op.healthy = health();
   op.dc = topology_.node(op.node).dc_index;
   for (uint16_t dc = 0; dc < topology_.dcs().size(); ++dc) {
@@ -502,7 +521,8 @@ void World::answered(uint64_t id, Outcome outcome, const std::string& bytes) {
   if (op.ended_us >= 0) return fail("request " + std::to_string(id) + " answered twice");
   op.ended_us = now_us_;
   op.done = outcome == Outcome::kDone;
-  if (scene_ == Scene::kLeaders) op.reply = bytes;
+  op.ended_order = runs_;
+  if (op.is_quorum()) op.reply = bytes;
   op.refused = outcome == Outcome::kNotApplied;
   note(op.keys.front(), "request " + std::to_string(id) + " is answered: " + bytes);
   trace(11, id * 4 + static_cast<uint64_t>(outcome));

@@ -30,6 +30,7 @@ World::World(uint64_t seed, bool verbose, std::span<const Simplify> simplify)
   fix_element_seed(1);
   fix_draws(seed);
   draw_conditions();
+  draw_hunts();
   build_topology();
   draw_keys();
   const bool has_appends = scene_ == Scene::kAtomic || (has_operators() && seed % 3 == 1);
@@ -43,6 +44,7 @@ World::World(uint64_t seed, bool verbose, std::span<const Simplify> simplify)
     routed_ = std::make_unique<RoutedClients>(*this, seed);
   }
   for (const Simplify each : simplify) each(conditions_);
+  if (conditions_.hunt_rest_us > 0 && !has_lies) hunter_ = std::make_unique<Hunter>(*this, seed);
 }
 
 // Transactions refer to their hosts, and locks to logs.
@@ -96,6 +98,7 @@ void World::draw_conditions() {
       random_.percent(30) ? static_cast<size_t>(random_.between(500, 5000)) : size_t{1} << 20;
   c.wan_rate = random_.percent(40) ? random_.between(3000, 40'000) : 0;
   c.compresses = random_.percent(70);
+  c.awaits_writes = Random(seed_ ^ 0xa3a1).percent(70);
   Random absences(seed_ ^ 0xab5e);
   draw_scene(absences);
   Random histories(seed_ ^ 0x4157);
@@ -159,6 +162,18 @@ void World::draw_long_cut() {
   c.op_every_us *= times;
   c.fault_every_us *= times;
   c.flush_every_us *= times;
+}
+
+// The other scenes have checks that count on their own faults only.
+void World::draw_hunts() {
+  Random random(seed_ ^ 0x4a27);
+  const bool is_about_logs =
+      scene_ == Scene::kLeaders || scene_ == Scene::kAtomic || scene_ == Scene::kRouted;
+  const bool takes_any_fault = scene_ == Scene::kNone || scene_ == Scene::kChanges;
+  const int64_t percent = is_about_logs ? 70 : takes_any_fault ? 40 : 0;
+  // The end of another cut would end a part of the long one.
+  if (!random.percent(percent) || conditions_.long_cut_us > 0) return;
+  conditions_.hunt_rest_us = random.between(2, 5) * kSecond;
 }
 
 void World::build_topology() {
@@ -330,6 +345,7 @@ bool World::run() {
     at(operator_random_.between(1000, 5000) * kMs, [this] { operate(); });
   }
   if (conditions_.flush_every_us > 0) at(3 * kSecond, [this] { next_flush(); });
+  if (hunter_) at(3 * kSecond, [this] { hunter_->begin(); });
   if (conditions_.has_disks) copy_disk();
   if (conditions_.long_cut_us > 0) at(6 * kSecond, [this] { make_long_cut(); });
   if (conditions_.fault_every_us > 0) at(3 * kSecond, [this] { next_fault(); });

@@ -10,6 +10,7 @@
 //   processes.cc what nodes do, and their disks
 //   network.cc   links between nodes
 //   faults.cc    random faults
+//   hunter.cc    faults that wait for a step of the protocol
 //   partitions.cc    their shapes and lengths
 //   scenes.cc    faults that must coincide
 //   workload.cc  clients
@@ -26,6 +27,8 @@
 //   routed_clients.cc, routed_node.cc    connections that go through src/routing
 //   operators.cc nodes, racks and data centers that join and leave
 //   lies.cc      hostile messages
+//   promises.cc  which losses excuse what
+//   histories.cc linearizability
 //   checks.cc, checks_end.cc    what must hold, always and at the end
 #pragma once
 
@@ -45,7 +48,9 @@
 #include "tests/simulator/appends.h"
 #include "tests/simulator/conditions.h"
 #include "tests/simulator/disk.h"
+#include "tests/simulator/hunter.h"
 #include "tests/simulator/ledger.h"
+#include "tests/simulator/losses.h"
 #include "tests/simulator/node_engine.h"
 #include "tests/simulator/probes.h"
 #include "tests/simulator/random.h"
@@ -93,6 +98,7 @@ class World {
 
  private:
   friend class Appends;
+  friend class Hunter;
   friend class ListHistory;
   friend class LockHosts;
   friend class RoutedClients;
@@ -130,11 +136,20 @@ class World {
     std::string reply;
   };
   struct Process {
+    [[nodiscard]] bool is_harmed() const { return !lost.empty() || is_passed_over; }
+
     bool up = false;
     bool paused = false;
     bool has_ended = false;  // For good: the node has left, or is to be removed.
     int64_t started_us = 0;
-    int64_t has_undone_alone_us = -1;  // When it last undid a write while no node was a leader.
+    // See promises.cc.
+    bool has_just_crashed = false;
+    RangeSet lost;                         // Tokens whose data it has lost, until it has recovered.
+    bool is_passed_over = false;           // It was given up or has dropped its data, likewise.
+    std::map<uint32_t, LogPosition> kept;  // By incarnation: what the disk has of that process.
+    // As the hunter has last seen it.
+    bool was_whole = true;
+    SharedTenures served;
     uint64_t life = 0;  // Counts starts and crashes; events meant for another life are dropped.
     uint32_t incarnation = 0;
     bool has_published = false;          // With the data that it has now.
@@ -171,6 +186,8 @@ class World {
     bool is_increment = false;
     RangeSet owned = {};  // By the node at that time.
     RangeSet held = {};
+    int64_t at_us = 0;
+    LogPosition position = 0;
   };
   // All racks but one are being filled.
   struct Fill {
@@ -203,6 +220,7 @@ class World {
   void draw_conditions();
   void draw_churn();
   void draw_long_cut();
+  void draw_hunts();
   void build_topology();
   [[nodiscard]] NodeIndex node_count() const { return static_cast<NodeIndex>(processes_.size()); }
   void at(int64_t delay_us, std::function<void()> act);
@@ -224,7 +242,6 @@ class World {
   void route(NodeIndex node, const Note& note);
   void tend(NodeIndex node, const View& view);
   void note_given_up(const View& view);
-  void note_late(Stamp known_by_all);
   void run_command(NodeIndex node, uint16_t lane, const Outbox::Run& run, uint32_t epoch);
   // Returns nothing when values are on disk.
   [[nodiscard]] std::optional<std::string> run_op(NodeIndex node, uint64_t id,
@@ -232,7 +249,8 @@ class World {
                                                   std::vector<Frame>* frames);
   // Enters what a request wrote into the ledger. `before`: its key, if it counts.
   void record(NodeIndex node, const Op& op, const HeldKey& before, std::span<const Frame> frames,
-              const SharedTenures& tenures = nullptr);
+              const SharedTenures& tenures = nullptr, int64_t run = 0);
+  void add_to_ledger(WrittenFrame frame);
   // Values go to disk, and come back.
   void cool(NodeIndex node);
   void fetch(NodeIndex node);
@@ -241,6 +259,12 @@ class World {
   template <ProbeName kName>
   void probe(uint64_t count = 1) {
     probes_[named_probe<kName>] += count;
+  }
+  // Counts a use of the exemption. Always true.
+  template <ProbeName kName>
+  [[nodiscard]] bool exempt() {
+    ++probes_[named_exemption<kName>];
+    return true;
   }
   // A probe with a name that is made up on the way.
   void tally(const std::string& name) { ++probes_[name]; }
@@ -283,7 +307,7 @@ class World {
   void replace_beside_cut_off(NodeIndex node, NodeIndex replaced);
   void survive_alone(NodeIndex node);
   void leave_disks_out(NodeIndex first);
-  void bring_disk_back(NodeIndex node, size_t remaining);
+  void bring_disk_back(NodeIndex node, size_t remaining, int64_t left_us);
   void hide_newest_disk(NodeIndex behind, NodeIndex newest);
   void restart_beside_absent(NodeIndex node, NodeIndex absent);
   void restart_after(NodeIndex node, int64_t after_us);
@@ -320,7 +344,6 @@ class World {
   void slow_refill(NodeIndex node);
   void heal();
   [[nodiscard]] bool is_whole() const;
-  [[nodiscard]] bool may_lose(NodeIndex node) const;
   // To be called when something happened that may change where requests run.
   void upset();
   // Whether the node sees that it and its replicas in its data center take writes, and is linked to
@@ -328,6 +351,32 @@ class World {
   [[nodiscard]] bool sees_all_well(NodeIndex node) const;
   // The number of the current healthy period, or 0 when anything is amiss in the ring.
   [[nodiscard]] uint64_t health();
+
+  // Promises.
+  void assess_crash(NodeIndex node);
+  void note_lost(NodeIndex node, const RangeSet& ranges);
+  void note_passed_over(NodeIndex node);
+  void count_harms();
+  void look_at_recovery(NodeIndex node);
+  // Quorums keep their promises if the node loses its data now.
+  [[nodiscard]] bool may_lose(NodeIndex node) const;
+  // See Losses::first().
+  [[nodiscard]] const Losses::Loss* loss_of(const std::string& key, std::optional<uint16_t> dc,
+                                            int64_t from_us) const;
+  // A majority has lost its keys since it began.
+  [[nodiscard]] bool is_void(const Op& op) const {
+    return loss_of(op.keys.front(), op.dc, op.began_us) != nullptr;
+  }
+  // What that process has written up to there has survived all restarts since.
+  [[nodiscard]] bool is_on_disk(NodeIndex node, uint32_t incarnation, LogPosition position) const;
+  // The process that has written it still runs.
+  [[nodiscard]] bool is_alive(const WrittenFrame& frame) const;
+  [[nodiscard]] bool must_survive(const WrittenFrame& frame) const;
+  // See late_from_.
+  void note_late(Stamp known_by_all);
+  // These count an exemption if they are true: call them only if a check would fail otherwise.
+  [[nodiscard]] bool excuses_loss(const WrittenFrame& frame);
+  [[nodiscard]] bool excuses_return(const std::string& key);
 
   // Partitions.
   using Links = std::vector<std::pair<NodeIndex, NodeIndex>>;  // From, to.
@@ -343,6 +392,7 @@ class World {
   // Clients.
   void draw_keys();
   [[nodiscard]] Op draw_op();
+  void send_home(Op* op);
   [[nodiscard]] Op draw_increments();
   void say(int64_t after_us, NodeIndex node, int lane, const char* verb);
   void use_slot(SlotIndex slot);
@@ -356,6 +406,8 @@ class World {
   // Leaders.
   // Whether the key's writes are at quorum levels. Otherwise none of them is.
   [[nodiscard]] bool is_led(const std::string& key) const;
+  // Its clients write it in one data center only.
+  [[nodiscard]] bool has_home(const std::string& key) const;
   // Nothing but its own leaders' commands changes it.
   [[nodiscard]] bool is_linearizable(const Op& op) const {
     return op.is_quorum() && is_led(op.keys.front()) && topology_.dcs().size() == 1 &&
@@ -365,10 +417,8 @@ class World {
   void note_committed(std::string_view frames);
   void look_at_commits(NodeIndex node);
   void hold_reply(NodeIndex node, HeldReply held, int64_t for_us);
-  void check_linearizable();
   void release_replies(NodeIndex node, uint16_t lane);
-  [[nodiscard]] bool are_logs_sound(NodeIndex except = kNoNode) const;
-  void note_abort(NodeIndex leader, Token token);
+  [[nodiscard]] bool are_logs_sound() const;
 
   // Waits.
   void prepare_wait(NodeIndex node, uint64_t id, bool is_quorum, uint64_t ticket = 0);
@@ -471,15 +521,18 @@ class World {
                                            const Op& read, const Due& due) const;
   [[nodiscard]] std::string unseen(NodeIndex node, const Op& op);
   [[nodiscard]] bool came_back_late(const std::string& key, const HeldKey& held,
-                                    const Write& write) const;
+                                    const Write& write);
   [[nodiscard]] bool total_came_back_late(const HeldKey& held, const Write& observed) const;
   void check_seen(const Op& op);
   void check_answer(const Op& op, const std::string& reply);
   void check_shown(const Op& op, const std::string& reply);
+  // False if another request has had this name, and no loss excuses that.
+  [[nodiscard]] bool is_first(const std::string& name, const Op& op);
   void check_once(const Op& op, const std::string& reply);
   void check_lock(const Op& op, const std::string& reply);
   void check_turn(const Op& op, const std::string& reply);
   [[nodiscard]] size_t known_dcs() const;
+  [[nodiscard]] HeldKey held_on_disk(NodeIndex node, const std::string& key) const;
   void check_held(const Op& op);
   void check_continued(NodeIndex node, const std::string& key, const HeldKey& before,
                        std::string_view frame);
@@ -490,6 +543,9 @@ class World {
   void check_end();
   void check_key(const std::string& key, const KeyHistory& history);
   void check_values();
+  [[nodiscard]] bool excuses_state(const std::string& key);
+  void check_linearizable();
+  size_t check_history(const std::string& key, const std::vector<const Op*>& ops);
   void check_modules();
   void check_timed(const std::string& key);
   void check_disk(NodeIndex node);
@@ -497,8 +553,6 @@ class World {
   // Empty if the node has none.
   [[nodiscard]] std::string open_transactions(NodeIndex node, const LockTable& locks) const;
   [[nodiscard]] bool is_settled(std::string* why) const;
-  [[nodiscard]] bool must_survive(const WrittenFrame& frame) const;
-  [[nodiscard]] bool is_alive(const WrittenFrame& frame) const;
   [[nodiscard]] NodeIndex owner(RackNumber rack, const std::string& key) const {
     return topology_.owner(rack, token_of(key, NodeEngine::kHashSeed));
   }
@@ -506,6 +560,7 @@ class World {
   [[nodiscard]] RackNumber first_rack() const { return topology_.racks().front().number; }
 
   static constexpr const char* kSceneKey = "s";  // The key of the scenes' own commands.
+  static constexpr const char* kLedKey = "c";    // It is always led, and has a home.
   static constexpr int kFlushedDb = 1;
 
   static inline bool PlantedFaults::*engine_fault = nullptr;
@@ -530,6 +585,7 @@ class World {
   std::unique_ptr<Transfers> transfers_;
   std::unique_ptr<Appends> appends_;
   std::unique_ptr<RoutedClients> routed_;  // Null if there are lock_hosts_, and in most scenes.
+  std::unique_ptr<Hunter> hunter_;         // May be null.
   Random operator_random_{seed_ ^ 0x09e4};
   Conditions conditions_;
   Scene scene_ = Scene::kNone;
@@ -553,24 +609,26 @@ class World {
   std::set<std::pair<NodeIndex, NodeIndex>> barred_;  // See bar().
   bool calm_ = false;                                 // Faults have stopped.
   bool loading_ = false;                              // Clients are at work.
-  int64_t void_before_us_ = -1;      // Too many faults broke the quorum promises made before this.
-  bool has_aborted_alone_ = false;   // A leader has had no follower to get a key back from.
-  int64_t restored_before_us_ = -1;  // But what was acknowledged before this is back.
-  int64_t last_disturbed_us_ = 0;
-  bool lost_memory_ = false;
+  Losses losses_;
+  int64_t restored_before_us_ = -1;  // What was acknowledged before this is back in spite of them.
+  int64_t last_loss_us_ = -1;        // At any single node.
+  bool has_played_ = false;          // A scene that is played only once.
+  bool has_weak_writes_ = false;     // Outside the logs.
   bool has_been_whole_ = false;
   std::set<std::pair<NodeIndex, uint32_t>> drained_;   // Processes, by node and incarnation.
   std::set<std::pair<NodeIndex, uint32_t>> given_up_;  // Processes, by node and incarnation.
   std::set<NodeIndex> may_be_stale_;  // Nodes that were given up, or lost some of their disk.
-  // Set when a process was given up while alive: removed data from this stamp on may come back
-  // with it. 0: there was none.
+  // Removed data from this stamp on may come back, with a node that was given up and keeps what it
+  // alone may have: rules 6 and 11 of ring/repair/completeness.h. 0: there is none.
   Stamp late_from_ = 0;
-  int64_t runs_ = 0;
+  int64_t late_order_ = 0;  // When that was first so.
+  int64_t runs_ = 0;        // The order of the latest moment.
+  int64_t running_ = 0;     // That of the command that an engine is running, or 0.
   uint64_t upsets_ = 1;
   int64_t upset_us_ = 0;
-  uint64_t healthy_ = 0;             // The value of upsets_ at which the ring was found healthy.
-  std::set<std::string> seen_once_;  // Answers that may occur only once in a healthy period.
-  Stamp horizon_ = 0;                // The largest of any node so far.
+  uint64_t healthy_ = 0;  // The value of upsets_ at which the ring was found healthy.
+  std::map<std::string, uint64_t> seen_once_;  // Answers that may occur only once, and to whom.
+  Stamp horizon_ = 0;                          // The largest of any node so far.
   Ledger ledger_;
   std::map<std::string, Uncommitted, std::less<>> uncommitted_;  // By their bytes.
   uint64_t copies_ = 0;                                          // Of disks.
