@@ -409,6 +409,17 @@ def rule_settings(tree):
             yield "src/config/config_rows.cc", 1, "%s is set and read by nothing" % member
 
 
+def rule_planted(tree):
+    """Every planted mistake is found by a control of the simulator, or by a unit test."""
+    header = "ring/core/planted_fault.h"
+    finders = [t for p, t in tree.items() if p.startswith("tests/unit/")]
+    found = set(re.findall(r"Finds\{PlantedFault::(\w+)\}", "".join(finders)))
+    found.update(re.findall(r"PlantedFault::(\w+),", tree.get("tests/simulator/main.cc", "")))
+    for name in re.findall(r"^  (k\w+),", tree.get(header, ""), re.MULTILINE):
+        if name not in found:
+            yield header, 1, "%s is found by no test" % name
+
+
 RULES = [
     rule_spdx,
     rule_head_comment,
@@ -421,6 +432,7 @@ RULES = [
     rule_listed,
     rule_readme,
     rule_settings,
+    rule_planted,
 ]
 
 

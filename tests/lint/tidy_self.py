@@ -79,6 +79,7 @@ BAD = [
         HEAD + "bind(client.idle_s)",
         "read by nothing",
     ),
+    (tidy.rule_planted, "ring/core/planted_fault.h", HEAD + "  kForgets,\n", "found by no test"),
 ]
 
 

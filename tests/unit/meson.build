@@ -142,6 +142,7 @@ unit_names = [
   'ring/coordinator/level_rules',
   'ring/coordinator/operation',
   'ring/coordinator/operation_table',
+  'ring/coordinator/primary_router',
   'ring/coordinator/replica_selector',
   'ring/coordinator/reply_sender',
   'ring/coordinator/write_throttle',
@@ -379,6 +380,8 @@ loop_parts = static_library(
 doctest_main = static_library(
   'doctest_main',
   '../support/doctest_main.cc',
+  cpp_args: '-DDYNO_PLANTED_FAULTS',
+  include_directories: root,
   dependencies: libraries['doctest'],
   build_by_default: false,
   override_options: unoptimised,

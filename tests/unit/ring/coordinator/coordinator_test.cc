@@ -4,6 +4,7 @@
 // does not arrive. Node 0 is the leader, and the primary.
 #include "ring/coordinator/coordinator.h"
 
+#include "tests/support/finds.h"
 #include "tests/support/small_ring.h"
 
 namespace dyno::coordinator_test {
@@ -427,6 +428,30 @@ TEST_CASE("keys of unlike owners are told apart by where each runs") {
   plan = lane.plan(tokens, false, true, Level::kDcOne);
   CHECK(plan.kind == Plan::Kind::kScatter);
   CHECK(plan.groups == std::vector<std::vector<uint32_t>>{{0, 2}, {1}});
+}
+
+TEST_CASE("a write is answered when the disk of its own node has it" *
+          Finds{PlantedFault::kRepliesBeforeSync}) {
+  SmallRing ring;
+  Lane& lane = *ring.lanes[0];
+  Request request;
+  request.id = 1;
+  request.write = true;
+  request.level = Level::kDcOne;
+  request.deadline_us = ring.now.mono_us + ring.timeout_ms * kMicrosPerMs;
+  request.keys = {{0, "a", token_of("a", 0)}};
+  request.command = "a=1";
+  lane.begin(ring.now, std::move(request));
+  const Outbox box = std::exchange(lane.drain(ring.now), {});
+  REQUIRE(box.runs.size() == 1);
+  Coordinator::Ran ran = ring.stores[0]->run(box.runs.front());
+  ran.logged = ring.logs[0].appended = 1;
+  lane.ran(ring.now, box.runs.front().run, std::move(ran));
+  ring.pass(50);
+  CHECK(ring.answers.empty());
+  ring.logs[0].synced = 1;
+  ring.settle();
+  CHECK(ring.answers == Answers{"0 OK"});
 }
 
 }  // namespace

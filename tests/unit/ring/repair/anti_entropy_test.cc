@@ -11,6 +11,7 @@
 
 #include "ring/repair/restoration.h"
 #include "tests/support/changing_ring.h"
+#include "tests/support/finds.h"
 #include "tests/support/small_ring.h"
 
 namespace dyno::anti_entropy_test {
@@ -153,6 +154,30 @@ TEST_CASE("After a pull from a damaged peer, a node claims nothing until it has 
   pass();
   CHECK(restoration.limit_claims(100) == UINT64_MAX);
   CHECK(example.store.registers.size() == 1);
+}
+
+TEST_CASE("A key stays lost until a peer has had all of its writes" *
+          Finds{PlantedFault::kRestoresAtOnce}) {
+  struct OneLoss : LossStore {
+    Lost lost() override { return loss; }
+    Lost loss{.last = 1, .latest = 500, .slots = {}};
+  } store;
+  store.loss.slots.insert(7);
+  FarExample example;
+  example.machine.link_up(example.now, 1);
+  Restoration::Peer peer{.state = NodeState::kNormal, .is_needed = true, .known = 499};
+  Restoration restoration(example.topology, 0, store, example.store, example.machine,
+                          [&](NodeIndex) { return peer; });
+  const auto is_restored = [&] {
+    for (int i = 0; i < 20; ++i) {
+      restoration.advance(example.now);
+      example.exchange();
+    }
+    return restoration.is_quiet();
+  };
+  CHECK_FALSE(is_restored());
+  peer.known = 500;
+  CHECK(is_restored());
 }
 
 TEST_CASE("Equal data cost a few exchanges of a few bytes") {

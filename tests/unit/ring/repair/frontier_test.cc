@@ -5,6 +5,9 @@
 
 #include <doctest/doctest.h>
 
+#include "tests/support/changing_ring.h"
+#include "tests/support/finds.h"
+
 namespace dyno::frontier_test {
 namespace {
 
@@ -269,6 +272,27 @@ TEST_CASE("a node without replicas is complete") {
   REQUIRE(Topology::make({{"dc", "r1", {0}, "h", 1}}, &topology).empty());
   Frontier frontier(topology, 0);
   CHECK(frontier.published(77) == 77);
+}
+
+TEST_CASE("no tombstone is dropped while a range is copied" * Finds{PlantedFault::kHorizonMoves}) {
+  ChangingRing ring({{0}, {0}, {0}});
+  ring.join("r1");
+  const auto horizon_in = [&ring](ChangePhase phase) {
+    ring.go_to(phase);
+    const Topology topology = ring.topology();
+    Example example;
+    example.frontier.follow(topology, 0);
+    const Stamp stamp = 10 * kLead;
+    for (const NodeIndex node : topology.node(0).sharers) example.frontier.peer_seen(node, 1, 1, 0);
+    for (const NodeIndex node : topology.node(0).sharers) example.mark(node, stamp, stamp);
+    for (auto [node, since] : example.frontier.wanted(stamp)) {
+      example.frontier.pulled(node, stamp, {{1, 1}, {2, 1}, {3, 1}});
+    }
+    example.pass(2 * StateAge().kept_us, stamp);
+    return example.frontier.horizon();
+  };
+  CHECK(horizon_in(ChangePhase::kCopy) == 0);
+  CHECK(horizon_in(ChangePhase::kStable) == 10 * kLead);
 }
 
 }  // namespace

@@ -3,6 +3,7 @@
 // The orders that commit a transaction count only where, and in the term in which, they are meant.
 #include "ring/transactions/order_run.h"
 
+#include "tests/support/finds.h"
 #include "tests/support/small_ring.h"
 
 namespace dyno::order_run_test {
@@ -80,6 +81,14 @@ TEST_CASE("only the decider's group is asked what has become of a decision") {
     CHECK(ring.answers ==
           std::vector{is_of_decider ? "0 OK" : "2 " + std::string(kUnknownOutcomeError)});
   }
+}
+
+TEST_CASE("locks end with the leadership in which they were granted" *
+          Finds{PlantedFault::kTrustsOldLocks}) {
+  Locked node;
+  CHECK(node.ask(order_of(Verb::kRenew)) == LockVerdict::kDone);
+  node.tenures->all.front()->step_down(0);
+  CHECK(node.ask(order_of(Verb::kRenew)) == LockVerdict::kGone);
 }
 
 }  // namespace

@@ -5,6 +5,7 @@
 
 #include <doctest/doctest.h>
 
+#include "tests/support/finds.h"
 #include "tests/support/store_node.h"
 
 namespace dyno::held_ranges_test {
@@ -24,6 +25,23 @@ TEST_CASE("the erasing of foreign keys does not wait for a long command") {
   }
   CHECK(store.epochs.drop_foreign());
   CHECK(f.node("EXISTS " + foreign) == ":0\r\n");
+}
+
+TEST_CASE("a node's earlier flush spares the keys of a range that it gains" *
+          Finds{PlantedFault::kFlushesUnclipped}) {
+  StoreNode f;
+  const std::string gained = f.key("gained", false);
+  ReplicaNode former_owner(2);
+  former_owner("SET " + gained + " v");
+  f.node.replica.set_ranges(f.topology.node(f.self).held);
+  f.node.client.now_ms += 1000;
+  f.node("FLUSHALL");
+  REQUIRE(Topology::make({{"dc", "r1", {0}, "host", 1}, {"dc", "r2", {0}, "host", 3}}, &f.topology)
+              .empty());
+  f.self = 0;
+  f.store().epochs.adapt(/*gains=*/true);
+  f.node.receive(former_owner.written.back().frame, FrameOrigin::kState);
+  CHECK(f.node("EXISTS " + gained) == ":1\r\n");
 }
 
 }  // namespace
