@@ -413,7 +413,7 @@ def rule_planted(tree):
     """Every planted mistake is found by a control of the simulator, or by a unit test."""
     header = "ring/core/planted_fault.h"
     finders = [t for p, t in tree.items() if p.startswith("tests/unit/")]
-    found = set(re.findall(r"Finds\{PlantedFault::(\w+)\}", "".join(finders)))
+    found = set(re.findall(r"(?:Finds\{|plant\()PlantedFault::(\w+)", "".join(finders)))
     found.update(re.findall(r"PlantedFault::(\w+),", tree.get("tests/simulator/main.cc", "")))
     for name in re.findall(r"^  (k\w+),", tree.get(header, ""), re.MULTILINE):
         if name not in found:

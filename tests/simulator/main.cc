@@ -10,9 +10,10 @@
 // failure is not shrunk. --key KEY: --verbose tells all about that key. --sparse: links are as in a
 // large ring. If the program crashes or is interrupted, its last line names the seed.
 //
-// --controls plants the mistakes of ring/core/planted_fault.h one at a time. Each passes when one
-// of the seeds finds it within --seconds. When the ring has changed, the seed that is tried first
-// may miss it: then enter the one that is printed into kControls.
+// --controls plants mistakes of ring/core/planted_fault.h, one at a time. Each passes when one of
+// the seeds finds it within --seconds. No seed is named, since each change of the ring shifts them
+// all: kControls has only mistakes that many seeds find, and unit tests have the rest
+// (tests/support/finds.h).
 #include <unistd.h>
 
 #include <algorithm>
@@ -183,112 +184,75 @@ void tell_history(uint64_t seed) {
               world.history().c_str());
 }
 
-// No seed is known that finds the mistake. It is skipped, unless --control names it.
-constexpr uint64_t kNoSeed = 0;
-
 struct Control {
   dyno::PlantedFault fault;
   const char* name;
-  uint64_t seed;                                // One that has found it, and is tried first.
   Scene scene = Scene::kNone;                   // The scene that shows it.
   bool dyno::PlantedFaults::*engine = nullptr;  // A mistake in the engines.
 };
 constexpr Control kControls[] = {
-    {dyno::PlantedFault::kUnagedFrontier, "unaged frontier", 207, Scene::kLateAnswers},
-    {dyno::PlantedFault::kFixedGrace, "fixed grace", 201},
-    {dyno::PlantedFault::kPredecessorDropped, "predecessor dropped", kNoSeed,
-     Scene::kLostWithMemory},
-    {dyno::PlantedFault::kFirstLaneOnly, "first lane only", 205},
-    {dyno::PlantedFault::kMarksWhileDirty, "marks while dirty", 223},
-    {dyno::PlantedFault::kShelfForgotten, "shelf forgotten", kNoSeed},
-    {dyno::PlantedFault::kSkipsAway, "skips away", 202},
-    {dyno::PlantedFault::kRefusedCounts, "refused counts", 223},
-    {dyno::PlantedFault::kLateAnswers, "late answers", 203, Scene::kLateAnswers},
-    {dyno::PlantedFault::kLiveDigestsOnly, "live digests only", 267},
-    {dyno::PlantedFault::kServesEmpty, "serves empty", kNoSeed, Scene::kLostWithMemory},
-    {dyno::PlantedFault::kOneDonor, "one donor", kNoSeed, Scene::kLostWithMemory},
-    {dyno::PlantedFault::kIgnoresCallers, "ignores callers", 201, Scene::kFirewalls},
-    {dyno::PlantedFault::kAnyPullFills, "any pull fills", 288, Scene::kDisturbedFills},
-    {dyno::PlantedFault::kPartCovers, "part covers", 205, Scene::kDisturbedFills},
-    {dyno::PlantedFault::kCompleteAtEnd, "complete at end", 448, Scene::kDisturbedFills},
-    {dyno::PlantedFault::kHintCounts, "hint counts", 202},
-    {dyno::PlantedFault::kSkippedCounts, "skipped counts", 311},
-    {dyno::PlantedFault::kPullsAtOnce, "pulls at once", kNoSeed, Scene::kLostAcks},
-    {dyno::PlantedFault::kStaleCompare, "stale compare", 211},
-    {dyno::PlantedFault::kNothingAwaited, "nothing awaited", kNoSeed},
-    {dyno::PlantedFault::kClaimsAllWrites, "claims all writes", kNoSeed},
-    {dyno::PlantedFault::kRefusesLate, "refuses late", 211},
-    {dyno::PlantedFault::kRetriesWrites, "retries writes", 202},
-    {dyno::PlantedFault::kOutlivesLink, "outlives link", 215},
-    {dyno::PlantedFault::kTrustsOldData, "trusts old data", 204, Scene::kOldDisk},
-    {dyno::PlantedFault::kTrustsGivenUp, "trusts given up", kNoSeed, Scene::kCutOff},
-    {dyno::PlantedFault::kDropsOnlyCopy, "drops only copy", 230, Scene::kSoleSurvivor},
-    {dyno::PlantedFault::kKeepsBirth, "keeps birth", 204, Scene::kLeftOutDisks},
-    {dyno::PlantedFault::kIgnoresGaps, "ignores gaps", 207, Scene::kNewestDisk},
-    {dyno::PlantedFault::kForeignHorizon, "foreign horizon", 205, Scene::kUnevenRacks},
-    {dyno::PlantedFault::kSameIncarnation, "same incarnation", 202},
-    {dyno::PlantedFault::kLeasesAtOnce, "leases at once", 205, Scene::kAbsentTotals},
-    {dyno::PlantedFault::kAnyIncarnation, "any incarnation", 206, Scene::kLateRelays},
-    {dyno::PlantedFault::kAcksBeforeSync, "acks before sync", 231, Scene::kBlackout},
-    {dyno::PlantedFault::kRepliesBeforeSync, "replies before sync", kNoSeed, Scene::kBlackout},
-    {dyno::PlantedFault::kUnloggedCounts, "failed sync counts", kNoSeed, Scene::kBlackout},
-    {dyno::PlantedFault::kFlushesAllTokens, "flushes all tokens", 311},
-    {dyno::PlantedFault::kRestoresAtOnce, "restores at once", kNoSeed, Scene::kRot},
-    {dyno::PlantedFault::kTrustsDamaged, "trusts damaged", 262, Scene::kRot},
-    {dyno::PlantedFault::kForgetsDrop, "forgets drop", kNoSeed, Scene::kOldDisk},
-    {dyno::PlantedFault::kBelievesGivenUp, "believes given up", 211, Scene::kStaleDonor},
-    {dyno::PlantedFault::kHolesComplete, "holes complete", 206, Scene::kHoles},
-    {dyno::PlantedFault::kNoParting, "no parting", kNoSeed, Scene::kPartings},
-    {dyno::PlantedFault::kDropsBesideEmpty, "drops beside empty", 203, Scene::kOrphans},
-    {dyno::PlantedFault::kStaysStale, "stays stale", 201, Scene::kOrphans},
-    {dyno::PlantedFault::kEqualsFill, "equals fill", kNoSeed, Scene::kPartings},
-    {dyno::PlantedFault::kPrimaryWithoutYield, "primary without yield", 204, Scene::kHandovers},
-    {dyno::PlantedFault::kPrimaryLacksStream, "primary lacks stream", 204, Scene::kHandovers},
-    {dyno::PlantedFault::kLocksShared, "locks shared", 201, Scene::kTransfers},
-    {dyno::PlantedFault::kIgnoresLocks, "ignores locks", 201, Scene::kLostCoordinators},
-    {dyno::PlantedFault::kAbortsInDoubt, "aborts in doubt", 201, Scene::kLostCoordinators},
-    {dyno::PlantedFault::kCommitsAfterNo, "commits after no", 202, Scene::kLostCoordinators},
-    {dyno::PlantedFault::kLocksForEver, "locks for ever", 201, Scene::kLostCoordinators},
-    {dyno::PlantedFault::kYieldsLocks, "yields locks", kNoSeed, Scene::kLockedHandovers},
-    {dyno::PlantedFault::kIgnoresAccepted, "ignores accepted", 219, Scene::kChanges},
-    {dyno::PlantedFault::kPromisesUndrained, "promises undrained", 203, Scene::kChanges},
-    {dyno::PlantedFault::kNoBarrier, "no barrier", 205, Scene::kChanges},
-    {dyno::PlantedFault::kAwaitsDeparted, "awaits departed", 201, Scene::kCalmChanges},
-    {dyno::PlantedFault::kNoHandoff, "no handoff", 201, Scene::kLaggards},
-    {dyno::PlantedFault::kHorizonMoves, "horizon moves", kNoSeed, Scene::kChanges},
-    {dyno::PlantedFault::kNoCleanup, "no cleanup", 203, Scene::kCalmChanges},
-    {dyno::PlantedFault::kFlushesUnclipped, "flushes unclipped", kNoSeed, Scene::kCalmChanges},
-    {dyno::PlantedFault::kNoRerouting, "no rerouting", 201, Scene::kCalmChanges},
-    {dyno::PlantedFault::kRepliesUncommitted, "replies uncommitted", 202, Scene::kLeaders},
-    {dyno::PlantedFault::kReadsWithoutLease, "reads without lease", 208, Scene::kLeaders},
-    {dyno::PlantedFault::kExportsUncommitted, "exports uncommitted", 204, Scene::kLeaders},
-    {dyno::PlantedFault::kForgetfulVotes, "forgetful votes", 201, Scene::kLeaders},
-    {dyno::PlantedFault::kVotesDespiteLease, "votes despite lease", kNoSeed, Scene::kLeaders},
-    {dyno::PlantedFault::kMarksPassLog, "marks pass log", 221, Scene::kLeaders},
-    {dyno::PlantedFault::kKeepsRejected, "keeps rejected", 202, Scene::kLeaders},
-    {dyno::PlantedFault::kRepeatsBlindly, "repeats blindly", 202, Scene::kLeaders},
-    {dyno::PlantedFault::kIgnoresSeal, "ignores seal", kNoSeed, Scene::kLaggards},
-    {dyno::PlantedFault::kDecidesUnprepared, "decides unprepared", 241, Scene::kAtomic},
-    {dyno::PlantedFault::kInheritsNoLocks, "inherits no locks", 208, Scene::kAtomic},
-    {dyno::PlantedFault::kForgetsDecisions, "forgets decisions", 205, Scene::kAtomic},
-    {dyno::PlantedFault::kAbsentWhileHeld, "absent while held", 210, Scene::kAtomic},
-    {dyno::PlantedFault::kKeepsAborted, "keeps aborted", 201, Scene::kAtomic},
-    {dyno::PlantedFault::kExportsDrafts, "exports drafts", 202, Scene::kAtomic},
-    {dyno::PlantedFault::kTrimsOpen, "trims open", 208, Scene::kAtomic},
-    {dyno::PlantedFault::kTrustsOldLocks, "trusts old locks", kNoSeed, Scene::kAtomic},
-    {dyno::PlantedFault::kRestartKeepsDrafts, "restart keeps drafts", 217, Scene::kAtomic},
-    {dyno::PlantedFault::kCommitsPastReaders, "commits past readers", 205, Scene::kLeaders},
-    {dyno::PlantedFault::kReadsUnmerged, "reads unmerged", 201, Scene::kLeaders},
-    {dyno::PlantedFault::kReadsUndecided, "reads undecided", 202, Scene::kRouted},
-    {dyno::PlantedFault::kNone, "whole key wins", 201, Scene::kNone,
+    {dyno::PlantedFault::kUnagedFrontier, "unaged frontier", Scene::kLateAnswers},
+    {dyno::PlantedFault::kFixedGrace, "fixed grace"},
+    {dyno::PlantedFault::kFirstLaneOnly, "first lane only"},
+    {dyno::PlantedFault::kSkipsAway, "skips away"},
+    {dyno::PlantedFault::kRefusedCounts, "refused counts"},
+    {dyno::PlantedFault::kLateAnswers, "late answers", Scene::kLateAnswers},
+    {dyno::PlantedFault::kIgnoresCallers, "ignores callers", Scene::kFirewalls},
+    {dyno::PlantedFault::kPartCovers, "part covers", Scene::kDisturbedFills},
+    {dyno::PlantedFault::kHintCounts, "hint counts"},
+    {dyno::PlantedFault::kRetriesWrites, "retries writes"},
+    {dyno::PlantedFault::kOutlivesLink, "outlives link"},
+    {dyno::PlantedFault::kTrustsOldData, "trusts old data", Scene::kOldDisk},
+    {dyno::PlantedFault::kKeepsBirth, "keeps birth", Scene::kLeftOutDisks},
+    {dyno::PlantedFault::kIgnoresGaps, "ignores gaps", Scene::kNewestDisk},
+    {dyno::PlantedFault::kForeignHorizon, "foreign horizon", Scene::kUnevenRacks},
+    {dyno::PlantedFault::kSameIncarnation, "same incarnation"},
+    {dyno::PlantedFault::kLeasesAtOnce, "leases at once", Scene::kAbsentTotals},
+    {dyno::PlantedFault::kAnyIncarnation, "any incarnation", Scene::kLateRelays},
+    {dyno::PlantedFault::kFlushesAllTokens, "flushes all tokens", Scene::kCalmChanges},
+    {dyno::PlantedFault::kHolesComplete, "holes complete", Scene::kHoles},
+    {dyno::PlantedFault::kDropsBesideEmpty, "drops beside empty", Scene::kOrphans},
+    {dyno::PlantedFault::kStaysStale, "stays stale", Scene::kOrphans},
+    {dyno::PlantedFault::kPrimaryWithoutYield, "primary without yield", Scene::kHandovers},
+    {dyno::PlantedFault::kPrimaryLacksStream, "primary lacks stream", Scene::kHandovers},
+    {dyno::PlantedFault::kLocksShared, "locks shared", Scene::kTransfers},
+    {dyno::PlantedFault::kIgnoresLocks, "ignores locks", Scene::kLostCoordinators},
+    {dyno::PlantedFault::kAbortsInDoubt, "aborts in doubt", Scene::kLostCoordinators},
+    {dyno::PlantedFault::kCommitsAfterNo, "commits after no", Scene::kLostCoordinators},
+    {dyno::PlantedFault::kLocksForEver, "locks for ever", Scene::kLostCoordinators},
+    {dyno::PlantedFault::kPromisesUndrained, "promises undrained", Scene::kChanges},
+    {dyno::PlantedFault::kNoBarrier, "no barrier", Scene::kChanges},
+    {dyno::PlantedFault::kAwaitsDeparted, "awaits departed", Scene::kCalmChanges},
+    {dyno::PlantedFault::kNoHandoff, "no handoff", Scene::kLaggards},
+    {dyno::PlantedFault::kNoCleanup, "no cleanup", Scene::kCalmChanges},
+    {dyno::PlantedFault::kNoRerouting, "no rerouting", Scene::kCalmChanges},
+    {dyno::PlantedFault::kRepliesUncommitted, "replies uncommitted", Scene::kLeaders},
+    {dyno::PlantedFault::kReadsWithoutLease, "reads without lease", Scene::kLeaders},
+    {dyno::PlantedFault::kExportsUncommitted, "exports uncommitted", Scene::kLeaders},
+    {dyno::PlantedFault::kForgetfulVotes, "forgetful votes", Scene::kLeaders},
+    {dyno::PlantedFault::kMarksPassLog, "marks pass log", Scene::kLeaders},
+    {dyno::PlantedFault::kKeepsRejected, "keeps rejected", Scene::kLeaders},
+    {dyno::PlantedFault::kRepeatsBlindly, "repeats blindly", Scene::kLeaders},
+    {dyno::PlantedFault::kDecidesUnprepared, "decides unprepared", Scene::kAtomic},
+    {dyno::PlantedFault::kInheritsNoLocks, "inherits no locks", Scene::kAtomic},
+    {dyno::PlantedFault::kForgetsDecisions, "forgets decisions", Scene::kAtomic},
+    {dyno::PlantedFault::kAbsentWhileHeld, "absent while held", Scene::kAtomic},
+    {dyno::PlantedFault::kKeepsAborted, "keeps aborted", Scene::kAtomic},
+    {dyno::PlantedFault::kExportsDrafts, "exports drafts", Scene::kAtomic},
+    {dyno::PlantedFault::kTrimsOpen, "trims open", Scene::kAtomic},
+    {dyno::PlantedFault::kRestartKeepsDrafts, "restart keeps drafts", Scene::kAtomic},
+    {dyno::PlantedFault::kCommitsPastReaders, "commits past readers", Scene::kLeaders},
+    {dyno::PlantedFault::kReadsUnmerged, "reads unmerged", Scene::kLeaders},
+    {dyno::PlantedFault::kReadsUndecided, "reads undecided", Scene::kRouted},
+    {dyno::PlantedFault::kNone, "whole key wins", Scene::kNone,
      &dyno::PlantedFaults::whole_key_wins},
-    {dyno::PlantedFault::kNone, "no generations", 205, Scene::kNone,
+    {dyno::PlantedFault::kNone, "no generations", Scene::kNone,
      &dyno::PlantedFaults::no_generations},
-    {dyno::PlantedFault::kNone, "observed by winner", 211, Scene::kNone,
+    {dyno::PlantedFault::kNone, "observed by winner", Scene::kNone,
      &dyno::PlantedFaults::observed_by_winner},
-    {dyno::PlantedFault::kNone, "patches anything", 222, Scene::kNone,
+    {dyno::PlantedFault::kNone, "patches anything", Scene::kNone,
      &dyno::PlantedFaults::patches_anything},
-    {dyno::PlantedFault::kNone, "digest without deadlines", 214, Scene::kNone,
+    {dyno::PlantedFault::kNone, "digest without deadlines", Scene::kNone,
      &dyno::PlantedFaults::digest_without_deadlines},
 };
 
@@ -299,14 +263,8 @@ double seconds_since(std::chrono::steady_clock::time_point started) {
 int run_controls(const Arguments& arguments) {
   int found = 0;
   int missed = 0;
-  int skipped = 0;
   for (const Control& control : kControls) {
     if (!arguments.control.empty() && arguments.control != control.name) continue;
-    if (arguments.control.empty() && control.seed == kNoSeed) {
-      std::printf("%s: skipped, since no seed is known to find it\n", control.name);
-      ++skipped;
-      continue;
-    }
     dyno::plant(control.fault);
     World::plant(control.engine);
     World::stage(control.scene);
@@ -322,8 +280,7 @@ int run_controls(const Arguments& arguments) {
       if (arguments.verbose) tell_history(seed);
       return true;
     };
-    bool caught =
-        control.seed >= arguments.first && control.seed <= arguments.last && finds(control.seed);
+    bool caught = false;
     for (uint64_t seed = arguments.first;
          seed <= arguments.last && !caught && seconds_since(started) < arguments.seconds; ++seed) {
       caught = finds(seed);
@@ -333,8 +290,8 @@ int run_controls(const Arguments& arguments) {
     std::fflush(stdout);
     ++(caught ? found : missed);
   }
-  std::printf("simulator controls: %d passed, %d failed, %d skipped\n", found, missed, skipped);
-  return missed == 0 ? 0 : 1;
+  std::printf("simulator controls: %d passed, %d failed, 0 skipped\n", found, missed);
+  return missed == 0 && found != 0 ? 0 : 1;
 }
 
 }  // namespace

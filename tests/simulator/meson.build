@@ -116,9 +116,8 @@ foreach name, args : {
 }
   test('simulator_' + name, simulator, args: args, suite: ['unit', 'ring'], timeout: hung_s)
 endforeach
-# Checks that the simulator finds planted mistakes. About one seed in a hundred finds the rarest. If
-# a change of the ring makes these seeds miss it, others find it (--control NAME --seeds 601..1000).
-test('simulator_controls', simulator, args: ['--controls', '--seeds', '201..600'], suite: ['unit', 'ring'],
+# Checks that the simulator finds planted mistakes. Each stops at the first seed that does.
+test('simulator_controls', simulator, args: ['--controls', '--seeds', '1..400'], suite: ['unit', 'ring'],
      priority: 6, timeout: hung_s)
 
 large_ring = executable(

@@ -41,7 +41,7 @@ struct LogParts : SentMessages {
   }
 
   Now now{1'000'000, 1'800'000'000'000};
-  const Topology topology = ChangingRing({{0}, {0}, {0}}).topology();
+  Topology topology = ChangingRing({{0}, {0}, {0}}).topology();
   const Group group = Groups(topology).all().front();
   Outbox outbox;
   LogLinks links{topology,

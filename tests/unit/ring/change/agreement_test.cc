@@ -7,6 +7,7 @@
 
 #include "protocol/peer_codec.h"
 #include "tests/support/changing_ring.h"
+#include "tests/support/finds.h"
 
 namespace dyno::agreement_test {
 namespace {
@@ -76,7 +77,8 @@ TEST_CASE_FIXTURE(Pair, "a process that has not promised does not accept") {
   CHECK_FALSE(first.proposer.take_chosen());
 }
 
-TEST_CASE_FIXTURE(Pair, "a later round repeats what was accepted, and the earlier one ends") {
+TEST_CASE_FIXTURE(Pair, "a later round repeats what was accepted, and the earlier one ends" *
+                            Finds{PlantedFault::kIgnoresAccepted}) {
   const RingDocument wanted = prepare(first, second, "r1");
   const Accepted slow = second.acceptor.answer(sent<Accept>(first));
   prepare(second, first, "r2");

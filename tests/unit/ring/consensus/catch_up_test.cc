@@ -6,6 +6,7 @@
 #include <doctest/doctest.h>
 
 #include "ring/consensus/log_applier.h"
+#include "tests/support/finds.h"
 #include "tests/support/log_parts.h"
 #include "tests/support/small_ring.h"
 
@@ -129,6 +130,16 @@ TEST_CASE_FIXTURE(Keys, "a new group gets its keys from a whole member of the fo
   facts.leads = true;
   CHECK(hear({{1, {}}, {2, {}}}).empty());
   CHECK(hear({{1, {}}, {2, {.is_whole = true}}}, 77) == Nodes{2});
+}
+
+TEST_CASE_FIXTURE(Keys, "a member of the former group is no source before it has applied the seal" *
+                            Finds{PlantedFault::kIgnoresSeal}) {
+  RingDocument document = topology.document();
+  document.switched = document.epoch = 5;
+  topology = Topology(std::make_shared<const RingDocument>(document));
+  catch_up.succeed({{.id = 77, .members = {1, 2}, .ranges = group.ranges}});
+  CHECK(hear({{1, {.is_whole = true}}, {2, {.is_whole = true, .seal = 4}}}, 77).empty());
+  CHECK(hear({{1, {.is_whole = true}}, {2, {.is_whole = true, .seal = 5}}}, 77) == Nodes{2});
 }
 
 TEST_CASE_FIXTURE(Keys, "committed entries are merged in order, but not the member's own") {

@@ -5,6 +5,7 @@
 
 #include <doctest/doctest.h>
 
+#include "tests/support/finds.h"
 #include "tests/support/log_parts.h"
 
 namespace dyno::election_test {
@@ -61,7 +62,8 @@ TEST_CASE_FIXTURE(Voter, "a pre-vote changes nothing") {
 }
 
 TEST_CASE_FIXTURE(Voter,
-                  "it keeps its promise to a leader, unless that one has returned its lease") {
+                  "it keeps its promise to a leader, unless that one has returned its lease" *
+                      Finds{PlantedFault::kVotesDespiteLease}) {
   election.follow(now, 1);
   pass(Election::kPromiseUs - 1);
   Ballot ballot = ballot_of(6);

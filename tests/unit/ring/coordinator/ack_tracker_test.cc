@@ -6,6 +6,7 @@
 #include <doctest/doctest.h>
 
 #include "tests/support/coordinator_parts.h"
+#include "tests/support/finds.h"
 
 namespace dyno::ack_tracker_test {
 namespace {
@@ -42,7 +43,8 @@ TEST_CASE_FIXTURE(Acks, "a write is due once, with its last frame, unless it has
   CHECK(acks.acknowledge(1, {.first = 3, .through = 3}).empty());
 }
 
-TEST_CASE_FIXTURE(Acks, "a frame that was skipped does not count") {
+TEST_CASE_FIXTURE(Acks,
+                  "a frame that was skipped does not count" * Finds{PlantedFault::kSkippedCounts}) {
   Operation& skipped = sent("a=1");
   Operation& next = sent("b=1");
   CHECK(acks.acknowledge(1, {.first = 2, .through = 2}) == Ids{skipped.id, next.id});

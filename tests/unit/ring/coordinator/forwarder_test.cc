@@ -6,6 +6,7 @@
 #include <doctest/doctest.h>
 
 #include "tests/support/coordinator_parts.h"
+#include "tests/support/finds.h"
 
 namespace dyno::forwarder_test {
 namespace {
@@ -41,7 +42,8 @@ TEST_CASE_FIXTURE(Sender, "a write arrives with less time, and not at all after 
         "-TRYAGAIN the request has arrived too late\r\n");
 }
 
-TEST_CASE_FIXTURE(Sender, "without a reply, a read is tried elsewhere and a write is not") {
+TEST_CASE_FIXTURE(Sender, "without a reply, a read is tried elsewhere and a write is not" *
+                              Finds{PlantedFault::kRefusesLate}) {
   CHECK(forwarder.lose({}, sent("a?"), 1) == NextStep::kTryElsewhere);
   Operation& write = sent("a=1");
   CHECK(forwarder.lose({}, write, 2) == NextStep::kWait);

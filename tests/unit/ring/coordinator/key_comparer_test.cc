@@ -35,7 +35,8 @@ TEST_CASE_FIXTURE(Pulling, "it tells its source the versions here, and takes onl
   CHECK(comparer.asker_of(1, question.id) == nullptr);
 }
 
-TEST_CASE_FIXTURE(Pulling, "a state that differs is merged, once its value is in memory") {
+TEST_CASE_FIXTURE(Pulling, "a state that differs is merged, once its value is in memory" *
+                               Finds{PlantedFault::kStaleCompare}) {
   store.away = {"a"};
   CHECK(comparer.merge(now, op, newer) == Handled::kNotYet);
   store.away = {};

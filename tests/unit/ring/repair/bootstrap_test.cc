@@ -5,6 +5,8 @@
 
 #include <doctest/doctest.h>
 
+#include "tests/support/finds.h"
+
 namespace dyno::bootstrap_test {
 namespace {
 
@@ -119,7 +121,8 @@ TEST_CASE("A donor that serves without the data does not stand in for another da
   CHECK(machine.is_filled());
 }
 
-TEST_CASE("With more than three racks no pull begins while a peer may count on the old process") {
+TEST_CASE("With more than three racks no pull begins while a peer may count on the old process" *
+          Finds{PlantedFault::kPullsAtOnce}) {
   Example example;
   CHECK(Bootstrap(example.topology, 0).may_pull());
   std::vector<NodeSpec> specs;
@@ -253,7 +256,8 @@ TEST_CASE("An empty node waits for a peer that has data, and is no donor yet") {
   }
 }
 
-TEST_CASE("A neighbour that is being filled itself does not stand in for the donor") {
+TEST_CASE("A neighbour that is being filled itself does not stand in for the donor" *
+          Finds{PlantedFault::kAnyPullFills}) {
   for (const bool donor_serves : {true, false}) {
     CAPTURE(donor_serves);
     Example example;
@@ -360,7 +364,8 @@ TEST_CASE("A node that is short of data pulls from a complete peer that begins t
   CHECK(machine.is_filled());
 }
 
-TEST_CASE("Nodes that have dropped their data wait for an absent peer, after a restart too") {
+TEST_CASE("Nodes that have dropped their data wait for an absent peer, after a restart too" *
+          Finds{PlantedFault::kEqualsFill}) {
   const Bootstrap::Report forgotten{.is_forgotten = true};
   // Node 1 has dropped its data too, and nothing is known of node 2.
   const auto check_wait_ends = [](const auto& event) {
@@ -437,7 +442,7 @@ TEST_CASE("A complete node does not wait for a donor that has restarted, which m
   CHECK(machine.is_filled());
 }
 
-TEST_CASE("A donor that is slow is waited for") {
+TEST_CASE("A donor that is slow is waited for" * Finds{PlantedFault::kServesEmpty}) {
   Example example;
   Bootstrap machine = example.half_filled();
   machine.heard(2, kSilentPeer);
@@ -607,7 +612,8 @@ TEST_CASE("A node that began alone is a donor to others while it fills its memor
   CHECK(!alone.is_refilling());
 }
 
-TEST_CASE("an empty node serves when every donor that is there was pulled from") {
+TEST_CASE("an empty node serves when every donor that is there was pulled from" *
+          Finds{PlantedFault::kOneDonor}) {
   Topology topology;
   REQUIRE(Topology::make({{"a", "r1", {0}, "h", 1},
                           {"a", "r2", {0}, "h", 2},

@@ -8,6 +8,8 @@
 
 #include <algorithm>
 
+#include "tests/support/finds.h"
+
 namespace dyno::completeness_test {
 namespace {
 
@@ -170,7 +172,8 @@ TEST_CASE("peers that began anew replace nothing, even after they have filled th
   CHECK_FALSE(own.can_replace({1}, 800));
 }
 
-TEST_CASE("a stale node keeps what its peers have never had") {
+TEST_CASE("a stale node keeps what its peers have never had" *
+          Finds{PlantedFault::kDropsOnlyCopy}) {
   Example example;
   Completeness own(example.topology, 0);
   own.begin(500);
@@ -244,7 +247,8 @@ TEST_CASE("who was given up while it lived, and has written only to logs, drops 
   CHECK(own.stale_until() == 8000);
 }
 
-TEST_CASE("who was given up while it lived drops what all had known, and nothing later") {
+TEST_CASE("who was given up while it lived drops what all had known, and nothing later" *
+          Finds{PlantedFault::kTrustsGivenUp}) {
   Example example;
   Completeness own(example.topology, 0);
   own.note_unlogged(480);
@@ -305,7 +309,8 @@ TEST_CASE("a node is no sounder than whom it trusts, and as complete as who fill
   CHECK(own.sound() == 400);
 }
 
-TEST_CASE("what a donor has gained during the pull does not count") {
+TEST_CASE("what a donor has gained during the pull does not count" *
+          Finds{PlantedFault::kCompleteAtEnd}) {
   Example example;
   Completeness own(example.topology, 0, 900);
   own.heard(1, {.serves = true, .complete = 500, .sound = kAll, .born = 100});
@@ -425,7 +430,8 @@ TEST_CASE("data can be replaced by peers that have all keys, and all writes that
   CHECK(!own.can_replace({1, 2}, 301));
 }
 
-TEST_CASE("an empty node does not keep what a peer has that was given up without knowing it") {
+TEST_CASE("an empty node does not keep what a peer has that was given up without knowing it" *
+          Finds{PlantedFault::kBelievesGivenUp}) {
   const Example example;
   Completeness own(example.topology, 0);
   const Completeness::Said cut_off{

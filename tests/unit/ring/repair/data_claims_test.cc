@@ -5,6 +5,7 @@
 
 #include <doctest/doctest.h>
 
+#include "tests/support/finds.h"
 #include "tests/support/repair_parts.h"
 
 namespace dyno::data_claims_test {
@@ -44,7 +45,8 @@ TEST_CASE("it publishes no more than its disk would tell it after a restart") {
   CHECK(node.claims.known_near() == 200);
 }
 
-TEST_CASE("data whose drop has begun is not complete, also for the next process") {
+TEST_CASE("data whose drop has begun is not complete, also for the next process" *
+          Finds{PlantedFault::kForgetsDrop}) {
   Example first;
   first.claims.begin(100, 50, {});
   CHECK(first.data.completeness.complete() == 100);

@@ -157,7 +157,8 @@ TEST_CASE("marks do not go back, and those of another incarnation say nothing") 
   CHECK(example.frontier.published(kLead + 200) == kLead + 100);
 }
 
-TEST_CASE("what a lost memory had reached stays until the others were pulled from") {
+TEST_CASE("what a lost memory had reached stays until the others were pulled from" *
+          Finds{PlantedFault::kPredecessorDropped}) {
   Example example;
   Stamp stamp = kLead + 100;
   example.settle(stamp);

@@ -5,6 +5,8 @@
 
 #include <doctest/doctest.h>
 
+#include "tests/support/finds.h"
+
 namespace dyno::gaps_test {
 namespace {
 
@@ -129,7 +131,8 @@ TEST_CASE("a report is not outdated if the node has left again while it was open
   CHECK(next.droppable(900, 700) == droppable);
 }
 
-TEST_CASE("a replica that went on apart keeps all that it has written since, however long") {
+TEST_CASE("a replica that went on apart keeps all that it has written since, however long" *
+          Finds{PlantedFault::kNoParting}) {
   const Topology topology = four_racks();
   Gaps own(topology, kDonor);
   own.begin(/*is_complete=*/true, {});

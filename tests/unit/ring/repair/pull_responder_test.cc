@@ -5,6 +5,7 @@
 
 #include <doctest/doctest.h>
 
+#include "tests/support/finds.h"
 #include "tests/support/pull_parts.h"
 #include "tests/support/small_ring.h"
 
@@ -40,7 +41,8 @@ TEST_CASE("Sums over more slots than there are are refused") {
   CHECK(PullResponder::may_be_asked(ranges));
 }
 
-TEST_CASE_FIXTURE(Example, "tombstones make a difference only if the question says so") {
+TEST_CASE_FIXTURE(Example, "tombstones make a difference only if the question says so" *
+                               Finds{PlantedFault::kLiveDigestsOnly}) {
   Ranges ranges{false, {{kHash, kHash, 256, 0, 0, 0}, {kHash, kHash, 256, 0, 1, 0}}};
   CHECK(responder.answer(ranges, {}).differ == std::vector<uint16_t>{1});
   ranges.live_only = true;

@@ -5,6 +5,7 @@
 
 #include <doctest/doctest.h>
 
+#include "tests/support/finds.h"
 #include "tests/support/pull_parts.h"
 #include "tests/support/small_ring.h"
 
@@ -64,7 +65,8 @@ TEST_CASE_FIXTURE(Example, "a late answer fails the pull, as does none, and shri
   CHECK(budget.flight_bytes() < PullLimits::kFlightBytes);
 }
 
-TEST_CASE("a peer's damage raises doubts about a demanded slot, but not about a fetched one") {
+TEST_CASE("a peer's damage raises doubts about a demanded slot, but not about a fetched one" *
+          Finds{PlantedFault::kTrustsDamaged}) {
   const std::string damaged = extension_of(kDamagedTag, Damaged{.is_damaged = true});
   for (const bool is_fetch : {false, true}) {
     Example example(is_fetch ? &PullDemand::fetched : &PullDemand::slots);

@@ -11,6 +11,7 @@
 
 #include "ring/replication/stream_receiver.h"
 #include "ring/replication/stream_sender.h"
+#include "tests/support/finds.h"
 #include "tests/support/model_hint_disk.h"
 #include "tests/support/model_log_disk.h"
 
@@ -173,7 +174,8 @@ TEST_CASE("one frame that is larger than the log may be is sent to a peer that i
   CHECK(sender.collapses() == 1);
 }
 
-TEST_CASE("acks wait for the log, and count for no quorum if its disk fails") {
+TEST_CASE("acks wait for the log, and count for no quorum if its disk fails" *
+          Finds{PlantedFault::kAcksBeforeSync}) {
   ModelLogDisk log;
   StreamSender sender(kSmall);
   Receiver receiver;
@@ -196,7 +198,8 @@ TEST_CASE("acks wait for the log, and count for no quorum if its disk fails") {
   CHECK((receiver.stream.take_ack(&log) && receiver.stream.take_refusal()));
 }
 
-TEST_CASE("a disk that no ack waits for counts for no quorum while it fails, and then again") {
+TEST_CASE("a disk that no ack waits for counts for no quorum while it fails, and then again" *
+          Finds{PlantedFault::kUnloggedCounts}) {
   ModelLogDisk log;
   StreamSender sender(kSmall);
   Receiver receiver;
@@ -321,7 +324,8 @@ TEST_CASE("the window bounds what is on its way") {
   CHECK(sender.describe().starts_with("acked 4 sent 8 last 9 "));
 }
 
-TEST_CASE("a log that grows past its bound becomes dirty slots, and marks wait for the pull") {
+TEST_CASE("a log that grows past its bound becomes dirty slots, and marks wait for the pull" *
+          Finds{PlantedFault::kMarksWhileDirty}) {
   StreamSender sender(kSmall);
   Receiver receiver;
   for (Stamp stamp = 1; stamp <= 15; ++stamp) {
@@ -577,7 +581,8 @@ TEST_CASE("random histories lose nothing that is not dirty") {
   }
 }
 
-TEST_CASE("frames that memory has no room for wait on disk") {
+TEST_CASE("frames that memory has no room for wait on disk" *
+          Finds{PlantedFault::kShelfForgotten}) {
   ModelHintDisk disk;
   StreamLimits limits = kSmall;
   limits.shelf = {.disk_bytes_max = 5000, .segment_bytes = 100};
