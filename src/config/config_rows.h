@@ -19,6 +19,8 @@
 
 namespace dyno {
 
+struct ModuleLimits;
+
 // A Setting, or a std::atomic<T> of any number-like T, seen as an int64_t.
 struct NumberBinding {
   void* at = nullptr;
