@@ -11,6 +11,7 @@
 #include "src/config/transfer_values.h"
 #include "src/os/named_thread.h"
 #include "src/stats/audit_log.h"
+#include "src/transfer/compressed_source.h"
 #include "src/transfer/known_rdb.h"
 #include "src/transfer/rdb_export.h"
 
