@@ -3,6 +3,7 @@
 
 #include "engine/base/system_clock.h"
 #include "engine/replica/delta/delta.h"
+#include "engine/replica/key_prefetch.h"
 
 namespace dyno {
 namespace {
