@@ -1,4 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
+//
+// The files are changed as tools for copying do it. tests/integration has the real tools.
 #include "engine/disk/restore_detector.h"
 
 #include <doctest/doctest.h>

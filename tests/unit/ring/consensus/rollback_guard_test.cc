@@ -1,4 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
+//
+// A node and its peer, with disks that the test crashes and puts back.
 #include "ring/consensus/rollback_guard.h"
 
 #include <doctest/doctest.h>
