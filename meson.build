@@ -65,6 +65,10 @@ if cpp.get_id() == 'gcc'
 endif
 add_project_arguments(tuning_args, language: 'cpp')
 add_project_link_arguments(tuning_args, language: 'cpp')
+# gcc spends a tenth of its time on collecting its own garbage. This lets it use 512 MiB before that.
+if cpp.get_id() == 'gcc'
+  add_project_arguments('--param=ggc-min-heapsize=524288', language: 'cpp')
+endif
 # Objects that can be linked with and without link-time optimisation: the server with, tests without.
 # What no test links is spared the half that tests would need.
 only_lto_args = []
