@@ -19,6 +19,13 @@ WRITE = """redis.call('HSET', KEYS[2], ARGV[1], 1) redis.call('RPUSH', KEYS[3], 
     return redis.call('INCR', KEYS[1])"""
 
 
+def own_version(ring, node, key):
+    """That of the node's own copy; None while it does not listen."""
+    with contextlib.suppress(OSError), ring.client(node) as client:
+        client.must("CLIENT", "CONSISTENCY", "READ", "DC_ONE")
+        return client.call("RING", "VERSION", key)
+
+
 class DurableLedRing(local_ring.DiskRing, LedRing):
     pass
 
@@ -67,7 +74,14 @@ class DeposedLeaders(unittest.TestCase):
             self.assertIn(len(items) - 100, range(done, done + unknown + 1), replies)
             self.assertCountEqual(self.ring.call(node, "HKEYS", "hash"), items)
             self.assertEqual(self.ring.call(node, "GET", "k"), b"%d" % len(items))
-        self.ring.assert_equal(["k", "hash", "list"])
+        self.await_equal()
+
+    def await_equal(self):
+        def are_equal(key):
+            versions = {own_version(self.ring, node, key) for node in self.ring.nodes}
+            return len(versions) == 1 and not isinstance(versions.pop(), Error)
+
+        self.ring.await_true("equal replicas", lambda: all(map(are_equal, ["k", "hash", "list"])))
 
     def depose_all(self, kind):
         ring = self.begin(kind)
@@ -107,7 +121,7 @@ class DeposedLeaders(unittest.TestCase):
         until(lambda: not isinstance(ring.call(first, "LRANGE", "list", 0, 99), Error), "a read")
         self.assertEqual(ring.call(first, "LRANGE", "list", 0, 99), ITEMS)
         self.assertGreaterEqual(int(ring.call(first, "GET", "k")), 100)
-        ring.assert_equal(["k", "hash", "list"])
+        self.await_equal()
 
 
 class AbortedTransactions(unittest.TestCase):
@@ -138,12 +152,7 @@ class AbortedTransactions(unittest.TestCase):
                 # Its own disk has nothing of the transaction either.
                 ring.kill_at_once(ring.others([entry]))
                 ring.start(leader)
-                until(lambda: self.own_version(ring, leader, large) == version, "it has loaded")
-
-    @staticmethod
-    def own_version(ring, node, key):
-        with contextlib.suppress(OSError):
-            return ring.call(node, "RING", "VERSION", key)
+                until(lambda: own_version(ring, leader, large) == version, "it has loaded")
 
     def test_changes_of_fields_need_no_other_node(self):
         for mode in "off", "durable":
