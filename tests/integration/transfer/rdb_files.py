@@ -5,6 +5,7 @@
 import os
 import shutil
 import struct
+import subprocess
 import tempfile
 import threading
 import time
@@ -268,6 +269,16 @@ class SaveTest(FileTest):
             self.assertRegex(node.call("SAVE"), b"^ERR .*CLUSTERDOWN")
             self.assertEqual(read(path), saved)
             self.assertNotEqual(download(node, self.dump).returncode, 0)
+
+    def test_a_file_of_functions_has_no_keys(self):
+        with Dyno() as node:
+            node.must("SET", "key", "v")
+            node.must("FUNCTION", "LOAD", moved_data.LIBRARY % ("library", "seven", 7))
+            words = [moved_data.tool("redis-cli"), "-p", str(node.port), "--functions-rdb"]
+            subprocess.run(words + [self.dump], capture_output=True, timeout=PATIENCE, check=True)
+        with Redis(folder=self.folder) as redis:
+            self.assertEqual(redis.must("FCALL", "seven", 0), 7)
+            self.assertEqual(redis.must("DBSIZE"), 0)
 
     def test_redis_cannot_take_a_snapshot_for_a_live_copy(self):
         with Dyno() as node, node.client() as client:
