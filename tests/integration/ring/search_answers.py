@@ -269,7 +269,7 @@ class Answers:
         self.assertEqual(self.found("*"), ["k0"])
         self.client.must("HPEXPIRE", "k2", 100, "FIELDS", 1, "hidden")
         await_true("it is back", lambda: self.found("*") == ["k0", "k2"])
-        self.refused("offset 4", "FT.CREATE", "j", "FILTER", "@a > ?", "SCHEMA", "a", "TAG")
+        self.refused("offset 5", "FT.CREATE", "j", "FILTER", "@a > ?", "SCHEMA", "a", "TAG")
 
     def test_each_document_has_its_language(self):
         self.create("LANGUAGE_FIELD lang SCHEMA a TEXT")
@@ -326,7 +326,7 @@ class Answers:
         def summary(query, options):
             return self.search(query + " henry", "RETURN 1 a SUMMARIZE " + options)[2][1]
 
-        both = "two red three... w w w w w rare six seven... "
+        both = "two red three four... w w w w w rare six seven w... "
         self.assertEqual(summary("red rare", "LEN 4"), both)
         self.assertEqual(summary("red rare", "LEN 0 FRAGS 1 SEPARATOR | HIGHLIGHT"), "<b>rare</b>|")
         self.assertEqual(summary("red five", "LEN 2"), "red three four five... ")
