@@ -27,6 +27,9 @@ FIELDS = 5000
 EACH = 100
 TRANSFER = """redis.call('HINCRBY', KEYS[1], ARGV[1], -1) redis.call('HINCRBY', KEYS[2], ARGV[1], 1)
 return 1"""
+# It comes to its second key only after it has written, so it meets deadlocks and is undone.
+UNDECLARED_TRANSFER = """redis.call('HINCRBY', KEYS[1], ARGV[1], ARGV[3])
+redis.call('HINCRBY', ARGV[2], ARGV[1], -ARGV[3]) return 1"""
 
 
 def commands_under(heading):
@@ -101,8 +104,7 @@ class SavedRing(ChangingRing):
 
 class Bank:
     """Each teller moves units of its own field from one large hash to another, which has another
-    owner. One more client counts up in two keys of these owners, first in one and then in the other.
-    """
+    owner. One more client counts up in two keys of these owners, one after the other."""
 
     def __init__(self, ring, tellers):
         self.ring, self.tellers = ring, tellers
@@ -117,8 +119,12 @@ class Bank:
 
     def transfer(self, client, number):
         source, target = self.hashes
-        if number % 2 == 0:
+        if number == 0:
             return client.call("EVAL", TRANSFER, 2, source, target, number)
+        if number > 1:
+            self.is_over.wait(0.02)  # After a deadlock, such scripts go before all others.
+            first, second, amount = (source, target, -1) if number == 2 else (target, source, 1)
+            return client.call("EVAL", UNDECLARED_TRANSFER, 1, first, number, second, amount)
         moves = ("HINCRBY", source, number, -1), ("HINCRBY", target, number, 1)
         return client.pipeline([("MULTI",), *moves, ("EXEC",)])[-1]
 
@@ -126,7 +132,8 @@ class Bank:
         with self.ring.client(self.tellers[number % len(self.tellers)]) as client:
             while not self.is_over.is_set():
                 if number < len(self.tellers):
-                    self.acknowledged[number] += not isinstance(self.transfer(client, number), Error)
+                    reply = self.transfer(client, number)
+                    self.acknowledged[number] += not isinstance(reply, Error)
                     continue
                 for key in self.counters:
                     value = self.acknowledged[number] + 1

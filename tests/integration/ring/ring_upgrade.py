@@ -9,6 +9,7 @@ scripts/upgrade-test all.
 
 import collections
 import functools
+import glob
 import os
 import random
 import signal
@@ -187,6 +188,17 @@ def both_builds_take_all_kinds_of_data(old, new):
                 same(client.must("XLEN", "stream"), 3)
 
 
+def a_snapshot_needs_one_upgraded_rack(old, new):
+    with UpgradedRing("durable", old, new) as ring:
+        first, second = (node for node in ring.nodes if (node.dc, node.rack) == ("dc1", "rack0"))
+        ring.upgrade(first)
+        reply = ring.call(first, "RING", "SNAPSHOT", "s", "ALL")
+        require(b":%d: it runs an older release" % second.peer in reply, reply)
+        same(glob.glob(ring.directory + "/data*/snapshots/s"), [])
+        ring.upgrade(second)
+        same(len(ring.call(first, "RING", "SNAPSHOT", "s", "ALL")), 2, "parts")
+
+
 def main():
     parser = tally.arguments(__doc__)
     parser.add_argument("--old", help="command line of the older server")
@@ -204,6 +216,7 @@ def main():
     cases += [("created", a_created_ring_keeps_its_level, None)]
     cases += [("created at dc_primary", tally.heavy(a_created_ring_keeps_its_level), "dc_primary")]
     cases += [("all kinds of data", both_builds_take_all_kinds_of_data)]
+    cases += [("snapshot", a_snapshot_needs_one_upgraded_rack)]
     for level in None, "dc_primary", "dc_one":
         for kind, mode in ("durable", "durable"), ("in memory", "off"):
             name = "%s, %s" % (kind, level or "no level")
