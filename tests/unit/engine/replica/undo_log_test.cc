@@ -8,6 +8,7 @@
 #include <random>
 #include <sstream>
 
+#include "engine/maintenance/expirer.h"
 #include "tests/support/module_replicas.h"
 #include "tests/support/quick_run.h"
 #include "tests/support/replica_storm.h"
@@ -69,9 +70,20 @@ struct Nodes {
   }
   std::string difference() {
     cold.warm_all();
+    // The transaction has removed what had expired, and the follower has yet to.
+    for (ReplicaNode* node : {&leader, &follower}) {
+      Expirer expirer(node->client.executor());
+      while (expirer.run(0, kSlotCount, node->client.now_ms, 1'000'000)) {
+      }
+    }
+    send(leader, follower, far);
+    send(follower, leader, far);
     std::string text = ReplicaStorm::difference(leader.describe(), follower.describe());
     for (const std::string& key : keys) {
-      if (leader.version(key, false) != follower.version(key, false)) text += "\nversion of " + key;
+      if (leader.version(key, false) == follower.version(key, false)) continue;
+      text += "\nversion of " + key;
+      for (const std::string& fact : facts_of(leader, key)) text += "\nleader: " + fact;
+      for (const std::string& fact : facts_of(follower, key)) text += "\nfollower: " + fact;
     }
     if (leader.digest() != follower.digest()) text += "\ndigests";
     if (leader.damaged_slot() >= 0) text += "\na wrong digest";
@@ -181,7 +193,8 @@ TEST_CASE("random transactions leave no trace, beside other datacenters, deadlin
         break;
       }
       const std::string difference = storm.difference();
-      REQUIRE_MESSAGE(difference.empty(), "seed ", seed, difference, "\n", storm.story);
+      CHECK_MESSAGE(difference.empty(), "seed ", seed, difference, "\n", storm.story);
+      if (!difference.empty()) break;
     }
   }
   CHECK(rollbacks > 250);
