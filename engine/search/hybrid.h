@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// What only FT.HYBRID has: its two searches as they are written, and how their rows become one list.
+// What only FT.HYBRID has: its two searches as they are written, and the fusion of their rows.
 #pragma once
 
 #include <optional>
