@@ -5,19 +5,6 @@
 
 namespace dyno {
 
-std::string refusal_of_snapshot_name(std::string_view name) {
-  constexpr size_t kNameMax = 64;
-  const auto is_plain = [](char ch) {
-    return (ch >= 'a' && ch <= 'z') || (ch >= 'A' && ch <= 'Z') || (ch >= '0' && ch <= '9') ||
-           ch == '-' || ch == '_' || ch == '.';
-  };
-  const bool is_name = !name.empty() && name.size() <= kNameMax && name.front() != '.' &&
-                       std::ranges::all_of(name, is_plain);
-  return is_name ? ""
-                 : "ERR a snapshot's name has 1 to 64 letters, digits and any of - _ . but begins "
-                   "with no dot";
-}
-
 SnapshotPart::Progress SnapshotPart::ask(Step step) {
   const std::lock_guard lock(mutex_);
   asked_ = std::max(asked_, step);

@@ -5,6 +5,7 @@
 // that (snapshots.h). If nobody asks any more, the thread gives up. Thread-safe.
 #pragma once
 
+#include <algorithm>
 #include <array>
 #include <chrono>
 #include <condition_variable>
@@ -18,7 +19,18 @@
 namespace dyno {
 
 // Empty if the name is that of a plain folder, which cannot lead out of snapshots/.
-[[nodiscard]] std::string refusal_of_snapshot_name(std::string_view name);
+[[nodiscard]] inline std::string refusal_of_snapshot_name(std::string_view name) {
+  constexpr size_t kNameMax = 64;
+  const auto is_plain = [](char ch) {
+    return (ch >= 'a' && ch <= 'z') || (ch >= 'A' && ch <= 'Z') || (ch >= '0' && ch <= '9') ||
+           ch == '-' || ch == '_' || ch == '.';
+  };
+  const bool is_name = !name.empty() && name.size() <= kNameMax && name.front() != '.' &&
+                       std::ranges::all_of(name, is_plain);
+  return is_name ? ""
+                 : "ERR a snapshot's name has 1 to 64 letters, digits and any of - _ . but begins "
+                   "with no dot";
+}
 
 class SnapshotPart {
  public:
