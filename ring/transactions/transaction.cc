@@ -597,12 +597,19 @@ void Transaction::renew_later() {
 
 bool Transaction::is_overtaken() const {
   const Leaders& leaders = *host_.leaders();
+  const auto waits = [this](const Part& part) { return awaits_leader(part); };
+  // A request that may end the transaction cannot be taken back.
+  const bool may_give_way = is_locking_ && !has_written_ && !(locked_ && may_end());
+  const bool lacks_leader =
+      may_give_way && (std::ranges::any_of(parts_, waits) || std::ranges::any_of(further_, waits));
   for (const auto& [node, asked] : asked_) {
     for (const auto& [tenure, has_draft] : asked.standing.groups) {
       const size_t group = leaders.groups->find(tenure.group);
       if (group != Groups::kNone && leaders.by_group[group].term > tenure.term) return true;
       // The group that it waits for may wait for its locks.
-      if (is_locking_ && switched_ != host_.topology().document().switched) return true;
+      if (lacks_leader || (is_locking_ && switched_ != host_.topology().document().switched)) {
+        return true;
+      }
     }
   }
   return false;

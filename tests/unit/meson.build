@@ -205,6 +205,7 @@ unit_names = [
   'ring/replication/stream',
   'ring/replication/wan_budget',
   'ring/replication/wan_window',
+  'ring/transactions/leaderless_keys',
   'ring/transactions/lock_table',
   'ring/transactions/order_run',
   'src/clients/client_log',
