@@ -241,7 +241,9 @@ bool Steward::is_question(MessageKind kind) {
 
 Handled Steward::handle_question(Now now, LinkId link, NodeIndex from, const PeerMessage& message) {
   if (Consensus::is_question(message.kind)) return consensus_.handle(now, link, from, message);
-  if (message.kind == MessageKind::kPull) return answer_pull(now, link, from, message);
+  if (message.kind == MessageKind::kPull) return answer_held<Pull>(now, link, from, message);
+  // A list that lacks a key says that there is none, which an uncommitted flush must not.
+  if (message.kind == MessageKind::kList) return answer_held<ListKeys>(now, link, from, message);
   std::string* out = &outbox_.to_links[link];
   if (message.kind == MessageKind::kHeartbeat) return answer_heartbeat(now, from, message, out);
   if (ChangeControl::is_question(message.kind)) return changes_.handle_question(message, out);
@@ -249,10 +251,11 @@ Handled Steward::handle_question(Now now, LinkId link, NodeIndex from, const Pee
                                 members_.reports, out);
 }
 
-Handled Steward::answer_pull(Now now, LinkId link, NodeIndex from, const PeerMessage& message) {
-  Pull pull;
-  if (!read_body(message.body, &pull) || pull.slot >= kSlotCount) return Handled::kBroken;
-  const HeldExports::Reading reading = exports_.begin({tokens_of(pull.slot)});
+template <class Question>
+Handled Steward::answer_held(Now now, LinkId link, NodeIndex from, const PeerMessage& message) {
+  Question asked;
+  if (!read_body(message.body, &asked) || asked.slot >= kSlotCount) return Handled::kBroken;
+  const HeldExports::Reading reading = exports_.begin({tokens_of(asked.slot)});
   std::string answer;
   const Handled handled = answer_repair_question(
       now, from, message, repairs_.anti_entropy.responder(), members_.reports, &answer);

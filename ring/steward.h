@@ -186,7 +186,9 @@ class Steward {
   [[nodiscard]] bool is_of_known_epoch(NodeIndex from, const Standing& standing);
   void peer_seen(const PeerSeen& seen);
   void note_presence(Now now, NodeIndex node);
-  [[nodiscard]] Handled answer_pull(Now now, LinkId link, NodeIndex from,
+  // A question about the keys of one slot (held_exports.h).
+  template <class Question>
+  [[nodiscard]] Handled answer_held(Now now, LinkId link, NodeIndex from,
                                     const PeerMessage& message);
   [[nodiscard]] Handled take_heartbeat_answer(Now now, NodeIndex from, const PeerMessage& message);
   [[nodiscard]] Handled answer_heartbeat(Now now, NodeIndex from, const PeerMessage& message,

@@ -105,6 +105,21 @@ TEST_CASE_FIXTURE(Story, "the writes of a deposed leader are undone, and reach n
   CHECK(stewards[0]->view()->leaders->undone > 0);
 }
 
+TEST_CASE_FIXTURE(Story, "a leader lists no keys of a slot with an uncommitted write") {
+  constexpr LinkId kAsker = 77;
+  const auto is_answered = [&] {
+    ListKeys list{.slot = slot_of(token_of("a", 0)), .last_token = UINT32_MAX};
+    const std::string body = body_of(list);
+    REQUIRE(stewards[0]->handle_question(now, kAsker, 1, {MessageKind::kList, 0, 1, body}) ==
+            Handled::kDone);
+    return stewards[0]->outbox().to_links.erase(kAsker) != 0;
+  };
+  CHECK(is_answered());
+  for (const NodeIndex node : {1, 2}) hold(0, node);
+  begin(0, "a=new", Level::kDcQuorum);
+  CHECK(!is_answered());
+}
+
 TEST_CASE_FIXTURE(Story, "a write that is undone in time has a known outcome") {
   for (const NodeIndex node : {1, 2}) hold(0, node);
   begin(0, "a=new", Level::kDcQuorum);
