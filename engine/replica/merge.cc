@@ -198,7 +198,11 @@ bool FrameMerge::merge_facts(const Delta& delta, KeyHash hash) {
   key.finish();
   if (replica.history_count() != 0) remember(replica, delta, key);
   for (const Fact& fact : delta.facts) {
-    if (key.has_refused(fact)) refused.push_back(&fact);
+    if (key.has_refused(fact)) {
+      refused.push_back(&fact);
+      // It might fit after a rollback, but the disk does not get it.
+      replica.undo_logs().give_up(replica.key_hash(delta.db, delta.key));
+    }
     if (fact.kind == FactKind::kPatch) replica.note_patch(fact.stamp);
   }
   return key.has_lost_state();

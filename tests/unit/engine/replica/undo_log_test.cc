@@ -341,6 +341,15 @@ TEST_CASE_FIXTURE(TwoKeys, "it says so if it lacks an image") {
   CHECK(roll_back() == Rollback::kGivenUp);
 }
 
+TEST_CASE_FIXTURE(TwoKeys, "it gives up if the disk has not got a committed patch") {
+  (void)commit("SET k " + std::string(2000, 'x'));
+  (void)draft_line("APPEND k aborted");
+  pass(1);
+  (void)follower("APPEND k committed");
+  CHECK(!leader.receive(follower.written.back().frame).to_pull.empty());
+  CHECK(roll_back() == Rollback::kGivenUp);
+}
+
 TEST_CASE_FIXTURE(TwoKeys, "one group's part of a flush is rolled back, and another's stays") {
   (void)commit("MSET k 1 other 2");
   const Token token = leader.client.keyspace().hash("k").token;
