@@ -110,9 +110,9 @@ FlushMap RecordFold::raise_flushes(const FlushMap& more) {
   return flushes_;
 }
 
-FlushMap RecordFold::keep_flushes(std::span<const TokenRange> ranges) {
+FlushMap RecordFold::keep_flushes(std::span<const TokenRange> ranges, int db) {
   const std::unique_lock lock(mutex_);
-  flushes_.keep_only(ranges);
+  flushes_.keep_only(ranges, db);
   return flushes_;
 }
 

@@ -71,7 +71,7 @@ class RecordFold {
   // Returns all flushes that are known then.
   FlushMap raise_flushes(const FlushMap& more);
   // Forgets those of all other tokens, so that what they hid is there again. Returns the rest.
-  FlushMap keep_flushes(std::span<const TokenRange> ranges);
+  FlushMap keep_flushes(std::span<const TokenRange> ranges, int db);
   // 0 if the record's key was never flushed, or it has none.
   [[nodiscard]] Stamp flushed(std::string_view key) const;
 

@@ -240,7 +240,9 @@ class RocksStore {
 
   // What they cover leaves the files as these are rewritten. Returns all known flushes.
   FlushMap raise_flushes(const FlushMap& more) { return fold_.raise_flushes(more); }
-  FlushMap keep_flushes(std::span<const TokenRange> ranges) { return fold_.keep_flushes(ranges); }
+  FlushMap keep_flushes(std::span<const TokenRange> ranges, int db) {
+    return fold_.keep_flushes(ranges, db);
+  }
 
   // All are 0 while the files are being reopened, since this never waits.
   [[nodiscard]] Figures figures() const;

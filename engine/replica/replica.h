@@ -73,8 +73,9 @@ class FrameLog {
                            std::string_view frame) = 0;
   // The tombstones of the key's elements up to `horizon` are forgotten. The slot is locked.
   virtual void forget(SlotIndex slot, int db, std::string_view name, Stamp horizon) = 0;
-  // The flushes of all other tokens are forgotten. None of their keys is left.
-  virtual void keep_flushes(std::span<const TokenRange> /*ranges*/) {}
+  // The flushes of all other tokens are forgotten, in one database or (-1) in all. None of their
+  // keys is left there.
+  virtual void keep_flushes(std::span<const TokenRange> /*ranges*/, int /*db*/) {}
   // Every write up to `known` has been appended, and tombstones up to `horizon` may have
   // been dropped. Returns the stamp up to which a restarted node would know every write.
   virtual Stamp keep_known(Stamp known, Stamp horizon) = 0;
@@ -290,7 +291,7 @@ class Replica {
   void set_flushes(FlushMap flushes) { flushes_ = std::move(flushes); }
   // Forgets those of other tokens than these, also in the log. Returns whether there were any.
   // All slots are locked.
-  bool clip_flushes(std::span<const TokenRange> kept);
+  bool clip_flushes(std::span<const TokenRange> kept, int db = Flush::kAllDatabases);
   // Whether the flush would change nothing. Locks a slot.
   [[nodiscard]] bool has_flushed(const Flush& flush);
   // What it says of tokens that this node does not own means nothing.

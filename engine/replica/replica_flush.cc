@@ -161,9 +161,9 @@ void Replica::restore_flushes(FlushMap flushes) {
   }
 }
 
-bool Replica::clip_flushes(std::span<const TokenRange> kept) {
-  if (!flushes_.keep_only(kept)) return false;
-  if (log_ != nullptr) log_->keep_flushes(kept);
+bool Replica::clip_flushes(std::span<const TokenRange> kept, int db) {
+  if (!flushes_.keep_only(kept, db)) return false;
+  if (log_ != nullptr) log_->keep_flushes(kept, db);
   return true;
 }
 

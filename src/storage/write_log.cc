@@ -134,8 +134,8 @@ void WriteLog::forget(SlotIndex slot, int db, std::string_view name, Stamp horiz
   append_change({slot, db, name}, horizon_mark(horizon), false);
 }
 
-void WriteLog::keep_flushes(std::span<const TokenRange> ranges) {
-  const std::string order = order_to_keep_flushes({ranges.begin(), ranges.end()});
+void WriteLog::keep_flushes(std::span<const TokenRange> ranges, int db) {
+  const std::string order = order_to_keep_flushes({ranges.begin(), ranges.end()}, db);
   enqueue_frames(std::array{std::string_view(order)}, FrameQueue::kForeignSlots);
 }
 
@@ -460,7 +460,7 @@ bool WriteLog::restore(uint64_t* position, size_t* bytes) {
   outage_.begin_restoring();
   const FrameQueue frames = missed_.take_frames();
   DirtySlots slots = missed_.slots();
-  const std::optional<RangeSet> held = missed_.held_ranges();
+  const std::map<int, RangeSet> held = missed_.held_ranges();
   KnownData known = known_.written();
   known.horizon = known_.wanted().horizon;
   *position = queue_.position();
@@ -469,7 +469,10 @@ bool WriteLog::restore(uint64_t* position, size_t* bytes) {
   if (!write_frames(frames, known, /*sync=*/false)) return false;
   std::string why;
   // Keys of ranges that the node has gained since are in dirty slots.
-  if (held) why = erase_foreign_flushes(store_, replica_.keyspace().hash_rule(), *held);
+  for (const auto& [db, ranges] : held) {
+    if (why.empty())
+      why = erase_foreign_flushes(store_, replica_.keyspace().hash_rule(), ranges, db);
+  }
   // If those made the disk forget a tombstone that it had lost, the removed data is still there.
   slots.erased |= writer_.unsynced().erased;
   if (why.empty()) why = writer_.write_slots(store_, slots, known.horizon);

@@ -96,7 +96,7 @@ class WriteLog final : public FrameLog {
   void replace_slot(SlotIndex slot, std::string_view frames) override;
   void replace_key(SlotIndex slot, int db, std::string_view name, std::string_view frame) override;
   void forget(SlotIndex slot, int db, std::string_view name, Stamp horizon) override;
-  void keep_flushes(std::span<const TokenRange> ranges) override;
+  void keep_flushes(std::span<const TokenRange> ranges, int db) override;
   void end_turn();
   // A record that is not of a key; without bytes it is erased.
   void put(std::string_view name, std::string_view bytes) {

@@ -35,9 +35,9 @@ void Disk::forget(SlotIndex slot, int db, std::string_view name, Stamp horizon) 
   });
 }
 
-void Disk::keep_flushes(std::span<const TokenRange> ranges) {
-  appended_.emplace_back([kept = std::vector(ranges.begin(), ranges.end())](FrameLog& log) {
-    log.keep_flushes(kept);
+void Disk::keep_flushes(std::span<const TokenRange> ranges, int db) {
+  appended_.emplace_back([kept = std::vector(ranges.begin(), ranges.end()), db](FrameLog& log) {
+    log.keep_flushes(kept, db);
   });
 }
 

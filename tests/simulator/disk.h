@@ -35,7 +35,7 @@ class Disk final : public FrameLog, public LogDisk, public RecordDisk {
   void replace_slot(SlotIndex slot, std::string_view frames) override;
   void replace_key(SlotIndex slot, int db, std::string_view name, std::string_view frame) override;
   void forget(SlotIndex slot, int db, std::string_view name, Stamp horizon) override;
-  void keep_flushes(std::span<const TokenRange> ranges) override;
+  void keep_flushes(std::span<const TokenRange> ranges, int db) override;
   Stamp keep_known(Stamp known, Stamp horizon) override;
   void keep_lineage(const Lineage& lineage) override { lineage_ = lineage; }
 

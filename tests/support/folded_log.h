@@ -46,7 +46,9 @@ class FoldedLog : public FrameLog {
   void forget(SlotIndex, int db, std::string_view name, Stamp horizon) override {
     add(db, name, horizon_mark(horizon));
   }
-  void keep_flushes(std::span<const TokenRange> ranges) override { flushes_.keep_only(ranges); }
+  void keep_flushes(std::span<const TokenRange> ranges, int db) override {
+    flushes_.keep_only(ranges, db);
+  }
   Stamp keep_known(Stamp known, Stamp) override { return known; }
 
   // The key's one frame; empty if there is none.

@@ -181,11 +181,12 @@ void FlushMap::raise(const Flush& flush) {
   for (const int db : named_by(flush)) raise(db, steps);
 }
 
-bool FlushMap::keep_only(std::span<const TokenRange> ranges) {
+bool FlushMap::keep_only(std::span<const TokenRange> ranges, int only_db) {
   FlushMap kept;
   bool has_changed = false;
   for (const int db : flushed()) {
-    for (const TokenRange& range : ranges) {
+    const bool is_clipped = only_db == Flush::kAllDatabases || only_db == db;
+    for (const TokenRange& range : is_clipped ? ranges : std::span(&kAllTokens, 1)) {
       for (const Piece& piece : pieces(db, range)) kept.raise({db, piece.stamp, {piece.range}});
     }
     has_changed |= kept.pieces(db, kAllTokens) != pieces(db, kAllTokens);

@@ -101,8 +101,9 @@ class FlushMap {
 
   void raise(const Flush& flush);
   void raise(const FlushMap& other);
-  // Forgets the flushes of all other tokens. Returns whether there were any.
-  bool keep_only(std::span<const TokenRange> ranges);
+  // Forgets the flushes of all other tokens, in one database or in all. Returns whether there were
+  // any.
+  bool keep_only(std::span<const TokenRange> ranges, int only_db = Flush::kAllDatabases);
 
   // A group as it is on disk. read() replaces it; false if the bytes are malformed.
   [[nodiscard]] std::string bytes(int group) const;

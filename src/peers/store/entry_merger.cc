@@ -136,24 +136,35 @@ bool EntryMerger::undo_flushes(std::string_view frames, Tokens ranges) {
   });
   if (flushes.empty()) return true;
   if (taken_.is_taken(0)) return false;
-  RangeSet kept = {kAllTokens};
+  // The deltas of a FLUSHALL have one stamp.
+  const auto database_of = [&flushes](const Flush& flush) {
+    const auto is_beside = [&](const Flush& each) {
+      return each.stamp == flush.stamp && each.db != flush.db;
+    };
+    return std::ranges::any_of(flushes, is_beside) ? Flush::kAllDatabases : flush.only_database();
+  };
+  std::map<int, RangeSet> kept;  // By database: where its flush is not the latest.
   {
     const std::lock_guard lock(replica_.keyspace().slot(0).lock);
     for (const Flush& flush : flushes) {
       for (const TokenRange& range : intersected(flush.ranges, ranges)) {
         for (const FlushMap::Piece& piece : replica_.flushes().pieces(flush.db, range)) {
-          if (piece.stamp == flush.stamp) kept = without(kept, {&piece.range, 1});
+          if (piece.stamp != flush.stamp) continue;
+          RangeSet& rest = kept.try_emplace(database_of(flush), RangeSet{kAllTokens}).first->second;
+          rest = without(rest, {&piece.range, 1});
         }
       }
     }
   }
   // Several groups may be at it.
   const Token first = ranges.front().first;
-  const bool is_done =
-      kept == RangeSet{kAllTokens} ||
-      flushed_.try_emplace(first, replica_).first->second.erase_some(context_.unix_ms(), kept);
-  if (is_done && flushed_.erase(first) != 0) replica_.become_new_actor();
-  return is_done;
+  if (!kept.empty()) {
+    const auto& [db, rest] = *kept.begin();
+    ForeignKeys& flushed = flushed_[first].try_emplace(db, replica_, db).first->second;
+    if (!flushed.erase_some(context_.unix_ms(), rest) || kept.size() > 1) return false;
+  }
+  if (flushed_.erase(first) != 0) replica_.become_new_actor();
+  return true;
 }
 
 bool EntryMerger::forget_keys(std::string_view frames, Tokens ranges) {

@@ -55,7 +55,8 @@ class EntryMerger : public EntryStore {
   TakenSlots& taken_;
   FrameMerger& merger_;
   const DataLineage& lineage_;
-  std::map<Token, ForeignKeys> flushed_;  // Flushes that are being undone, by their first token.
+  // Flushes that are being undone, by their first token and their database.
+  std::map<Token, std::map<int, ForeignKeys>> flushed_;
 };
 
 }  // namespace dyno

@@ -27,7 +27,7 @@ std::optional<size_t> ForeignKeys::erase_slot(SlotIndex slot, int64_t unix_ms) {
 
 size_t ForeignKeys::erase_part(SlotIndex slot, const RangeSet& foreign) {
   size_t count = 0;
-  for (const NamedKey& key : replicated_keys(replica_, slot, -1)) {
+  for (const NamedKey& key : replicated_keys(replica_, slot, db_)) {
     const Token token = replica_.keyspace().hash(key.name).token;
     const TokenRange own{token, token};
     if (!intersect(foreign, {&own, 1})) continue;
@@ -53,7 +53,7 @@ bool ForeignKeys::erase_some(int64_t unix_ms, const RangeSet& held) {
     if (erased >= kKeysAtOnce || is_full) return false;
     const SlotLock::Guard guard = keyspace.slot(slot).lock.guard_within(kSlotPatienceUs);
     if (!guard) return false;
-    const bool is_split = intersect(held, {&tokens, 1});
+    const bool is_split = db_ != Flush::kAllDatabases || intersect(held, {&tokens, 1});
     const std::optional<size_t> count =
         is_split ? erase_part(slot, all_foreign) : erase_slot(slot, unix_ms);
     if (!count) return false;
@@ -67,9 +67,9 @@ bool ForeignKeys::erase_some(int64_t unix_ms, const RangeSet& held) {
     flushes = replica_.flushes();
   }
   // Each flush spreads over all tokens again, so clipping cannot count as work that is left.
-  if (flushes.keep_only(held) && !is_planted(PlantedFault::kFlushesUnclipped)) {
+  if (flushes.keep_only(held, db_) && !is_planted(PlantedFault::kFlushesUnclipped)) {
     keyspace.lock_all();
-    (void)replica_.clip_flushes(held);
+    (void)replica_.clip_flushes(held, db_);
     keyspace.unlock_all();
   }
   return erased == 0;

@@ -16,7 +16,9 @@ namespace dyno {
 
 class ForeignKeys {
  public:
-  explicit ForeignKeys(Replica& replica) : replica_(replica) {}
+  // With a database, it leaves the others alone.
+  explicit ForeignKeys(Replica& replica, int db = Flush::kAllDatabases)
+      : replica_(replica), db_(db) {}
 
   // What is held has changed, or nothing is known yet.
   void look_again() {
@@ -32,6 +34,7 @@ class ForeignKeys {
   [[nodiscard]] size_t erase_part(SlotIndex slot, const RangeSet& foreign);
 
   Replica& replica_;
+  const int db_;
   uint32_t next_slot_ = 0;
   std::optional<SlotDrop> drop_;  // Of that slot.
 };

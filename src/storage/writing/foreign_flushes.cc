@@ -24,26 +24,28 @@ RangeSet ranges_of_text(std::string_view text) {
   return ranges;
 }
 
-std::string order_to_keep_flushes(const RangeSet& held) {
+std::string order_to_keep_flushes(const RangeSet& held, int db) {
   std::string order;
-  Change::append(RecordKey::other("held"), text_of_ranges(held), true, &order);
+  Change::append(RecordKey::other(std::to_string(db)), text_of_ranges(held), true, &order);
   return order;
 }
 
-RangeSet take_held_ranges(std::string_view* frames) {
+std::pair<RangeSet, int> take_held_ranges(std::string_view* frames) {
   const std::optional<Change> order = Change::take(frames);
   DYNO_CHECK(order.has_value());
-  return ranges_of_text(order->bytes);
+  return {ranges_of_text(order->bytes), std::stoi(std::string(RecordKey::read(order->key).name))};
 }
 
-std::string erase_foreign_flushes(RocksStore& store, const HashRule& rule, const RangeSet& held) {
-  const FlushMap kept = store.keep_flushes(held);
+std::string erase_foreign_flushes(RocksStore& store, const HashRule& rule, const RangeSet& held,
+                                  int only_db) {
+  const FlushMap kept = store.keep_flushes(held, only_db);
   const RangeSet foreign = without({&kAllTokens, 1}, held);
   RocksStore::Batch batch;
   for (SlotIndex slot = 0; slot < kSlotCount; ++slot) {
     const TokenRange tokens = tokens_of(slot);
     if (!intersect(foreign, {&tokens, 1})) continue;
     std::string why = store.read_slot(slot, [&](int db, std::string_view name, std::string_view) {
+      if (only_db != Flush::kAllDatabases && db != only_db) return;
       const Token token = token_of(name, rule);
       const TokenRange own{token, token};
       if (intersect(foreign, {&own, 1})) batch.erase({slot, db, name});

@@ -44,7 +44,7 @@ void MissedWrites::end() {
   DYNO_CHECK(frames_.empty());
   has_gap_ = false;
   slots_ = {};
-  held_ranges_.reset();
+  held_ranges_.clear();
 }
 
 void MissedWrites::add_slots_of(const FrameQueue& queue) {
@@ -53,8 +53,9 @@ void MissedWrites::add_slots_of(const FrameQueue& queue) {
 
 void MissedWrites::add_slots_of(FrameQueue::Batch batch) {
   if (batch.replaced == FrameQueue::kForeignSlots) {
-    const RangeSet held = take_held_ranges(&batch.frames);
-    held_ranges_ = intersected(held_ranges_.value_or(held), held);
+    const auto [held, db] = take_held_ranges(&batch.frames);
+    RangeSet& always_held = held_ranges_.try_emplace(db, held).first->second;
+    always_held = intersected(always_held, held);
   } else if (batch.replaced) {
     slots_.add(*batch.replaced, true);
   }

@@ -7,7 +7,7 @@
 
 #include <cstddef>
 #include <functional>
-#include <optional>
+#include <map>
 #include <utility>
 
 #include "ring/core/range_set.h"
@@ -44,8 +44,8 @@ class MissedWrites {
   [[nodiscard]] FrameQueue take_frames() { return std::exchange(frames_, {}); }
   [[nodiscard]] size_t byte_count() const { return frames_.byte_count(); }
   [[nodiscard]] const DirtySlots& slots() const { return slots_; }
-  // The tokens that each FrameLog::keep_flushes() in the gap has named, if there was any.
-  [[nodiscard]] const std::optional<RangeSet>& held_ranges() const { return held_ranges_; }
+  // The tokens that each FrameLog::keep_flushes() in the gap has named, by its database.
+  [[nodiscard]] const std::map<int, RangeSet>& held_ranges() const { return held_ranges_; }
   // The disk has everything. REQUIRES: the frames are taken.
   void end();
 
@@ -59,7 +59,7 @@ class MissedWrites {
   size_t bytes_max_ = 0;
   bool has_gap_ = false;
   DirtySlots slots_;
-  std::optional<RangeSet> held_ranges_;
+  std::map<int, RangeSet> held_ranges_;
 };
 
 }  // namespace dyno

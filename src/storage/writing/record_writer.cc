@@ -49,8 +49,8 @@ RecordWriter::Failure RecordWriter::write(const FrameQueue& queue, const KnownDa
 std::string RecordWriter::add(FrameQueue::Batch queued, RocksStore::Batch* batch) {
   std::string why;
   if (queued.replaced == FrameQueue::kForeignSlots) {
-    why = erase_foreign_flushes(store_, replica_.keyspace().hash_rule(),
-                                take_held_ranges(&queued.frames));
+    const auto [held, db] = take_held_ranges(&queued.frames);
+    why = erase_foreign_flushes(store_, replica_.keyspace().hash_rule(), held, db);
   } else if (queued.replaced) {
     unsynced_.add(*queued.replaced, true);
     why = store_.read_slot(*queued.replaced, [&](int db, std::string_view name, std::string_view) {

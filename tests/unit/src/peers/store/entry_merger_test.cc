@@ -162,5 +162,28 @@ TEST_CASE("a flush is undone only where it is the latest") {
   CHECK((f.node("EXISTS " + key) == ":0\r\n" && f.node.replica.flushed(0, key) == 0));
 }
 
+TEST_CASE("a flush of one database is undone without touching the others") {
+  StoreNode f;
+  const std::string key = f.key("k", true);
+  (void)f.node("FLUSHALL");
+  const Stamp committed = f.node.replica.flushed(0, key);
+  (void)f.node("SET " + key + " kept");
+  f.node.written.clear();
+  for (const std::string db : {"1", "2"}) {
+    (void)f.node("SELECT " + db);
+    (void)f.node("FLUSHDB");
+    (void)f.node("SET " + key + " lost");
+  }
+  const std::string frames = entry_of(f.node);
+  RingStore store = f.store();
+  while (!store.entries.undo_flushes(frames, {&kAllTokens, 1})) {
+  }
+  CHECK((f.node.replica.flushed(1, key) == 0 && f.node.replica.flushed(2, key) == 0));
+  CHECK(f.node("EXISTS " + key) == ":0\r\n");
+  (void)f.node("SELECT 0");
+  CHECK(f.node("GET " + key) == "$4\r\nkept\r\n");
+  CHECK(f.node.replica.flushed(0, key) == committed);
+}
+
 }  // namespace
 }  // namespace dyno::entry_merger_test

@@ -52,11 +52,12 @@ TEST_CASE_FIXTURE(Missing, "a gap knows which slots were erased, and which range
   add(order_to_keep_flushes({{10, 30}}), FrameQueue::kForeignSlots);
   missed.keep_only_slots();
   add(order_to_keep_flushes({{20, 40}}), FrameQueue::kForeignSlots);
+  add(order_to_keep_flushes({{5, 6}}, 3), FrameQueue::kForeignSlots);
   CHECK(missed.byte_count() == 0);
   CHECK(is_dirty("key"));
   CHECK(missed.slots().erased.count() == 1);
   CHECK(missed.slots().erased[7]);
-  CHECK(missed.held_ranges() == RangeSet{{20, 30}});
+  CHECK(missed.held_ranges() == std::map<int, RangeSet>{{-1, {{20, 30}}}, {3, {{5, 6}}}});
   const auto is_seven = [](SlotIndex slot) { return slot == 7; };
   CHECK(!missed.are_all_slots(is_seven));
   missed.keep_slots_if(is_seven);
