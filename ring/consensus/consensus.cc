@@ -64,7 +64,7 @@ void Consensus::begin(Now now) {
   rollbacks_->begin(now, std::ranges::any_of(members_, remembers));
   // Their groups have ended while this node was away.
   for (auto& [id, log] : std::exchange(kept_, {})) {
-    std::string doubtful = withheld_frames(log.entries);
+    std::string doubtful = withheld_frames(log.entries, log.state.cleaned_term);
     for (const SharedEntry& entry : log.entries) {
       if (entry->is_own && entry->index > log.state.applied) doubtful += entry->frames;
     }

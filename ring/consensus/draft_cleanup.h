@@ -28,8 +28,7 @@ class DraftCleanup {
   void close();
   [[nodiscard]] int64_t next_timeout() const { return aborted_.empty() ? kNever : due_us_; }
 
-  // Some draft of an earlier tenure is left. The disk must keep all entries then: it has no other
-  // account of what is to be undone.
+  // Some draft of an earlier tenure is left.
   [[nodiscard]] bool has_deposed() const { return deposed_ != 0; }
   // Some images have yet to be restored, and may have writes that are to be undone themselves.
   [[nodiscard]] bool may_roll_back() const { return !aborted_.empty() || has_open_deposed_; }

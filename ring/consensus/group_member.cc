@@ -50,7 +50,11 @@ Election::Kept GroupMember::restore(KeptLog* kept, bool is_new) {
     if (!is_planted(PlantedFault::kForgetfulVotes)) catch_up_.lack(nullptr, 0, !is_new);
     return {.has_forgotten = !is_new};
   }
-  const std::string withheld = withheld_frames(kept->entries);
+  const std::string withheld = withheld_frames(kept->entries, kept->state.cleaned_term);
+  ended_term_ = cleaned_term_ = kept->state.cleaned_term;
+  for (const SharedEntry& entry : kept->entries) {
+    if (entry->is_own) ended_term_ = std::max(ended_term_, entry->term);
+  }
   std::vector<SharedEntry> strays = records_.restore(kept, &log_);
   const KeptState& state = kept->state;
   commit_ = state.applied;
@@ -224,6 +228,7 @@ void GroupMember::take_part(Now now) {
     serving_ = nullptr;
     has_heir_ = false;
     tenure_->step_down(now.mono_us);
+    ended_term_ = tenure_->term();
     has_moved_ = true;
   }
   if (followers_ || !election_.leads()) return;
@@ -439,6 +444,7 @@ void GroupMember::advance(Now now, const Facts& facts, std::vector<SharedEntry>*
     if (stored >= tenure_->first()) commit_ = std::max(commit_, stored);
   }
   undo(now, committed);
+  note_cleaned();
   open_.read_through(commit_);
   const uint64_t through = facts.awaits_former ? applier_.applied() : commit_;
   std::ranges::move(applier_.apply(now, through), std::back_inserter(*committed));
@@ -474,6 +480,14 @@ void GroupMember::undo(Now now, std::vector<SharedEntry>* committed) {
   cleanup_.close();
 }
 
+void GroupMember::note_cleaned() {
+  if (cleaned_term_ == ended_term_ || applier_.has_rejected() || cleanup_.has_deposed()) return;
+  const auto has_ended = [this](const SharedTenure& each) {
+    return each != nullptr && each->term() <= ended_term_;
+  };
+  if (!has_ended(served_) && std::ranges::none_of(tenures_, has_ended)) cleaned_term_ = ended_term_;
+}
+
 void GroupMember::keep_read_lease(Now now, const Facts& facts) {
   const bool has_led =
       served_ != nullptr || !tenures_.empty() || applier_.has_rejected() || cleanup_.has_deposed();
@@ -493,8 +507,9 @@ void GroupMember::save(Now now) {
                  .history = log_.history(),
                  .seal = applier_.seal(),
                  .is_whole = catch_up_.is_whole(),
-                 .has_lost = catch_up_.has_lost()},
-                trimmed(), first_needed());
+                 .has_lost = catch_up_.has_lost(),
+                 .cleaned_term = cleaned_term_},
+                trimmed(), first_needed(), applier_.has_rejected() || cleaned_term_ != ended_term_);
 }
 
 void GroupMember::send_votes() {
@@ -513,8 +528,9 @@ void GroupMember::answer_leader(Now now) {
   const uint64_t stored =
       is_planted(PlantedFault::kAcksBeforeSync) ? log_.last() : records_.stored();
   if (stored < log_.last() && now.mono_us - answered_us_ >= kAnswerUs) receiver_.hurry();
-  // The leader relies on it as a witness, so no late command or draft may soil its keys afterwards.
-  const bool is_whole = this->is_whole() && served_ == nullptr && !cleanup_.has_deposed();
+  // The leader relies on it as a witness, so no late command, draft or restart may soil its keys.
+  const bool is_whole = this->is_whole() && served_ == nullptr && !cleanup_.has_deposed() &&
+                        cleaned_term_ == ended_term_ && records_.has_cleaned();
   if (std::exchange(has_told_whole_, is_whole) != is_whole) receiver_.hurry();
   std::optional<Appended> answer = receiver_.take_answer(stored, applier_.applied());
   // It has promised nothing to a leader since it has voted for another.
@@ -549,14 +565,16 @@ uint64_t GroupMember::settled_by_witness() const {
 }
 
 uint64_t GroupMember::first_needed() const {
-  if (applier_.has_rejected() || cleanup_.has_deposed()) return log_.base() + 1;
+  if (applier_.will_replay()) return log_.base() + 1;
   const uint64_t open = is_planted(PlantedFault::kTrimsOpen) ? UINT64_MAX : open_.first_needed();
   return std::min(open, settled_by_witness() + 1);
 }
 
 uint64_t GroupMember::trimmed() const {
   const uint64_t applied = applier_.applied();
-  uint64_t index = std::max(log_.base(), std::min(settled_by_all(), applied));
+  // A copy of dirty keys is of no use unless the log has all entries after it.
+  const uint64_t unneeded = dirty_.empty() ? std::min(settled_by_all(), applied) : 0;
+  uint64_t index = std::max(log_.base(), unneeded);
   while (log_.bytes_between(index, applied) > context_.kept_bytes_max) ++index;
   return std::min(index, first_needed() - 1);
 }

@@ -158,6 +158,7 @@ class GroupMember {
   void decide_tenures();
   [[nodiscard]] bool may_undo() const;
   void undo(Now now, std::vector<SharedEntry>* committed);
+  void note_cleaned();
   void resolve(Now now);
   // No transaction is open in its log, or on its way there. REQUIRES: it leads.
   [[nodiscard]] bool has_no_transactions() const;
@@ -181,6 +182,8 @@ class GroupMember {
   const LogLinks& links_;
   EntryLog log_;
   uint64_t commit_ = 0;
+  uint64_t ended_term_ = 0;    // That of its last tenure that has stepped down.
+  uint64_t cleaned_term_ = 0;  // See KeptState.
   LogRecords records_;
   KeyCatchUp catch_up_;
   DirtyKeys dirty_;

@@ -50,6 +50,8 @@ class LogApplier {
   [[nodiscard]] bool has_rejected() const { return !rejected_.empty() || !is_clean(); }
   // The keys have the entries that are applied, and no others.
   [[nodiscard]] bool is_clean() const { return dirty_.empty() && replayed_ == kNoReplay; }
+  // It is about to merge entries again that it has applied.
+  [[nodiscard]] bool will_replay() const { return dirty_.is_swapping() || replayed_ != kNoReplay; }
   // Those that undo() has yet to return.
   [[nodiscard]] std::vector<SharedEntry> rejected() const;
   // Returns the entries that are undone, or salvaged. Those of its own that are salvaged count as

@@ -4,6 +4,8 @@
 #include <algorithm>
 #include <memory>
 
+#include "protocol/start_messages.h"
+
 namespace dyno {
 namespace {
 
@@ -14,6 +16,13 @@ constexpr size_t kPieceBytes = SharedBytes::kWorthBytes;
 // If nothing else is to be written.
 constexpr int64_t kSaveAppliedUs = 100 * kMicrosPerMs;
 
+constexpr uint8_t kCleanedTermTag = 128;
+
+struct CleanedTerm {
+  uint64_t term = 0;
+
+  void visit(auto& codec) { codec(term); }
+};
 struct StateName {
   GroupId group = 0;
 
@@ -100,14 +109,17 @@ std::map<GroupId, KeptLog> read_logs(const Records& records) {
     EntryName entry;
     EntryBody body;
     StateName group;
-    KeptState state;
+    WithExtensions<KeptState> state;
+    CleanedTerm cleaned;
     if (read_body(rest, &entry) && read_body(bytes, &body)) {
       logs[entry.group].entries.push_back(std::make_shared<LogEntry>(
           LogEntry{entry.term, entry.index, body.stamp, body.seal,
                    join_pieces(pieces, {entry, false}, body.frames), body.is_own,
                    std::string(body.outcomes), join_pieces(pieces, {entry, true}, body.records)}));
-    } else if (read_body(rest, &group) && read_body(bytes, &state)) {
-      logs[group.group].state = std::move(state);
+    } else if (read_body(rest, &group) && read_body(bytes, &state) &&
+               read_extension(state.extensions, kCleanedTermTag, &cleaned)) {
+      state.body.cleaned_term = cleaned.term;
+      logs[group.group].state = std::move(state.body);
     }
   }
   for (auto& [group, log] : logs) {
@@ -142,7 +154,11 @@ std::vector<SharedEntry> LogRecords::restore(KeptLog* kept, EntryLog* log) {
     log->append(std::move(next.mapped()));
   }
   for (auto& [index, entry] : members) {
-    index < base ? erase(*entry) : strays.push_back(std::move(entry));
+    if (index >= base) {
+      strays.push_back(std::move(entry));
+    } else {
+      Written(*entry).may_name_keys ? spared_.push_back(Written(*entry)) : erase(*entry);
+    }
   }
   last_written_ = stored_ = log->last();
   if (log->last() < state.last || state.survival != disk_->survival()) {
@@ -150,6 +166,7 @@ std::vector<SharedEntry> LogRecords::restore(KeptLog* kept, EntryLog* log) {
     state.is_whole = false;
   }
   saved_.election.has_forgotten = state.election.has_forgotten;
+  saved_.cleaned_term = state.cleaned_term;
   return strays;
 }
 
@@ -157,8 +174,12 @@ void LogRecords::put(const SharedEntry& entry) {
   disk_->put_together(records_of(group_, entry));
 }
 
-void LogRecords::save(Now now, KeptState state, uint64_t trimmed, uint64_t needed) {
+void LogRecords::save(Now now, KeptState state, uint64_t trimmed, uint64_t needed, bool is_dirty) {
   if (disk_ == nullptr) return;
+  is_dirty_ = is_dirty;
+  if (!is_dirty) {
+    for (const Written& entry : std::exchange(spared_, {})) erase_records(entry);
+  }
   const uint64_t recoveries = disk_->recoveries();
   const bool rewrites = std::exchange(recoveries_, recoveries) != recoveries;
   const bool has_entries = last_written_ < log_.last();
@@ -175,13 +196,18 @@ void LogRecords::save(Now now, KeptState state, uint64_t trimmed, uint64_t neede
   }
   due_us_ = kNever;
   const bool has_voted = state.election != saved_.election || rewrites;
+  const bool has_cleaned = state.cleaned_term != saved_.cleaned_term;
   state.applied = applied;
   state.last = last_written_ = std::max(last_written_, log_.base());
   // It has acknowledged some of these entries in an earlier process, and they follow this record.
   if (saved_.election.has_forgotten && !state.election.has_forgotten) state.last = log_.last();
   saved_ = std::move(state);
-  disk_->put(record_name(StateName{group_}), body_of(saved_));
+  std::string bytes = body_of(saved_);
+  CleanedTerm cleaned{saved_.cleaned_term};
+  append_extension(kCleanedTermTag, cleaned, &bytes);
+  disk_->put(record_name(StateName{group_}), bytes);
   if (has_voted) vote_position_ = disk_->end();
+  if (has_cleaned) cleaned_position_ = disk_->end();
   for (size_t i = 0; rewrites && i < written_.size(); ++i) {
     if (written_[i].index > log_.base()) put(log_.at(written_[i].index));
   }
@@ -202,7 +228,8 @@ void LogRecords::save(Now now, KeptState state, uint64_t trimmed, uint64_t neede
 
 void LogRecords::erase_through(uint64_t index) {
   for (; !written_.empty() && written_.front().index <= index; written_.pop_front()) {
-    erase_records(written_.front());
+    const Written& entry = written_.front();
+    is_dirty_&& entry.may_name_keys ? spared_.push_back(entry) : erase_records(entry);
   }
 }
 

@@ -3,7 +3,7 @@
 // A group's log on the disk of a durable node: records beside those of the keys, written in order
 // with them.
 //
-//   "log" group:u64                       KeptState
+//   "log" group:u64                       KeptState, and its cleaned_term as an extension
 //   "log" group:u64 term:u64 index:u64    an entry, until it is trimmed or long applied
 //   the same, is_records:bool number:u32  a piece of a large entry's frames or records, which are
 //                                         left out of its own record. All come and go together.
@@ -60,6 +60,8 @@ struct KeptState {
   uint32_t seal = 0;
   bool is_whole = false;
   bool has_lost = true;
+  // The keys have nothing that this member has written up to this term, and not committed.
+  uint64_t cleaned_term = 0;
 
   void visit(auto& codec) {
     codec(election, survival, applied, last, history, seal, is_whole, has_lost);
@@ -86,8 +88,10 @@ class LogRecords {
   // promises out of `kept->state` that the disk may not have kept.
   [[nodiscard]] std::vector<SharedEntry> restore(KeptLog* kept, EntryLog* log);
   // Writes the state and the new entries, and erases those that are no longer needed. Call it
-  // before the log is trimmed. The entries from `needed` on stay in any case.
-  void save(Now now, KeptState state, uint64_t trimmed, uint64_t needed = UINT64_MAX);
+  // before the log is trimmed. The entries from `needed` on stay in any case. While the member
+  // `is_dirty`, so do its own with records of transactions, which may name dirty keys.
+  void save(Now now, KeptState state, uint64_t trimmed, uint64_t needed = UINT64_MAX,
+            bool is_dirty = false);
   // The entry has left the log, and the keys.
   void erase(const LogEntry& entry) { erase_records(Written(entry)); }
   // The log has no entries after this one any more.
@@ -98,6 +102,10 @@ class LogRecords {
   [[nodiscard]] uint64_t stored();
   // Whether the term and the vote of the last save() survive.
   [[nodiscard]] bool has_vote() const { return disk_ == nullptr || disk_->has(vote_position_); }
+  // The same for its cleaned_term.
+  [[nodiscard]] bool has_cleaned() const {
+    return disk_ == nullptr || disk_->has(cleaned_position_);
+  }
   // When save() should be called, for what has been applied.
   [[nodiscard]] int64_t next_timeout() const { return due_us_; }
 
@@ -108,12 +116,14 @@ class LogRecords {
         : term(entry.term),
           index(entry.index),
           frame_bytes(entry.frames.size()),
-          record_bytes(entry.records.size()) {}
+          record_bytes(entry.records.size()),
+          may_name_keys(entry.is_own && !entry.records.empty()) {}
 
     uint64_t term;
     uint64_t index;
     size_t frame_bytes;
     size_t record_bytes;
+    bool may_name_keys;
   };
 
   void put(const SharedEntry& entry);
@@ -127,7 +137,10 @@ class LogRecords {
   int64_t due_us_ = kNever;
   uint64_t recoveries_ = 0;
   LogPosition vote_position_ = 0;
-  std::deque<Written> written_;  // The entries on disk.
+  LogPosition cleaned_position_ = 0;
+  bool is_dirty_ = false;
+  std::deque<Written> written_;  // The entries on disk,
+  std::vector<Written> spared_;  // and earlier ones that stay while the member is dirty.
   uint64_t last_written_ = 0;
   std::deque<std::pair<uint64_t, LogPosition>> unstored_;
   uint64_t stored_ = 0;

@@ -27,10 +27,10 @@ void TransactionRecord::append_to(std::string* records) {
   visit(writer);
 }
 
-std::string withheld_frames(std::span<const SharedEntry> entries) {
+std::string withheld_frames(std::span<const SharedEntry> entries, uint64_t cleaned_term) {
   std::map<TransactionId, std::string> withheld;
   for (const SharedEntry& entry : entries) {
-    if (!entry->is_own) continue;
+    if (!entry->is_own || entry->term <= cleaned_term) continue;
     for_each_record(entry->records, [&](const TransactionRecord& record) {
       if (record.kind == RecordKind::kWrote) withheld[record.id] += record.frames;
       const bool is_undone = record.kind == RecordKind::kEnded && record.stamp != 0;

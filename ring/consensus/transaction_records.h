@@ -54,8 +54,9 @@ struct TransactionRecord {
 void for_each_record(std::string_view records,
                      const std::function<void(const TransactionRecord&)>& use);
 // The frames that the own entries among these have written for transactions, and neither
-// committed nor undone.
-[[nodiscard]] std::string withheld_frames(std::span<const SharedEntry> entries);
+// committed nor undone. All are undone up to `cleaned_term`.
+[[nodiscard]] std::string withheld_frames(std::span<const SharedEntry> entries,
+                                          uint64_t cleaned_term);
 
 // The transactions that the committed entries of a log have begun, and not ended.
 class OpenTransactions {

@@ -107,6 +107,57 @@ TEST_CASE_FIXTURE(Restarted,
   CHECK(fate_of_export() == Receipt::Fate::kVoid);
 }
 
+TEST_CASE_FIXTURE(Restarted, "the log of a dirty member does not grow while it gets no copy") {
+  const std::string frames = "b=" + std::string(100'000, 'x') + "@512;";
+  for (uint64_t index = 2; index < 50; ++index) {
+    member->handle_append(now, kLink, 1,
+                          {.term = 3,
+                           .before = index - 1,
+                           .before_term = index == 2 ? 1U : 3U,
+                           .commit = index,
+                           .settled = {0, index, index},
+                           .pieces = {{.term = 3, .stamp = 512, .frames = frames}}});
+    advance();
+  }
+  CHECK((!member->dirty().empty() && member->status().applied == 49));
+  CHECK(
+      (member->bytes() > context.kept_bytes_max / 2 && member->bytes() <= context.kept_bytes_max));
+}
+
+TEST_CASE_FIXTURE(Restarted, "a restart does not undo a transaction that was undone before") {
+  std::string records;
+  TransactionRecord{.kind = TransactionRecord::Kind::kWrote, .stamp = 256, .frames = "a=1@256;"}
+      .append_to(&records);
+  const auto is_whole_after = [&](uint64_t cleaned_term) {
+    KeptLog kept{{.election = {2, 0, false},
+                  .survival = disk.mark,
+                  .applied = 2,
+                  .last = 2,
+                  .history = log.history(),
+                  .is_whole = true,
+                  .has_lost = false,
+                  .cleaned_term = cleaned_term},
+                 {std::make_shared<LogEntry>(
+                     LogEntry{.term = 2, .index = 2, .is_own = true, .records = records})}};
+    return GroupMember(now, group, context, &kept, /*is_new=*/false).status().is_whole;
+  };
+  CHECK((!is_whole_after(1) && is_whole_after(2)));
+}
+
+TEST_CASE_FIXTURE(Restarted,
+                  "a former leader is a witness only once its disk says that it is clean") {
+  disk.synced = disk.end();
+  member->handle_append(
+      now, kLink, 1,
+      {.term = 3, .before = 2, .before_term = 2, .commit = 3, .pieces = {{.term = 3}}});
+  for (int turns = 0; turns < 3; ++turns) advance();
+  for (const Message& each : take(outbox.to_links[kLink])) CHECK(!each.as<Appended>().is_whole);
+  disk.synced = disk.end();
+  advance();
+  CHECK(take(outbox.to_links[kLink]).back().as<Appended>().is_whole);
+  CHECK(read_logs(disk.records()).at(group.id).state.cleaned_term == 2);
+}
+
 TEST_CASE_FIXTURE(Restarted, "a leader serves only beside a whole follower") {
   win();
   acknowledge(3, /*is_whole=*/false);
