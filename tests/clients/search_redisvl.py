@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The quick start of RedisVL, and its semantic cache. Argument: the port."""
+"""The quick start of RedisVL, its hybrid queries and its semantic cache. Argument: the port."""
 
 import struct
 import sys
@@ -7,7 +7,15 @@ import sys
 from cases import run
 from redisvl.extensions.cache.llm import SemanticCache
 from redisvl.index import SearchIndex
-from redisvl.query import CountQuery, FilterQuery, TextQuery, VectorQuery, VectorRangeQuery
+from redisvl.query import (
+    AggregateHybridQuery,
+    CountQuery,
+    FilterQuery,
+    HybridQuery,
+    TextQuery,
+    VectorQuery,
+    VectorRangeQuery,
+)
 from redisvl.query.filter import Geo, GeoRadius, Num, Tag, Text
 from redisvl.utils.vectorize import CustomTextVectorizer
 
@@ -42,6 +50,15 @@ def quick_start(storage, algorithm):
     assert users(VectorRangeQuery(*near, distance_threshold=0.1)) == ["john", "mary"]
     assert users(FilterQuery(Tag("credit") == "medium-low", ["user"])) == ["joe"]
     assert users(TextQuery("doctors", "job", return_fields=["user"], stopwords=None)) == ["mary"]
+    both = "dentist", "job", near[0], "v"
+    shown = {"return_fields": ["user"], "stopwords": None}
+    scores = {"yield_%s_score_as" % each: each for each in ("text", "vsim", "combined")}
+    linear = HybridQuery(*both, combination_method="LINEAR", linear_alpha=0.1, **shown, **scores)
+    assert users(linear) == ["john", "mary", "joe"]
+    assert set(index.query(linear)[2]) == {"user", "text", "vsim", "combined"}
+    ranked = HybridQuery("engineer", *both[1:], filter_expression=Num("age") <= 2, **shown)
+    assert users(ranked) == ["john", "mary"]
+    assert users(AggregateHybridQuery(*both, alpha=0.9, **shown)) == ["john", "mary", "joe"]
     assert index.query(CountQuery(Geo("at") == GeoRadius(-122.4, 37.7, 20, "km"))) == 2
     assert index.info()["num_docs"] == 3
     found = SearchIndex.from_existing("users", redis_url=URL)
