@@ -25,6 +25,8 @@ from ring_mixed import add_fractions, words_of
 from ring_verify import await_commands, end_load, start_load
 from tally import require, same
 
+OF_A_RESTART = ("closed", "connect", "LOADING")
+
 
 def options_for(level):
     return ["--ring-%s-consistency=%s" % (of, level) for of in ("read", "write") if level]
@@ -119,7 +121,11 @@ def upgrades_under_load(name, mode, level, old, new):
         failed = sum(error["count"] for error in run["errors"])
         print("%s: %d requests verified, %d failed" % (name, run["requests"], failed))
         require_only_interruptions(ring, run["errors"])
-        require(failed * 100 < run["requests"], "too many failed: %r" % run["errors"])
+        # The clients of a node that restarts stay with it, and fail for as long as that takes.
+        away = sum(error["count"] for error in run["errors"] if error["kind"] in OF_A_RESTART)
+        percent = 25 if level is None else 1
+        require(failed * 100 < percent * run["requests"], "too many failed: %r" % run["errors"])
+        require((failed - away) * 100 < run["requests"], "the ring refused: %r" % run["errors"])
         ring.await_settled()
         for node in ring.nodes:
             with ring.client(node) as client:
