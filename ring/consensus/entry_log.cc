@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "protocol/check.h"
+#include "ring/core/allocated_bytes.h"
 
 namespace dyno {
 namespace {
@@ -46,8 +47,10 @@ uint64_t EntryLog::bytes_between(uint64_t after, uint64_t through) const {
 void EntryLog::append(SharedEntry entry) {
   DYNO_CHECK(entry->index == last() + 1 && entry->term >= last_term());
   if (entry->term != last_term()) history_.push_back({entry->term, entry->index});
-  const uint64_t bytes = bytes_through(last()) + sizeof(LogEntry) + entry->frames.capacity() +
-                         entry->outcomes.capacity() + entry->records.capacity();
+  uint64_t bytes = bytes_through(last()) + allocated_bytes(sizeof(LogEntry)) + sizeof(Held);
+  for (const std::string* part : {&entry->frames, &entry->outcomes, &entry->records}) {
+    bytes += allocated_bytes(part->capacity() + 1);
+  }
   held_.push_back({std::move(entry), bytes});
 }
 

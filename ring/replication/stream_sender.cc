@@ -2,23 +2,14 @@
 #include "ring/replication/stream_sender.h"
 
 #include <algorithm>
-#include <bit>
 #include <utility>
 
 #include "protocol/check.h"
 #include "protocol/peer_codec.h"
+#include "ring/core/allocated_bytes.h"
 #include "ring/core/planted_fault.h"
 
 namespace dyno {
-namespace {
-
-// As jemalloc rounds: to one of four sizes between two powers of two.
-size_t allocated_bytes(size_t size) {
-  const size_t step = std::max<size_t>(std::bit_floor(size) / 4, 16);
-  return (size + step - 1) & ~(step - 1);
-}
-
-}  // namespace
 
 size_t StreamSender::memory_of(const Frame& frame) {
   constexpr size_t kCountsBytes = 16;  // Of the shared pointer.

@@ -173,16 +173,17 @@ class CacheTest(unittest.TestCase):
             self.fill(client, 25000, 40000)
 
     def test_the_log_for_a_node_that_is_down_displaces_nothing(self):
+        keys = 13000
         with Ring(options=LRU, base=()) as ring, ring.client(ring.nodes[0]) as client:
             ring.await_true("all are ready", lambda: all(map(ring.is_ready, ring.nodes)))
             ring.kill(ring.nodes[2])
-            while ring.figure(ring.nodes[0], "ring_log_bytes") < MEMORY:
-                self.fill(client, 0, 2000)
+            while ring.figure(ring.nodes[0], "ring_log_bytes") < 2 * MEMORY:
+                self.fill(client, 0, keys)
             # Memory besides the data set counts once it has lasted for five seconds.
             for _ in range(35):
                 self.fill(client, 0, 200)
                 time.sleep(0.2)
-            self.assertEqual(client.must("DBSIZE"), 2000)
+            self.assertEqual(client.must("DBSIZE"), keys)
 
     def test_a_durable_replica_that_may_evict_nothing_moves_values(self):
         with ColdRing("durable", ["--memory-maxmemory-policy=volatile-lru"], racks=2) as ring:
