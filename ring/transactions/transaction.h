@@ -153,7 +153,8 @@ class Transaction : public std::enable_shared_from_this<Transaction> {
   void commit_prepared(Then then);
   // What a node has answered to an order that was sent at that time.
   void note_standing(NodeIndex node, int64_t asked_us, LockStanding standing);
-  // A later leader serves one of its groups, or the layout has switched while it waits for locks.
+  // A later leader serves one of its groups. Or it has some locks and waits for others, while the
+  // layout has switched or a leader is missing.
   [[nodiscard]] bool is_overtaken() const;
   void end_commit(const std::vector<LockReply>& replies, const Then& then);
   void renew_later();
