@@ -205,6 +205,27 @@ def a_snapshot_needs_one_upgraded_rack(old, new):
         same(len(ring.call(first, "RING", "SNAPSHOT", "s", "ALL")), 2, "parts")
 
 
+class DurableTrio(TwoBuilds, local_ring.DiskRing):
+    def __init__(self, old, new):
+        super().__init__(old, new, options=["--storage-mode=durable"], base=())
+
+
+def a_node_keeps_its_vote(old, new):
+    """Two racks elect without the third, so neither takes a change of its build for a restore."""
+    with DurableTrio(old, new) as ring:
+        absent, *pair = ring.nodes
+        ring.await_true("all are ready", lambda: all(map(ring.is_ready, ring.nodes)))
+        same(ring.call(absent, "SET", "k", "v"), b"OK")
+        ring.kill(absent)
+        for builds in (new, old), (new, new), (old, new), (new, new):
+            for node, build in zip(pair, builds):
+                ring.kill(node)
+                ring.builds[node] = build
+            for node in pair:
+                ring.start(node)
+            ring.await_true("two elect", lambda: ring.call(pair[0], "GET", "k") == b"v")
+
+
 def main():
     parser = tally.arguments(__doc__)
     parser.add_argument("--old", help="command line of the older server")
@@ -223,6 +244,7 @@ def main():
     cases += [("created at dc_primary", tally.heavy(a_created_ring_keeps_its_level), "dc_primary")]
     cases += [("all kinds of data", both_builds_take_all_kinds_of_data)]
     cases += [("snapshot", a_snapshot_needs_one_upgraded_rack)]
+    cases += [("keeps its vote", a_node_keeps_its_vote)]
     for level in None, "dc_primary", "dc_one":
         for kind, mode in ("durable", "durable"), ("in memory", "off"):
             name = "%s, %s" % (kind, level or "no level")
