@@ -24,7 +24,10 @@ struct Pair : LogParts {
     for (const Message& message : messages) {
       LogReceiver::Changes changes = receiver.receive(message.as<Append>(), applied, &commit);
       removed += changes.removed.size();
-      if (changes.reset_at) reset_at = changes.reset_at;
+      if (changes.reset_at) {
+        reset_at = changes.reset_at;
+        applied = std::max(copy.base(), std::min(applied, *reset_at));
+      }
       has_all |= changes.has_all;
     }
     return messages.size();
