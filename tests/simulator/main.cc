@@ -189,6 +189,7 @@ struct Control {
   const char* name;
   Scene scene = Scene::kNone;                   // The scene that shows it.
   bool dyno::PlantedFaults::*engine = nullptr;  // A mistake in the engines.
+  World::Simplify adapt = [](Conditions&) {};   // What else it takes.
 };
 constexpr Control kControls[] = {
     {dyno::PlantedFault::kUnagedFrontier, "unaged frontier", Scene::kLateAnswers},
@@ -199,18 +200,14 @@ constexpr Control kControls[] = {
     {dyno::PlantedFault::kLateAnswers, "late answers", Scene::kLateAnswers},
     {dyno::PlantedFault::kIgnoresCallers, "ignores callers", Scene::kFirewalls},
     {dyno::PlantedFault::kPartCovers, "part covers", Scene::kDisturbedFills},
-    {dyno::PlantedFault::kHintCounts, "hint counts"},
-    {dyno::PlantedFault::kRetriesWrites, "retries writes"},
-    {dyno::PlantedFault::kOutlivesLink, "outlives link"},
     {dyno::PlantedFault::kTrustsOldData, "trusts old data", Scene::kOldDisk},
     {dyno::PlantedFault::kKeepsBirth, "keeps birth", Scene::kLeftOutDisks},
     {dyno::PlantedFault::kIgnoresGaps, "ignores gaps", Scene::kNewestDisk},
     {dyno::PlantedFault::kForeignHorizon, "foreign horizon", Scene::kUnevenRacks},
     {dyno::PlantedFault::kSameIncarnation, "same incarnation"},
     {dyno::PlantedFault::kLeasesAtOnce, "leases at once", Scene::kAbsentTotals},
-    {dyno::PlantedFault::kAnyIncarnation, "any incarnation", Scene::kLateRelays},
-    {dyno::PlantedFault::kFlushesAllTokens, "flushes all tokens", Scene::kCalmChanges},
-    {dyno::PlantedFault::kHolesComplete, "holes complete", Scene::kHoles},
+    {dyno::PlantedFault::kFlushesAllTokens, "flushes all tokens", Scene::kUnevenRacks, nullptr,
+     [](Conditions& c) { c.flush_every_us = 100 * dyno::simulator::kMs; }},
     {dyno::PlantedFault::kDropsBesideEmpty, "drops beside empty", Scene::kOrphans},
     {dyno::PlantedFault::kStaysStale, "stays stale", Scene::kOrphans},
     {dyno::PlantedFault::kPrimaryWithoutYield, "primary without yield", Scene::kHandovers},
@@ -221,7 +218,6 @@ constexpr Control kControls[] = {
     {dyno::PlantedFault::kCommitsAfterNo, "commits after no", Scene::kLostCoordinators},
     {dyno::PlantedFault::kLocksForEver, "locks for ever", Scene::kLostCoordinators},
     {dyno::PlantedFault::kPromisesUndrained, "promises undrained", Scene::kChanges},
-    {dyno::PlantedFault::kNoBarrier, "no barrier", Scene::kChanges},
     {dyno::PlantedFault::kAwaitsDeparted, "awaits departed", Scene::kCalmChanges},
     {dyno::PlantedFault::kNoHandoff, "no handoff", Scene::kLaggards},
     {dyno::PlantedFault::kNoCleanup, "no cleanup", Scene::kCalmChanges},
@@ -240,7 +236,6 @@ constexpr Control kControls[] = {
     {dyno::PlantedFault::kKeepsAborted, "keeps aborted", Scene::kAtomic},
     {dyno::PlantedFault::kExportsDrafts, "exports drafts", Scene::kAtomic},
     {dyno::PlantedFault::kTrimsOpen, "trims open", Scene::kAtomic},
-    {dyno::PlantedFault::kRestartKeepsDrafts, "restart keeps drafts", Scene::kAtomic},
     {dyno::PlantedFault::kCommitsPastReaders, "commits past readers", Scene::kLeaders},
     {dyno::PlantedFault::kReadsUnmerged, "reads unmerged", Scene::kLeaders},
     {dyno::PlantedFault::kReadsUndecided, "reads undecided", Scene::kRouted},
@@ -273,7 +268,7 @@ int run_controls(const Arguments& arguments) {
     World::lead(needs_logs ? World::kUsualLedPercent : 20);
     auto started = std::chrono::steady_clock::now();
     auto finds = [&](uint64_t seed) {
-      World world(seed, false);
+      World world(seed, false, {&control.adapt, 1});
       if (world.run()) return false;
       std::printf("%s: seed %s: %s\n", control.name, std::to_string(seed).c_str(),
                   world.failures().front().c_str());

@@ -88,7 +88,8 @@ TEST_CASE_FIXTURE(Pair, "a later round repeats what was accepted, and the earlie
   CHECK_FALSE(first.proposer.take_chosen());
 }
 
-TEST_CASE("a phase ends when each involved node has the writes that any made before it was ready") {
+TEST_CASE("a phase ends when each involved node has the writes that any made before it was ready" *
+          Finds{PlantedFault::kNoBarrier}) {
   using Wait = ChangeSummary::Wait;
   ChangingRing ring({{0, 1U << 31}, {0, 1U << 31}});
   REQUIRE(ring.edit({.leave = {0}}) == "");

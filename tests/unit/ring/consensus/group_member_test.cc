@@ -6,6 +6,7 @@
 #include <doctest/doctest.h>
 
 #include "ring/core/planted_fault.h"
+#include "tests/support/finds.h"
 #include "tests/support/log_parts.h"
 #include "tests/support/model_record_disk.h"
 #include "tests/support/small_ring.h"
@@ -225,6 +226,22 @@ TEST_CASE_FIXTURE(Restarted, "keys do not expire past an entry that is not merge
   member->handle_append(now, kLink, 1, append);
   advance();
   CHECK(member->expiry_limit_ms(now) > written_ms);
+}
+
+TEST_CASE_FIXTURE(Restarted, "what an undecided transaction has written is dirty after a restart" *
+                                 Finds{PlantedFault::kRestartKeepsDrafts}) {
+  LogEntry entry{.term = 2, .index = 2, .is_own = true};
+  TransactionRecord{TransactionRecord::Kind::kWrote, {1, 1}, 256, "b=1@256;"}.append_to(
+      &entry.records);
+  KeptLog kept{{.election = {2, 0, false},
+                .survival = disk.mark,
+                .applied = 2,
+                .last = 2,
+                .history = log.history(),
+                .is_whole = true,
+                .has_lost = false},
+               {std::make_shared<LogEntry>(std::move(entry))}};
+  CHECK_FALSE(GroupMember(now, group, context, &kept, /*is_new=*/false).status().is_whole);
 }
 
 }  // namespace

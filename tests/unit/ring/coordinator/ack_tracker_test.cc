@@ -29,7 +29,8 @@ struct Acks : CoordinatorParts {
 };
 using Ids = std::vector<uint64_t>;
 
-TEST_CASE_FIXTURE(Acks, "a write is due once, with its last frame, unless it has ended") {
+TEST_CASE_FIXTURE(Acks, "a write is due once, with its last frame, unless it has ended" *
+                            Finds{PlantedFault::kHintCounts}) {
   Operation& ended = sent("a=1");
   Operation& op = written("b=1", Level::kDcPair);
   op.frames.push_back(op.frames.front());

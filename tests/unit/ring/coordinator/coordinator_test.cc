@@ -19,6 +19,18 @@ void hold_all_of_first(SmallRing& ring) {
   for (const NodeIndex node : {1, 2}) ring.hold(0, node);
 }
 
+// For a test that plays the driver of a lane itself.
+Request write_at(const SmallRing& ring, Level level) {
+  Request request;
+  request.id = 1;
+  request.write = request.is_withdrawable = true;
+  request.level = level;
+  request.deadline_us = ring.now.mono_us + ring.timeout_ms * kMicrosPerMs;
+  request.keys = {{0, "a", token_of("a", 0)}};
+  request.command = "a=1";
+  return request;
+}
+
 TEST_CASE("at DC_ONE a request runs here") {
   SmallRing ring;
   std::vector<Token> tokens = {token_of("a", 0)};
@@ -434,14 +446,7 @@ TEST_CASE("a write is answered when the disk of its own node has it" *
           Finds{PlantedFault::kRepliesBeforeSync}) {
   SmallRing ring;
   Lane& lane = *ring.lanes[0];
-  Request request;
-  request.id = 1;
-  request.write = true;
-  request.level = Level::kDcOne;
-  request.deadline_us = ring.now.mono_us + ring.timeout_ms * kMicrosPerMs;
-  request.keys = {{0, "a", token_of("a", 0)}};
-  request.command = "a=1";
-  lane.begin(ring.now, std::move(request));
+  lane.begin(ring.now, write_at(ring, Level::kDcOne));
   const Outbox box = std::exchange(lane.drain(ring.now), {});
   REQUIRE(box.runs.size() == 1);
   Coordinator::Ran ran = ring.stores[0]->run(box.runs.front());
@@ -452,6 +457,20 @@ TEST_CASE("a write is answered when the disk of its own node has it" *
   ring.logs[0].synced = 1;
   ring.settle();
   CHECK(ring.answers == Answers{"0 OK"});
+}
+
+TEST_CASE("a request that waits is withdrawn when the link of its client's node closes" *
+          Finds{PlantedFault::kOutlivesLink}) {
+  SmallRing ring;
+  ring.lanes[1]->begin(ring.now, write_at(ring, Level::kDcQuorum));
+  const std::string bytes = ring.lanes[1]->drain(ring.now).to_nodes[0];
+  Lane& leader = *ring.lanes[0];
+  REQUIRE(leader.accepted(ring.now, SmallRing::link_of(1, 0), bytes) == bytes.size());
+  const Outbox box = std::exchange(leader.drain(ring.now), {});
+  REQUIRE(box.runs.size() == 1);
+  leader.blocked(ring.now, box.runs.front().run);
+  leader.accepted_closed(SmallRing::link_of(1, 0));
+  CHECK(leader.drain(ring.now).withdrawn == std::vector{box.runs.front().run});
 }
 
 }  // namespace

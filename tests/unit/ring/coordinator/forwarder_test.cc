@@ -43,7 +43,8 @@ TEST_CASE_FIXTURE(Sender, "a write arrives with less time, and not at all after 
 }
 
 TEST_CASE_FIXTURE(Sender, "without a reply, a read is tried elsewhere and a write is not" *
-                              Finds{PlantedFault::kRefusesLate}) {
+                              Finds{PlantedFault::kRefusesLate} *
+                              Finds{PlantedFault::kRetriesWrites}) {
   CHECK(forwarder.lose({}, sent("a?"), 1) == NextStep::kTryElsewhere);
   Operation& write = sent("a=1");
   CHECK(forwarder.lose({}, write, 2) == NextStep::kWait);

@@ -5,6 +5,7 @@
 
 #include <doctest/doctest.h>
 
+#include "tests/support/finds.h"
 #include "tests/support/lane_parts.h"
 
 namespace dyno::inbound_streams_test {
@@ -50,6 +51,15 @@ TEST_CASE_FIXTURE(Example, "a stream outlives its link, but not its process") {
   inbound.link_down(far, kLink + 1);
   CHECK(inbound.link_up({2, 0, {6, 0}}, kLink + 2) == 0);
   CHECK(inbound.has_successor(far));
+}
+
+TEST_CASE_FIXTURE(Example, "relayed frames of a former process are dropped" *
+                               Finds{PlantedFault::kAnyIncarnation}) {
+  const StreamSource gateway{1, 0, {1, 0}};
+  (void)inbound.handle_relayed(now, gateway, body_of(Relayed{2, 4, 0, {1, {{256, "old=1@256;"}}}}));
+  (void)inbound.handle_relayed(now, gateway, body_of(Relayed{2, 5, 0, {1, {{512, "new=1@512;"}}}}));
+  CHECK_FALSE(store.registers.contains("old"));
+  CHECK(store.registers.contains("new"));
 }
 
 TEST_CASE_FIXTURE(Example, "a gateway passes a relay on once, or says that it cannot") {

@@ -247,8 +247,7 @@ TEST_CASE("who was given up while it lived, and has written only to logs, drops 
   CHECK(own.stale_until() == 8000);
 }
 
-TEST_CASE("who was given up while it lived drops what all had known, and nothing later" *
-          Finds{PlantedFault::kTrustsGivenUp}) {
+TEST_CASE("who was given up while it lived drops what all had known, and nothing later") {
   Example example;
   Completeness own(example.topology, 0);
   own.note_unlogged(480);
@@ -390,7 +389,8 @@ TEST_CASE("a node that has its disk does not become stale through a peer that is
   CHECK(own.stale_until() == 0);
 }
 
-TEST_CASE("a node that began empty is stale when it is given up before it has published") {
+TEST_CASE("a node that began empty is stale when it is given up before it has published" *
+          Finds{PlantedFault::kTrustsGivenUp}) {
   Example example;
   Completeness own(example.topology, 0);
   own.heard(1, {true, 300, kAll, 200});

@@ -5,6 +5,7 @@
 
 #include <doctest/doctest.h>
 
+#include "tests/support/finds.h"
 #include "tests/support/repair_parts.h"
 
 namespace dyno::data_status_test {
@@ -18,6 +19,13 @@ TEST_CASE("a serving peer that may hold removed data counts as loading") {
   CHECK(node.data.state_of(1) == NodeState::kNormal);
   CHECK(node.data.state_of(2) == NodeState::kLoading);
   CHECK(node.data.bootstrap.wanted() == std::vector<NodeIndex>{1});
+}
+
+TEST_CASE("salvaged data does not count as complete" * Finds{PlantedFault::kHolesComplete}) {
+  RepairParts node;
+  node.data.note_holes();
+  node.claims.begin(100, 50, {});
+  CHECK(node.data.completeness.complete() == 0);
 }
 
 TEST_CASE("a horizon in the future makes no node stale") {

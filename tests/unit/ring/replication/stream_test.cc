@@ -175,7 +175,7 @@ TEST_CASE("one frame that is larger than the log may be is sent to a peer that i
 }
 
 TEST_CASE("acks wait for the log, and count for no quorum if its disk fails" *
-          Finds{PlantedFault::kAcksBeforeSync}) {
+          Finds{PlantedFault::kAcksBeforeSync} * Finds{PlantedFault::kUnloggedCounts}) {
   ModelLogDisk log;
   StreamSender sender(kSmall);
   Receiver receiver;
@@ -198,8 +198,7 @@ TEST_CASE("acks wait for the log, and count for no quorum if its disk fails" *
   CHECK((receiver.stream.take_ack(&log) && receiver.stream.take_refusal()));
 }
 
-TEST_CASE("a disk that no ack waits for counts for no quorum while it fails, and then again" *
-          Finds{PlantedFault::kUnloggedCounts}) {
+TEST_CASE("a disk that no ack waits for counts for no quorum while it fails, and then again") {
   ModelLogDisk log;
   StreamSender sender(kSmall);
   Receiver receiver;
