@@ -207,7 +207,7 @@ constexpr Control kControls[] = {
     {dyno::PlantedFault::kSameIncarnation, "same incarnation"},
     {dyno::PlantedFault::kLeasesAtOnce, "leases at once", Scene::kAbsentTotals},
     {dyno::PlantedFault::kFlushesAllTokens, "flushes all tokens", Scene::kUnevenRacks, nullptr,
-     [](Conditions& c) { c.flush_every_us = 100 * dyno::simulator::kMs; }},
+     [](Conditions& c) { c.flush_every_us = dyno::simulator::kSecond; }},
     {dyno::PlantedFault::kDropsBesideEmpty, "drops beside empty", Scene::kOrphans},
     {dyno::PlantedFault::kStaysStale, "stays stale", Scene::kOrphans},
     {dyno::PlantedFault::kPrimaryWithoutYield, "primary without yield", Scene::kHandovers},

@@ -25,6 +25,8 @@ void World::move(NodeIndex node) {
 }
 
 void World::start(NodeIndex node) {
+  // A fault may have restarted it before its first start was due.
+  if (processes_[node].up) return;
   assess_crash(node);
   if (!is_member(node)) return;
   move(node);

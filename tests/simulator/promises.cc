@@ -13,7 +13,7 @@ namespace dyno::simulator {
 // Called when the fault that has ended the process is done with its disk.
 void World::assess_crash(NodeIndex node) {
   Process& process = processes_[node];
-  if (!std::exchange(process.has_just_crashed, false)) return;
+  if (!std::exchange(process.has_just_crashed, false) || process.incarnation == 0) return;
   // A rack that is alone has no log, and shows writes before its disk has them.
   const bool has_log = topology_.dcs()[topology_.node(node).dc_index].racks.size() > 1;
   if (has_log && process.disk.has_all_of(process.incarnation)) {
