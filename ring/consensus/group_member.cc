@@ -229,6 +229,7 @@ void GroupMember::take_part(Now now) {
     has_heir_ = false;
     tenure_->step_down(now.mono_us);
     ended_term_ = tenure_->term();
+    has_told_whole_ = false;
     has_moved_ = true;
   }
   if (followers_ || !election_.leads()) return;
@@ -529,8 +530,11 @@ void GroupMember::answer_leader(Now now) {
       is_planted(PlantedFault::kAcksBeforeSync) ? log_.last() : records_.stored();
   if (stored < log_.last() && now.mono_us - answered_us_ >= kAnswerUs) receiver_.hurry();
   // The leader relies on it as a witness, so no late command, draft or restart may soil its keys.
-  const bool is_whole = this->is_whole() && served_ == nullptr && !cleanup_.has_deposed() &&
-                        cleaned_term_ == ended_term_ && records_.has_cleaned();
+  // A disk that fails later confirms nothing, but keeps what it had.
+  const bool has_cleaned =
+      cleaned_term_ == ended_term_ && (has_told_whole_ || records_.has_cleaned());
+  const bool is_whole =
+      this->is_whole() && served_ == nullptr && !cleanup_.has_deposed() && has_cleaned;
   if (std::exchange(has_told_whole_, is_whole) != is_whole) receiver_.hurry();
   std::optional<Appended> answer = receiver_.take_answer(stored, applier_.applied());
   // It has promised nothing to a leader since it has voted for another.
