@@ -17,7 +17,7 @@ import unittest
 
 import local_ring
 from judged_ring import JudgedRing
-from resp_client import Closed, Error, encode
+from resp_client import Closed, Error, encode, info
 from ring_leaders import led_ring
 from tally import ALLOWANCE, PATIENCE, heavy, until
 
@@ -395,19 +395,27 @@ class Undone(unittest.TestCase):
         with led_ring(nodes=2) as (ring, *_):
             a, b = (ring.keys_of(node, 1)[0] for node in ring.nodes[:2])
             writer = ring.nodes[2]
+
+            def hits():
+                with ring.client(ring.nodes[1]) as own:
+                    return int(info(own, "stats")["keyspace_hits"])
+
             # The second key is read at the client's node, or at another.
             for entry, first in itertools.product(
                 [ring.nodes[1], ring.nodes[5]], [("GET", a), ("INCRBY", a, 0)]
             ):
                 ring.call(writer, "MSET", a, 1, b, 1)
-                link = ring.links[entry, ring.nodes[0]]
+                # With a way to another replica, the leader would move there.
+                links = [ring.links[entry, node] for node in ring.holders(a)]
                 with self.subTest(first=first[0], entry=entry.port), ring.client(entry) as client:
-                    link.hold(back=False)
-                    before = ring.figure(ring.nodes[1], "keyspace_hits")
+                    before = hits()
+                    for link in links:
+                        link.hold(back=False)
                     client.send_raw(encode(first) + encode(("GET", b)) + encode(("PING",)))
-                    until(lambda n=before: ring.figure(ring.nodes[1], "keyspace_hits") > n, "b")
-                    ring.call(writer, "MSET", a, 2, b, 2)
-                    link.release()
+                    until(lambda n=before: hits() > n, "b")
+                    self.assertEqual(ring.call(writer, "MSET", a, 2, b, 2), b"OK")
+                    for link in links:
+                        link.release()
                     seen, *rest = client.read_all(3)
                     self.assertEqual([int(seen), *rest], [2, b"2", b"PONG"])
 
