@@ -294,7 +294,8 @@ class LongValueTest(unittest.TestCase):
             ends = time.time() + 2 * ALLOWANCE
             writer.must("SET", "k", "x" * 5000, "PXAT", int(ends * 1000))
             ring.await_true("it has arrived", lambda: reader.must("STRLEN", "k") == 5000)
-            links = ring.links[leader, late], ring.links[late, leader]
+            # With a way to the other follower, it would get a new leader.
+            links = [link for pair, link in ring.links.items() if late in pair]
             for link in links:
                 link.hold()
             self.assertEqual(writer.must("EXPIRE", "k", 1000), 1)

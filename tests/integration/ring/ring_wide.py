@@ -356,6 +356,7 @@ class QuorumTest(unittest.TestCase):
         options = ["--ring-%s-consistency=dc_each_safe_quorum" % kind for kind in ("read", "write")]
         with Ring(dcs=2, options=options + ["--ring-timeout=20s"], route=route) as ring:
             with ring.client(ring.nodes[2]) as reader, ring.client(ring.nodes[3]) as writer:
+                until(lambda: reader.call("DBSIZE") == 0, "both data centers have leaders")
                 for link in ring.links.values():
                     link.delay_seconds = 0.15
                 for i in range(8):
