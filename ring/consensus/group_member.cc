@@ -445,11 +445,14 @@ void GroupMember::advance(Now now, const Facts& facts, std::vector<SharedEntry>*
     if (stored >= tenure_->first()) commit_ = std::max(commit_, stored);
   }
   undo(now, committed);
-  note_cleaned();
   open_.read_through(commit_);
   const uint64_t through = facts.awaits_former ? applier_.applied() : commit_;
   std::ranges::move(applier_.apply(now, through), std::back_inserter(*committed));
   decide_tenures();
+  const uint64_t was_cleaned = cleaned_term_;
+  note_cleaned();
+  // The answer to the leader asks whether the disk has it.
+  if (cleaned_term_ != was_cleaned) save(now);
   if (!catch_up_.is_whole()) {
     const bool has_log =
         !election_.kept().has_forgotten && !applier_.has_rejected() && !facts.awaits_former;

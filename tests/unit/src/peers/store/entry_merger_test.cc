@@ -169,8 +169,8 @@ TEST_CASE("a flush of one database is undone without touching the others") {
   const Stamp committed = f.node.replica.flushed(0, key);
   (void)f.node("SET " + key + " kept");
   f.node.written.clear();
-  for (const std::string db : {"1", "2"}) {
-    (void)f.node("SELECT " + db);
+  for (const int db : {1, 2}) {
+    f.node.client.session().db = db;
     (void)f.node("FLUSHDB");
     (void)f.node("SET " + key + " lost");
   }
@@ -180,7 +180,7 @@ TEST_CASE("a flush of one database is undone without touching the others") {
   }
   CHECK((f.node.replica.flushed(1, key) == 0 && f.node.replica.flushed(2, key) == 0));
   CHECK(f.node("EXISTS " + key) == ":0\r\n");
-  (void)f.node("SELECT 0");
+  f.node.client.session().db = 0;
   CHECK(f.node("GET " + key) == "$4\r\nkept\r\n");
   CHECK(f.node.replica.flushed(0, key) == committed);
 }
