@@ -113,6 +113,8 @@ foreach name, args : {
   'salvaged_ticket': ['--seeds', '7609'],
   # A stream skipped slots before its first link, never told them, and sent no marks any more.
   'untold_skip': ['--seeds', '16476'],
+  # The simulator gave a turn to a process that had ended.
+  'ended_process': ['--seeds', '1755'],
 }
   test('simulator_' + name, simulator, args: args, suite: ['unit', 'ring'], timeout: hung_s)
 endforeach

@@ -251,7 +251,8 @@ void World::on(NodeIndex node, int64_t delay_us, std::function<void()> act) {
   uint64_t life = processes_[node].life;
   at(delay_us, [this, node, life, act = std::move(act)]() mutable {
     Process& process = processes_[node];
-    if (process.life != life) return;
+    // The parts of a process may still ask for a turn while they are destroyed.
+    if (process.life != life || !process.up) return;
     if (process.paused) {
       process.backlog.push_back(std::move(act));
     } else {
