@@ -13,15 +13,7 @@ KeyCatchUp::KeyCatchUp(const Group& group, const LogLinks& links, AntiEntropy& r
     : group_(group), links_(links), repair_(repair), losses_(draw), poll_(links, draw) {}
 
 void KeyCatchUp::lack(const SlotSet* slots, uint64_t index, bool has_lost) {
-  if (slots != nullptr) {
-    slots_.merge(*slots);
-  } else {
-    for (const TokenRange& range : group_.ranges) {
-      for (uint32_t slot = slot_of(range.first); slot <= slot_of(range.last); ++slot) {
-        slots_.insert(static_cast<SlotIndex>(slot));
-      }
-    }
-  }
+  slots != nullptr ? slots_.merge(*slots) : slots_.insert_ranges(group_.ranges);
   needed_ = index;
   has_lost_ |= has_lost;
   ++losses_;

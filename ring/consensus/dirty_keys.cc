@@ -13,10 +13,7 @@ void DirtyKeys::add(std::string_view frames) {
   const EntryStore::Keys keys = store_.keys_in(frames, group_.ranges);
   if (keys.empty()) return;
   SlotSet slots = keys.slots;
-  for (const TokenRange& range : keys.has_flush ? group_.ranges : RangeSet()) {
-    for (uint32_t slot = slot_of(range.first); slot <= slot_of(range.last); ++slot)
-      slots.insert(static_cast<SlotIndex>(slot));
-  }
+  if (keys.has_flush) slots.insert_ranges(group_.ranges);
   if (slots_ != nullptr) slots.merge(*slots_);
   slots_ = std::make_shared<const SlotSet>(slots);
   frames_ += frames;

@@ -21,6 +21,8 @@ namespace dyno {
 struct LogEntry {
   // Its node's keys may have changed with it.
   [[nodiscard]] bool has_writes() const { return !frames.empty() || !records.empty(); }
+  // Its records may have withheld writes of this node, and so name keys that are dirty.
+  [[nodiscard]] bool may_name_keys() const { return is_own && !records.empty(); }
 
   uint64_t term = 0;
   uint64_t index = 0;

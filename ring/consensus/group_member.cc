@@ -304,8 +304,7 @@ std::vector<SharedEntry> GroupMember::dissolve(Now now) {
   std::vector<SharedEntry> left = applier_.rejected();
   for (uint64_t index = log_.base() + 1; index <= log_.last(); ++index) {
     const SharedEntry& entry = log_.at(index);
-    const bool may_name = !dirty_.empty() && entry->is_own && !entry->records.empty();
-    may_name ? left.push_back(entry) : records_.erase(*entry);
+    !dirty_.empty() && entry->may_name_keys() ? left.push_back(entry) : records_.erase(*entry);
   }
   records_.truncate(log_.base());
   records_.erase_all();

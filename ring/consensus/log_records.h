@@ -117,7 +117,7 @@ class LogRecords {
           index(entry.index),
           frame_bytes(entry.frames.size()),
           record_bytes(entry.records.size()),
-          may_name_keys(entry.is_own && !entry.records.empty()) {}
+          may_name_keys(entry.may_name_keys()) {}
 
     uint64_t term;
     uint64_t index;

@@ -63,7 +63,8 @@ class EntryStore {
   // The next four replace dirty keys (ring/consensus/dirty_keys.h). They go by the keys and flushes
   // of the frames within the ranges. False: it is not done, and must be repeated.
   [[nodiscard]] virtual Keys keys_in(std::string_view frames, Tokens ranges) = 0;
-  // Where one is the latest flush, forgets all keys and flushes of its tokens.
+  // Where one is the latest flush of a database, forgets that database's keys and flushes of its
+  // tokens.
   [[nodiscard]] virtual bool undo_flushes(std::string_view frames, Tokens ranges) = 0;
   // Leaves no trace of them. The node then adds to counters as a new actor, since it has lost
   // totals.

@@ -9,6 +9,7 @@
 #include <string_view>
 
 #include "protocol/token.h"
+#include "protocol/token_range.h"
 
 namespace dyno {
 
@@ -32,6 +33,13 @@ class SlotSet {
   void insert_tokens(std::span<const Token> tokens) {
     if (tokens.empty()) insert_all();
     for (Token token : tokens) insert(slot_of(token));
+  }
+  void insert_ranges(std::span<const TokenRange> ranges) {
+    for (const TokenRange& range : ranges) {
+      for (uint32_t slot = slot_of(range.first); slot <= slot_of(range.last); ++slot) {
+        insert(static_cast<SlotIndex>(slot));
+      }
+    }
   }
   void clear() { *this = {}; }
   void merge(const SlotSet& other) { size_ = (bits_ |= other.bits_).count(); }
