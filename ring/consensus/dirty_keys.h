@@ -14,7 +14,8 @@
 //
 // A leader serves only while another member is whole (followers.h), so there is such a member
 // unless it has lost its data. If all members answer twice that they are not whole, the dirty keys
-// may be the last copies, and are *kept*.
+// may be the last copies, and are *kept*. So no client hears that a write has had no effect before
+// its keys are replaced (Tenure::is_undone).
 #pragma once
 
 #include <cstdint>

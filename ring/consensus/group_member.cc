@@ -294,13 +294,23 @@ void GroupMember::decide_tenures() {
     tenure->lose_from(lost, !is_known);
   }
   if (applier_.has_rejected()) return;
+  for (const SharedTenure& tenure : tenures_) has_moved_ |= tenure->note_undone();
   std::erase_if(tenures_, [](const SharedTenure& tenure) { return tenure->is_decided(); });
+}
+
+void GroupMember::doubt_ended_tenures() {
+  for (const SharedTenure& tenure : tenures_) {
+    if (!tenure->is_leading()) tenure->doubt();
+  }
+  has_moved_ = true;
 }
 
 std::vector<SharedEntry> GroupMember::dissolve(Now now) {
   election_.step_down(now);
   take_part(now);
   end_tenure();
+  // They do not hear what another group makes of their dirty keys.
+  doubt_ended_tenures();
   std::vector<SharedEntry> left = applier_.rejected();
   for (uint64_t index = log_.base() + 1; index <= log_.last(); ++index) {
     const SharedEntry& entry = log_.at(index);
@@ -480,6 +490,7 @@ void GroupMember::undo(Now now, std::vector<SharedEntry>* committed) {
     records_.erase(*entry);
     undone_ += entry->frames.empty() ? 0 : 1;
   }
+  if (applier_.take_kept()) doubt_ended_tenures();
   cleanup_.close();
 }
 

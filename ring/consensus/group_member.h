@@ -156,6 +156,7 @@ class GroupMember {
   // last copy of any key, and of entries that it does not know to be committed.
   void drop(std::vector<SharedEntry> removed, uint64_t applied, bool salvages);
   void decide_tenures();
+  void doubt_ended_tenures();
   [[nodiscard]] bool may_undo() const;
   void undo(Now now, std::vector<SharedEntry>* committed);
   void note_cleaned();

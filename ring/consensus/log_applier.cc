@@ -113,6 +113,7 @@ bool LogApplier::clean_keys(Now now) {
   }
   // Their writes take effect after all, and are joined with what the others have left.
   for (Rejected& each : rejected_) each.is_salvaged |= !store_.has_flush(each.entry->frames);
+  has_kept_ = true;
   outcomes_.doubt_before(log_.last() + 1);
   catch_up_.lack(slots.get(), applied_, /*has_lost=*/true);
   return true;

@@ -7,6 +7,7 @@
 #include <algorithm>
 #include <cstdint>
 #include <deque>
+#include <utility>
 #include <vector>
 
 #include "ring/consensus/catch_up.h"
@@ -58,6 +59,9 @@ class LogApplier {
   // committed.
   [[nodiscard]] std::vector<SharedEntry> undo(Now now, std::vector<SharedEntry>* committed);
 
+  // True once when dirty keys were kept, so that rejected writes have taken effect.
+  [[nodiscard]] bool take_kept() { return std::exchange(has_kept_, false); }
+
   // For apply(), and for undo().
   [[nodiscard]] int64_t next_timeout() const { return is_paused() ? kNever : due_us_; }
   [[nodiscard]] int64_t next_undo_us() const {
@@ -92,6 +96,7 @@ class LogApplier {
   uint32_t seal_ = 0;
   uint64_t doubted_ = 0;  // Own entries up to here are merged like others.
   std::deque<Rejected> rejected_;
+  bool has_kept_ = false;
   RecentOutcomes outcomes_;
   int64_t due_us_ = kNever;
 };

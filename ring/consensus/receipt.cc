@@ -73,11 +73,14 @@ void Receipt::add(const Receipt& other) {
 
 Receipt::Fate Receipt::fate() const {
   bool is_pending = false;
+  bool awaits_undo = false;
   bool has_failed = has_seen_dirty_;
   bool may_have_effect = has_lasting_effect_;
   for (const Claim& claim : claims_) {
     const Tenure& tenure = *claim.tenure;
     const bool has_written = claim.first_written != Tenure::kNoIndex;
+    // Asked first: a tenure whose writes are kept is in doubt by then.
+    awaits_undo |= has_written && !tenure.is_undone(claim.first_written, claim.index);
     may_have_effect |=
         has_written && (!tenure.is_lost(claim.first_written) || tenure.is_doubtful());
     // Asked first: the lease is final then.
@@ -95,7 +98,8 @@ Receipt::Fate Receipt::fate() const {
         state == Draft::State::kAborted || (has_entry && draft->tenure().is_lost(draft->index()));
     is_pending |= !has_entry || !draft->tenure().is_committed(draft->index());
   }
-  if (has_failed) return may_have_effect ? Fate::kUnknown : Fate::kVoid;
+  if (has_failed && may_have_effect) return Fate::kUnknown;
+  if (has_failed) return awaits_undo ? Fate::kPending : Fate::kVoid;
   return is_pending ? Fate::kPending : Fate::kConfirmed;
 }
 

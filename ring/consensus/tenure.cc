@@ -80,6 +80,7 @@ void Tenure::close_entry() {
 std::vector<SharedEntry> Tenure::take_entries() {
   const std::lock_guard lock(mutex_);
   close_locked();
+  taken_ = last();
   return std::exchange(closed_, {});
 }
 
@@ -87,6 +88,7 @@ std::vector<SharedEntry> Tenure::end() {
   const std::lock_guard lock(mutex_);
   close_locked();
   lost_from_.store(std::min(lost_from_.load(), last() + 1));
+  taken_ = last();
   return std::exchange(closed_, {});
 }
 
@@ -97,8 +99,16 @@ void Tenure::restore(uint64_t index, std::span<const Token> tokens) {
 
 void Tenure::lose_from(uint64_t index, bool is_doubtful) {
   DYNO_CHECK(!is_committed(index));
-  if (is_doubtful) is_doubtful_.store(true);
+  if (is_doubtful) doubt();
   lost_from_.store(std::min(lost_from_.load(), index));
+}
+
+bool Tenure::note_undone() {
+  const uint64_t from = lost_from_.load();
+  if (from > taken_ || is_undone(from, taken_)) return false;
+  undone_from_.store(from);
+  undone_through_.store(taken_);
+  return true;
 }
 
 void Tenure::step_down(int64_t now_us) {

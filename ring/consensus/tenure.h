@@ -75,6 +75,11 @@ class Tenure {
   [[nodiscard]] bool is_lost(uint64_t index) const { return index >= lost_from_.load(); }
   [[nodiscard]] bool is_decided() const { return is_lost(commit_.load() + 1); }
   [[nodiscard]] bool is_doubtful() const { return is_doubtful_.load(); }
+  // These entries are lost, and the keys no longer have their writes. Until then the writes may
+  // yet take effect, since the keys may turn out to be the last copies (dirty_keys.h).
+  [[nodiscard]] bool is_undone(uint64_t first, uint64_t last) const {
+    return first >= undone_from_.load() && last <= undone_through_.load();
+  }
   // No other leader can have been elected until then.
   [[nodiscard]] bool has_lease_at(int64_t mono_us) const { return mono_us < lease_us_.load(); }
   [[nodiscard]] int64_t lease_us() const { return lease_us_.load(); }
@@ -104,6 +109,9 @@ class Tenure {
   void commit(uint64_t index) { commit_.store(std::max(commit_.load(), index)); }
   void set_uncommitted_bytes(uint64_t bytes) { uncommitted_bytes_.store(bytes); }
   void lose_from(uint64_t index, bool is_doubtful);
+  void doubt() { is_doubtful_.store(true); }
+  // All lost entries that have been taken are undone. Returns whether that is news.
+  bool note_undone();
   void extend_lease(int64_t until_us) { lease_us_.store(std::max(lease_us_.load(), until_us)); }
   void set_readers(bool has_readers) { has_readers_.store(has_readers); }
   void step_down(int64_t now_us);
@@ -123,6 +131,9 @@ class Tenure {
   std::shared_ptr<const Outcomes> outcomes_;
   std::atomic<uint64_t> commit_;
   std::atomic<uint64_t> lost_from_{kNoIndex};
+  std::atomic<uint64_t> undone_from_{kNoIndex};
+  std::atomic<uint64_t> undone_through_{0};
+  uint64_t taken_ = 0;  // The last entry that the log's thread has taken.
   std::atomic<int64_t> lease_us_{INT64_MIN};
   std::atomic<bool> is_leading_{true};
   std::atomic<bool> has_readers_{false};

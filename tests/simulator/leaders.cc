@@ -126,10 +126,11 @@ void World::look_at_commits(NodeIndex node) {
     if (frame.origin != node) return false;
     if (tenure->is_committed(index)) committed.emplace_back(index, frame.bytes);
     // Its node may still get it from another one, if it is in doubt.
-    const bool is_lost = tenure->is_lost(index) && !tenure->is_doubtful();
-    if (is_lost) probe<"write undone">();
-    if (is_lost && hunter_) hunter_->notice(Cue::kUndo, node);
-    return is_lost;
+    if (!tenure->is_lost(index) || tenure->is_doubtful()) return false;
+    if (hunter_) hunter_->notice(Cue::kUndo, node);
+    if (!tenure->is_undone(index, index)) return false;
+    probe<"write undone">();
+    return true;
   });
   std::ranges::sort(committed);
   for (const auto& [index, bytes] : committed) note_committed(bytes);

@@ -115,6 +115,8 @@ foreach name, args : {
   'untold_skip': ['--seeds', '16476'],
   # The simulator gave a turn to a process that had ended.
   'ended_process': ['--seeds', '1755'],
+  # The only whole follower lost its disk, and writes took effect that a deposed leader had refused.
+  'kept_writes': ['--seeds', '427'],
 }
   test('simulator_' + name, simulator, args: args, suite: ['unit', 'ring'], timeout: hung_s)
 endforeach

@@ -159,6 +159,33 @@ TEST_CASE_FIXTURE(Restarted,
   CHECK(read_logs(disk.records()).at(group.id).state.cleaned_term == 2);
 }
 
+TEST_CASE_FIXTURE(Restarted, "a lost write is never called void if its keys are the last copies") {
+  win();
+  acknowledge(3);
+  const SharedTenure tenure = member->serving();
+  const std::vector tokens{token_of("a", 0)};
+  Receipt receipt;
+  receipt.note_written(*tenure, tenure->write({tokens, 512, "a=2@512;"}, [] {}));
+  Append append{.term = tenure->term() + 1, .commit = 4};
+  append.before = 3;
+  append.before_term = tenure->term();
+  append.last = 4;
+  append.pieces.emplace_back(EntryPiece{append.term}).is_last = true;
+  member->handle_append(now, kLink, 1, append);
+  advance();
+  REQUIRE(tenure->is_lost(4));
+  for (int round = 0; round < 2; ++round) {
+    CHECK(receipt.fate() == Receipt::Fate::kPending);
+    pass(Followers::kHeartbeatUs);
+    advance();
+    const LogStatus lacking{.round = take(outbox.to_nodes[1]).back().as<LogQuestion>().round};
+    for (const NodeIndex node : {1, 2}) member->handle_status(now, node, group.id, lacking);
+    advance();
+  }
+  CHECK(store.registers["a"].value == "2");
+  CHECK(receipt.fate() == Receipt::Fate::kUnknown);
+}
+
 TEST_CASE_FIXTURE(Restarted, "a leader serves only beside a whole follower") {
   win();
   acknowledge(3, /*is_whole=*/false);

@@ -44,6 +44,10 @@ struct Leading {
     made.note_read(tokens, now_us);
     return made;
   }
+  static void undo(Tenure& of) {
+    (void)of.take_entries();
+    CHECK((of.note_undone() && !of.note_undone()));
+  }
 
   SharedLogs logs{1, /*is_durable=*/false};
   const SharedTenure tenure = Tenure::begin({.id = 1, .ranges = {{0, kOther - 1}}}, 7, 10, logs);
@@ -80,9 +84,15 @@ TEST_CASE_FIXTURE(Leading, "a write, and all that have seen it, wait for its com
     other->extend_lease(kLeaseUs);
     CHECK(read({kKey}).empty());
   }
-  SUBCASE("it never will") {
+  SUBCASE("it never will, but the keys still have the write") {
+    of_write = kPending;
+    of_reads = kVoid;
+    tenure->lose_from(10, /*is_doubtful=*/false);
+  }
+  SUBCASE("it never will, and the write is undone") {
     of_write = of_reads = kVoid;
     tenure->lose_from(10, /*is_doubtful=*/false);
+    undo(*tenure);
   }
   SUBCASE("this node will never know") {
     of_write = kUnknown;
@@ -119,7 +129,10 @@ TEST_CASE_FIXTURE(Leading, "the commit of a write stands for a lease") {
 TEST_CASE_FIXTURE(Leading, "what is written after the end of a tenure is lost at once") {
   const Receipt before = write({kKey});
   CHECK(tenure->end().size() == 1);
-  CHECK(write({kNeighbour}).fate() == kVoid);
+  const Receipt late = write({kNeighbour});
+  CHECK((tenure->is_lost(11) && !tenure->note_undone() && late.fate() == kPending));
+  undo(*tenure);
+  CHECK(late.fate() == kVoid);
   CHECK((before.fate() == kPending && !tenure->is_decided()));
   tenure->commit(10);
   CHECK((before.fate() == kConfirmed && tenure->is_decided()));
@@ -155,6 +168,9 @@ TEST_CASE_FIXTURE(Leading, "a flush marks all slots of its logs, and is void if 
   tenure->lose_from(10, /*is_doubtful=*/false);
   CHECK(made.fate() == kUnknown);
   other->lose_from(1, /*is_doubtful=*/false);
+  undo(*tenure);
+  CHECK(made.fate() == kPending);
+  undo(*other);
   CHECK(made.fate() == kVoid);
 }
 

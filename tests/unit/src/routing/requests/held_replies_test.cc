@@ -69,6 +69,9 @@ TEST_CASE_FIXTURE(Rig, "a reply does not wait for the writes of a later turn") {
 TEST_CASE_FIXTURE(Rig, "each reply of a lost entry says that its command has not run") {
   CHECK((run(client, kKey, true, "+OK\r\n") && run(client, kKey, false, ":1\r\n")));
   tenure->lose_from(1, /*is_doubtful=*/false);
+  CHECK(end_turn().empty());
+  (void)tenure->take_entries();
+  REQUIRE(tenure->note_undone());
   CHECK(end_turn() == std::string(kNoLeaderError) + std::string(kNoLeaderError));
 }
 
