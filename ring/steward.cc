@@ -418,7 +418,12 @@ void Steward::look_at_all(Now now) {
   (void)store_.clock.observe(first_stamp_of(now.unix_ms));
   look_at_clocks(now);
   members_.look_at_absent(now, store_.traits.is_crowded());
-  if (!members_.absence.missing().nodes.empty()) data_.gaps.misses_node();
+  for (const NodeIndex node : members_.absence.missing().nodes) {
+    data_.gaps.misses_node();
+    if (topology_.same_dc(node, self_) && topology_.overlap(self_, node))
+      data_.gaps.misses_replica();
+  }
+  if (consensus_.is_sound()) data_.gaps.logs_are_sound();
   data_.count_awaited(store_.clock.clock());
   look_at_admission(now);
   look_at_peers(now);

@@ -14,6 +14,7 @@
 #include "engine/replica/plain_list.h"
 #include "engine/replica/plain_string.h"
 #include "engine/replica/undo_log.h"
+#include "engine/replica/unlogged_stamps.h"
 #include "protocol/check.h"
 
 namespace dyno {
@@ -46,6 +47,13 @@ bool comes_in_series(EffectKind kind) {
       return true;
     default:
       return false;
+  }
+}
+
+Stamp draw_stamp(Replica& replica, int64_t now_ms) {
+  for (;;) {
+    const Stamp stamp = replica.clock().draw(now_ms);
+    if (replica.sink() == nullptr || is_unlogged_stamp(stamp) != draws_logged_stamps) return stamp;
   }
 }
 
@@ -114,14 +122,14 @@ void Origin::Pending::close() {
   if (key.size() > kKeptKeyBytes) std::string().swap(key);
 }
 
-Stamp Origin::Pending::stamp_after(HybridClock& clock, Stamp after) {
+Stamp Origin::Pending::stamp_after(Replica& replica, Stamp after) {
   if (stamp > after) return stamp;
-  stamp = clock.draw(now_ms);
+  stamp = draw_stamp(replica, now_ms);
   next_item = 0;
   // A key's stamps may be ahead of the clock, but by no more than a peer's stamps may.
   while (stamp <= after) {
-    clock.advance_to(after);
-    stamp = clock.draw(now_ms);
+    replica.clock().advance_to(after);
+    stamp = draw_stamp(replica, now_ms);
   }
   return stamp;
 }
@@ -428,7 +436,7 @@ bool Origin::record_plain(const Effect& effect, KeyHash hash, bool is_sum) {
   if (!is_value && (state.stamp() != p.stamp || state.is_timed())) return false;
   if (!is_value && effect.position < 0) return true;
   if (!is_value && effect.position <= stamp_ms(p.stamp)) return false;
-  Fact fact{.stamp = is_value ? p.stamp_after(replica_.clock(), state.stamp()) : p.stamp,
+  Fact fact{.stamp = is_value ? p.stamp_after(replica_, state.stamp()) : p.stamp,
             .prev = state.stamp(),
             .value = effect.element,
             .number = effect.position};
@@ -460,7 +468,7 @@ bool Origin::record_plain_increment(const Effect& effect, KeyHash hash) {
       (state.is_new() && replica_.is_sole_writer(hash.token))) {
     return false;
   }
-  const Stamp stamp = p.stamp_after(replica_.clock(), state.latest());
+  const Stamp stamp = p.stamp_after(replica_, state.latest());
   if (!state.is_plain(stamp_ms(stamp))) return false;
   FrameWriter& frame = p.frame(hash.token, Pending::Cut::kYes);
   if (effect.is_new) {
@@ -480,7 +488,7 @@ bool Origin::record_plain_field(const Effect& effect, KeyHash hash) {
   Pending& p = pending();
   PlainField state(replica_, hash.slot(), effect.db, effect.key, effect.element);
   if (!state.is_plain(p.now_ms) || (p.stamp != 0 && p.stamp <= state.latest())) return false;
-  const Stamp stamp = p.stamp_after(replica_.clock(), state.latest());
+  const Stamp stamp = p.stamp_after(replica_, state.latest());
   if (!state.is_plain(stamp_ms(stamp))) return false;
   const std::optional<Total> total = state.add(stamp, effect.amount);
   if (!total) return false;
@@ -500,7 +508,7 @@ bool Origin::record_plain_push(const Effect& effect) {
   if (!state.is_plain(p.now_ms) || (p.stamp != 0 && p.stamp <= state.latest())) return false;
   const bool is_head = effect.position == 0;
   if (!is_head && static_cast<size_t>(effect.position) != state.size()) return false;
-  const Stamp stamp = p.stamp_after(replica_.clock(), state.latest());
+  const Stamp stamp = p.stamp_after(replica_, state.latest());
   if (!state.is_plain(stamp_ms(stamp))) return false;
   Fact fact{.kind = FactKind::kItem, .stamp = stamp, .value = effect.element};
   fact.item = {is_head, p.next_item++, stamp};
@@ -580,7 +588,7 @@ void Origin::flush(const Effect& effect) {
   p.close();
   if (UndoLog* undo = UndoLog::of_thread()) undo->will_flush(effect.db, p.now_ms);
   seal();
-  p.stamp = replica_.clock().draw(p.now_ms);
+  p.stamp = draw_stamp(replica_, p.now_ms);
   FrameWriter frame;
   // Another replica may have keys there of which this one has not heard yet.
   const bool has_further = replica_.keyspace().has_further_databases() ||

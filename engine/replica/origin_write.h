@@ -59,7 +59,7 @@ struct Origin::Pending {
   }
   void close();
   // The command's stamp; draws a new one if that is not later than `after`.
-  Stamp stamp_after(HybridClock& clock, Stamp after);
+  Stamp stamp_after(Replica& replica, Stamp after);
   // The frame for facts of keys with this token.
   FrameWriter& frame(Token token, Cut cut);
   // Called when the frames have been handed on.
@@ -87,7 +87,7 @@ class Origin::Write {
  private:
   using Cut = Pending::Cut;
 
-  Stamp stamp_after(Stamp after) { return pending().stamp_after(replica_.clock(), after); }
+  Stamp stamp_after(Stamp after) { return pending().stamp_after(replica_, after); }
   void emit(const Fact& fact) {
     pending().frame(hash_.token, std::exchange(cut_, Cut::kNo)).add(effect_.db, effect_.key, fact);
   }

@@ -40,6 +40,19 @@ Stamp SlotDrop::flush_of_counters(Replica& replica, const NamedKey& key) const {
   return replica.has_counters(index_, key.db, key.name) ? replica.flushed(key.db, key.name) : 0;
 }
 
+Stamp SlotDrop::limit_of_key(std::string_view frame, Stamp flushed) const {
+  if (!limit_of_) return limit_;
+  Stamp limit = limit_of_({.kind = FactKind::kFlush, .stamp = flushed});
+  auto lower = [&](const Delta& delta) {
+    for (const Fact& fact : delta.facts) {
+      if (fact.kind != FactKind::kObserved) limit = std::min(limit, limit_of_(fact));
+    }
+    return true;
+  };
+  DYNO_CHECK(read_frame_in_parts(frame, kPartFacts, std::ref(lower)).empty());
+  return limit;
+}
+
 void SlotDrop::drop_some(Replica& replica) {
   std::vector<NamedKey> keys;
   walk_.step(replica, [&](int db, std::string_view name) {
@@ -74,7 +87,10 @@ bool SlotDrop::save(Replica& replica, int64_t unix_ms) {
     } else {
       FrameWriter state;
       export_key(replica, key.db, key.name, unix_ms, &state);
-      if (!state.empty()) keep_later(state.finish(), limit_, flushed, &now.frame);
+      if (!state.empty()) {
+        const std::string_view frame = state.finish();
+        keep_later(frame, limit_of_key(frame, flushed), flushed, &now.frame);
+      }
       saved_.emplace(std::pair(key.db, key.name), std::move(now));
     }
   }

@@ -6,6 +6,7 @@
 #pragma once
 
 #include <cstddef>
+#include <functional>
 #include <map>
 #include <string>
 #include <string_view>
@@ -30,7 +31,13 @@ void ask_for_later(Replica& replica, SlotIndex index, Stamp limit);
 // drop().
 class SlotDrop {
  public:
-  SlotDrop(SlotIndex index, Stamp limit) : index_(index), limit_(limit), walk_(index) {}
+  // Up to where a key with this fact may be dropped.
+  using LimitOf = std::function<Stamp(const Fact&)>;
+
+  // With `limit_of`, each key is dropped up to the least limit of its facts, which is not before
+  // `limit`.
+  SlotDrop(SlotIndex index, Stamp limit, LimitOf limit_of = nullptr)
+      : index_(index), limit_(limit), limit_of_(std::move(limit_of)), walk_(index) {}
 
   // Saves what is later than the stamp. False if values are on disk, which it then requests.
   // Also while a long slot loses its old keys, some in each call.
@@ -49,10 +56,12 @@ class SlotDrop {
   };
 
   [[nodiscard]] Stamp flush_of_counters(Replica& replica, const NamedKey& key) const;
+  [[nodiscard]] Stamp limit_of_key(std::string_view frame, Stamp flushed) const;
   void drop_some(Replica& replica);
 
   SlotIndex index_;
   Stamp limit_;
+  LimitOf limit_of_;
   SlotWalk walk_;
   std::map<std::pair<int, std::string>, Saved> saved_;
   size_t key_count_ = 0;

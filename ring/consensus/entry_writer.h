@@ -11,6 +11,7 @@
 #include <utility>
 #include <vector>
 
+#include "engine/replica/unlogged_stamps.h"
 #include "ring/consensus/receipt.h"
 
 namespace dyno {
@@ -23,6 +24,7 @@ class EntryWriter {
     if (images_ != nullptr || (receipt != nullptr && receipt->images() != nullptr)) [[unlikely]]
       keep_images_of(receipt);
     receipt_ = receipt;
+    draws_logged_stamps = receipt != nullptr;
     outcomes_.clear();
   }
   [[nodiscard]] Receipt* receipt() const { return receipt_; }

@@ -202,10 +202,12 @@ bool Completeness::can_fill(NodeIndex node) const {
 
 Stamp Completeness::stale_until() const {
   if (is_planted(PlantedFault::kTrustsOldData)) return 0;
-  if (sound_ >= horizon_) return 0;
-  // Rules 10 and 6.
-  if (published_ == 0) return std::min(horizon_, serves_since_);
-  return unlogged_until_ <= known_by_all_ ? horizon_ : std::max<Stamp>(known_by_all_, 1);
+  return sound_ >= horizon_ ? 0 : horizon_;
+}
+
+Stamp Completeness::unlogged_after() const {
+  if (published_ == 0) return serves_since_;
+  return unlogged_until_ <= known_by_all_ ? kAll : std::max<Stamp>(known_by_all_, 1);
 }
 
 Stamp Completeness::reported_horizon() const {
@@ -277,8 +279,8 @@ void Completeness::dropped(Stamp limit) {
   has_old_data_ = false;
   donors_.clear();
   inherited_.clear();
-  const bool was_given_up = std::exchange(published_, 0) != 0;
-  if (was_given_up) serves_since_ = limit;
+  if (published_ != 0) serves_since_ = std::min(limit, unlogged_after());
+  published_ = 0;
   joined_ = borrowed_ = kAll;
   for (const NodeIndex node : awaited_by_all_) borrow_from(node);
   // A peer may have reported a later horizon in the meantime.

@@ -28,9 +28,10 @@
 //    their horizon: they may all have restarted, and forgotten it, when a node with old data
 //    returns. After it dropped data, it is filled from peers that are complete up to there.
 // 6. A node that was given up may have the only copy of what it wrote outside the logs. If there is
-//    any, it drops no more than what all nodes are known to have had. As a result, some data
-//    returns that was written just before the cut and removed since. What a log has committed, the
-//    others have, or else they report a gap (gaps.h).
+//    any, then of the keys with such writes it drops no more than what all nodes are known to have
+//    had. What the others have removed of those keys since returns: without a tombstone, nothing
+//    tells a removal after such a write from one before it. What a log has committed, the others
+//    have, or else they report a gap (gaps.h). So all other keys are dropped up to the horizon.
 // 7. What a node reports holds for its own keys only, which matters where racks have different
 //    tokens. Its horizon does not wait for nodes that share no keys with it, and so must not reach
 //    them under rule 5. And a node is only as complete as the least complete part of its keys.
@@ -41,7 +42,7 @@
 //    the peer that makes it stale may own none of these.
 // 10. A process publishes nothing while it is filled, or until it has heard of every peer, which
 //    may take hours. Meanwhile no horizon passes the time at which it joined, unless it is given
-//    up. It then drops nothing that was written since it began to serve, for the reason of rule 6.
+//    up. Rule 6 then holds for what was written since it began to serve.
 // 11. Peers that all began empty while a node was away have never had its data, whatever they have
 //    published since. Their data was born later than its own, and after what it knows; they replace
 //    nothing of it. What they wrote over and then removed in the meantime returns with the node.
@@ -171,6 +172,8 @@ class Completeness {
   [[nodiscard]] bool can_fill(NodeIndex node) const;
   // If the node is stale, the stamp up to which its data must be dropped; otherwise 0.
   [[nodiscard]] Stamp stale_until() const;
+  // Rules 6 and 10: this node alone may have later writes that have gone past the logs.
+  [[nodiscard]] Stamp unlogged_after() const;
   // Rule 8: those of the peers that are complete up to the stamp have all keys of this node.
   [[nodiscard]] bool can_replace(std::vector<NodeIndex> nodes, Stamp limit) const;
   // Rules 9 and 11: the slots with keys of which no other owner has a better copy.

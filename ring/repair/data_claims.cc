@@ -52,7 +52,8 @@ void DataClaims::publish(Stamp limit) {
   if (completeness.has_holes()) close_holes();
   if (completeness.complete() != 0) data_.gaps.filled(clock_.clock());
   for (const NodeIndex node : members_.absence.missing().nodes) {
-    if (members_.absence.may_go_on_apart(node)) data_.gaps.parted(node, parted_at(node));
+    if (!members_.absence.may_go_on_apart(node)) continue;
+    data_.gaps.parted(node, parted_at(node), /*is_narrow=*/!topology_.same_dc(node, self_));
   }
   data_.gaps.serves(completeness.known());
   // A restart that found the data complete without its gaps would forget them.

@@ -26,6 +26,12 @@
 //    center, that has not filled it: from where the others were complete.
 // 8. A node stays stale when the peer that made it so is gone, and may drop again after a restart.
 //    So it stores from where it has to keep its data, until it is filled and no peer reports a gap.
+// 9. A gap of rule 1, or one of rule 6 towards another data center, has only writes of data centers
+//    towards which its node has gaps: the others have their own. So rule 4 holds only for keys that
+//    were written there.
+// 10. A gap of rule 1 has nothing that a log has committed, if the node's members are sound again
+//    before it misses a replica: no election can have done without that one. Rule 4 then holds only
+//    for keys with writes that have gone past the logs.
 #pragma once
 
 #include <functional>
@@ -35,6 +41,7 @@
 
 #include "engine/replica/delta/stamp.h"
 #include "protocol/peer_message.h"
+#include "ring/core/lineage_store.h"
 #include "ring/core/topology.h"
 
 namespace dyno {
@@ -54,6 +61,9 @@ class Gaps {
   void heard_complete(NodeIndex from, Stamp complete);
   void misses_node() { has_missed_ = true; }
   void filled(Stamp clock);
+  // Rule 10.
+  void misses_replica();
+  void logs_are_sound();
   // Rules 2 and 3. `said` replaces the peer's earlier reports. takes_over() is asked of replicas.
   void heard(NodeIndex from, const GapList& said, const std::function<bool(NodeIndex)>& takes_over);
   // From the peer's own heartbeat, whose horizon may make this node stale although no answer comes.
@@ -61,34 +71,54 @@ class Gaps {
   void pulled(NodeIndex node);
   // What it has reported no longer counts.
   void given_up(NodeIndex node) { heard(node, {}, nullptr); }
-  // Rule 6. Only the first call counts, until the next pull.
-  void parted(NodeIndex node, Stamp known);
+  // Rule 6. Only the first `known` counts, until the next pull. `is_narrow`: rule 9 holds.
+  void parted(NodeIndex node, Stamp known, bool is_narrow = false);
   // Rule 7.
   void left_holes(NodeIndex node, Stamp from);
   // Rule 5: the node is about to publish more than `known`.
   void serves(Stamp known);
 
   // Rule 8.
-  void note_stale(Stamp known) { kept_from_ = droppable(kept_from_, known); }
+  void note_stale(Stamp known) { kept_ = droppable(kNothing, known); }
 
   // Rule 4: up to where a node whose data is complete up to `known` drops it, instead of `limit`.
-  [[nodiscard]] Stamp droppable(Stamp limit, Stamp known) const;
-  [[nodiscard]] bool has_gap_towards(NodeIndex node) const { return open_.contains(node); }
-  // For heartbeats.
+  [[nodiscard]] DropLimits droppable(Stamp limit, Stamp known) const;
+  [[nodiscard]] bool has_gap_towards(NodeIndex node) const {
+    return open_.contains(node) || fresh_.contains(node);
+  }
+  // For heartbeats. Where the gap alone does not tell what rules 9 and 10 leave of it, a *remark*
+  // follows: an entry for no node, which earlier releases ignore.
   [[nodiscard]] GapList list() const;
   // The same, and towards this node an empty gap for rule 5, and one with only `from` for rule 8.
+  // Remarks on this node have the other limits of that rule.
   [[nodiscard]] GapList to_store() const;
   [[nodiscard]] std::string describe() const;
 
  private:
   static constexpr Stamp kNothing = UINT64_MAX;
 
+  struct Open {
+    Gap gap;
+    bool is_narrow = false;    // Rule 9.
+    bool is_unlogged = false;  // Rule 10.
+  };
+  using Opens = std::map<NodeIndex, Open>;  // By the node that is away.
+  struct Report {
+    Gap gap;
+    DropLimits limits;
+  };
+
+  [[nodiscard]] static Open read(const Gap& gap, const GapList& list);
+  static void add(const Open& open, Opens* gaps);
+  [[nodiscard]] DropLimits limits_of(const Open& open, const GapList& said) const;
+  void restore_kept(const GapList& stored);
+  void settle_fresh(bool are_unlogged);
   [[nodiscard]] bool is_replica(NodeIndex node) const;
   [[nodiscard]] bool applies(const Gap& reported, Stamp known) const {
     return is_needed_ || known <= reported.until;
   }
-  // Those of rule 1 that have no end yet, and all others.
-  [[nodiscard]] std::map<NodeIndex, Gap> all() const;
+  // Those of rule 1 that have no end yet.
+  [[nodiscard]] Opens unfilled() const;
 
   const Topology& topology_;
   const NodeIndex self_;
@@ -97,12 +127,16 @@ class Gaps {
   std::map<NodeIndex, Stamp> completes_;
   bool has_missed_ = false;
 
-  std::map<NodeIndex, Gap> open_;      // By the node that is away.
-  std::map<NodeIndex, Gap> reported_;  // Towards this node, by the peer that has it.
+  // For rule 10: this process has opened them, and has missed no replica since.
+  Opens fresh_;
+  bool has_missed_replica_ = false;
+
+  Opens open_;
+  std::map<NodeIndex, Report> reported_;  // Towards this node, by the peer that has it.
   // For rule 5.
   std::set<NodeIndex> unheard_;
   bool is_needed_ = false;
-  Stamp kept_from_ = kNothing;  // For rule 8.
+  DropLimits kept_{.limit = kNothing};  // For rule 8.
 };
 
 }  // namespace dyno

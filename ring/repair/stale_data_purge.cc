@@ -44,7 +44,7 @@ bool StaleDataPurge::advance(Now now, bool may_erase) {
     return false;
   }
   if (phase_ == Phase::kWaiting && may_erase) wait_for_donors(now);
-  if (!is_erasing() || !store_.drop_until(spared_after_, spared_)) return false;
+  if (!is_erasing() || !store_.drop_until(limits_, spared_)) return false;
   finish(now);
   return true;
 }
@@ -62,7 +62,8 @@ void StaleDataPurge::wait_for_donors(Now now) {
   if (!can_replace && now.mono_us < drops_anyway_us_) return;
   if (!can_replace && is_orphan) return lower_horizon();
   spared_ = can_replace ? SlotSet() : completeness.best_slots();
-  spared_after_ = data_.gaps.droppable(until_, completeness.known());
+  limits_ = data_.gaps.droppable(until_, completeness.known());
+  limits_.unlogged_after = std::min(limits_.unlogged_after, completeness.unlogged_after());
   move(Phase::kWaiting, Phase::kDropping);
   claims_.disclaim();
 }

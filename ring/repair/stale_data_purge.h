@@ -64,9 +64,9 @@ class StaleDataPurge {
   Stamp until_ = 0;  // Up to where the data is stale; 0 only when idle.
   // While waiting: when it drops although no peers can replace the data.
   int64_t drops_anyway_us_ = kNever;
-  // While dropping: these slots stay, and what is later than this stamp.
+  // While dropping: these slots stay, and what is later than the limits.
   SlotSet spared_;
-  Stamp spared_after_ = 0;
+  DropLimits limits_;
   uint64_t drops_ = 0;
 };
 

@@ -64,6 +64,7 @@ struct WrittenFrame {
   int64_t amount = 0;        // What its command added to a counter.
   int64_t run = 0;           // See Moment; 0: a merge has served its request.
   LogPosition position = 0;  // On the disk of its origin.
+  bool is_in_log = false;
 };
 
 // A write that a node must know before it runs a later quorum request.

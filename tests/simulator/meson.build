@@ -117,6 +117,8 @@ foreach name, args : {
   'ended_process': ['--seeds', '1755'],
   # The only whole follower lost its disk, and writes took effect that a deposed leader had refused.
   'kept_writes': ['--seeds', '427'],
+  # A node that was given up had written at a weaker level, and brought back an item of a led list.
+  'led_returns': ['--seeds', '1295'],
 }
   test('simulator_' + name, simulator, args: args, suite: ['unit', 'ring'], timeout: hung_s)
 endforeach

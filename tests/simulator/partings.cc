@@ -16,6 +16,7 @@ void World::play_parting(NodeIndex node) {
   for (const Process& process : processes_) {
     if (process.up) note_late(process.steward->frontier().known_by_all());
   }
+  has_parted_dc_ = true;
   probe<"scene: a data center goes on by itself">();
   const int64_t cut_us = fault_random_.between(2000, 6000) * kMs;
   const int64_t return_us = fault_random_.percent(30) ? kMs : fault_random_.between(1, 8) * kSecond;

@@ -71,10 +71,11 @@ void World::make_engine(NodeIndex node) {
   }
   StoreListener listener{.is_crowded = conditions_.is_crowded, .is_lied_to = has_lies};
   listener.committed = [this](std::string_view frames) { note_committed(frames); };
-  listener.dropped = [this, node](Stamp limit, bool spares) {
+  listener.dropped = [this, node](const DropLimits& limits, bool spares) {
     spares ? probe<"old data dropped, but for the best copies">() : probe<"old data dropped">();
-    note("",
-         "node " + std::to_string(node) + " drops what is not later than " + std::to_string(limit));
+    note("", "node " + std::to_string(node) + " drops what is not later than " +
+                 std::to_string(limits.limit) + ", and of some keys " +
+                 std::to_string(limits.least()));
     // Only after too many faults may peers have removed what they had never had.
     if (spares && !losses_.empty()) note_late(0);
     processes_[node].kept.clear();
@@ -470,7 +471,7 @@ void World::record(NodeIndex node, const Op& op, const HeldKey& before,
       const std::string part(take_frame(&rest));
       if (op.amount != 0) check_continued(node, op.keys.front(), before, part);
       WrittenFrame written{op.id,     node, process.incarnation, part,
-                           op.amount, run,  process.disk.end()};
+                           op.amount, run,  process.disk.end(),  frame.is_in_log};
       if (!frame.is_in_log) {
         add_to_ledger(std::move(written));
         continue;

@@ -4,6 +4,7 @@
 // Faults and scenes only do their damage: whether it excuses anything is decided here.
 #include <algorithm>
 #include <limits>
+#include <set>
 #include <utility>
 
 #include "tests/simulator/world.h"
@@ -122,8 +123,17 @@ bool World::excuses_return(const std::string& key) {
   if (loss_of(key, std::nullopt, 0) != nullptr) {
     return exempt<"removed data came back: a majority had lost data">();
   }
-  return is_led(key) ? exempt<"removed data came back after the hint window: default level">()
-                     : exempt<"removed data came back after the hint window: weaker level">();
+  const auto history = ledger_.keys.find(key);
+  if (history == ledger_.keys.end()) return false;
+  std::set<uint16_t> dcs;
+  for (const Write& write : history->second.writes) {
+    const WrittenFrame& frame = ledger_.frames[write.frame];
+    if (!frame.is_in_log)
+      return exempt<"removed data came back after the hint window: weaker level">();
+    dcs.insert(topology_.node(frame.origin).dc_index);
+  }
+  return has_parted_dc_ && dcs.size() > 1 &&
+         exempt<"removed data came back: written in two data centers, and one was given up">();
 }
 
 }  // namespace dyno::simulator

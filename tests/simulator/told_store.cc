@@ -31,9 +31,9 @@ struct ToldLineage final : DataLineage {
   ToldLineage(const StoreContext& context, FrameMerger& merger, const StoreListener& told)
       : DataLineage(context, merger), listener(told) {}
 
-  bool drop_until(Stamp limit, const SlotSet& spared) override {
-    if (!DataLineage::drop_until(limit, spared)) return false;
-    listener.dropped(limit, !spared.empty());
+  bool drop_until(const DropLimits& limits, const SlotSet& spared) override {
+    if (!DataLineage::drop_until(limits, spared)) return false;
+    listener.dropped(limits, !spared.empty());
     return true;
   }
 

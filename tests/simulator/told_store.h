@@ -17,7 +17,7 @@ namespace dyno::simulator {
 struct StoreListener {
   std::function<void(std::string_view frames)> committed;  // They are merged from a log.
   std::function<void(std::string_view frames, bool is_state)> applied;  // May be empty.
-  std::function<void(Stamp limit, bool spares)> dropped;
+  std::function<void(const DropLimits& limits, bool spares)> dropped;
   // Asked about each write; may be empty.
   std::function<bool(std::string_view frame)> refuses;
   std::function<bool()> has_no_time;

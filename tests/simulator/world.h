@@ -636,6 +636,7 @@ class World {
   std::vector<Flushing> flushable_;
   Fill fill_;
   int64_t parted_until_us_ = 0;
+  bool has_parted_dc_ = false;
   uint64_t next_op_ = 1;
   ProbeCounts probes_;
   std::vector<std::string> failures_;

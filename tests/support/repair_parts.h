@@ -17,15 +17,15 @@ struct RecordingStore : RegisterStore {
 
   Stamp keep_known(Stamp known, Stamp) override { return std::min(known, synced); }
   void keep_lineage(const Lineage& kept) override { lineage = kept; }
-  bool drop_until(Stamp limit, const SlotSet&) override {
+  bool drop_until(const DropLimits& limits, const SlotSet&) override {
     CHECK(lineage.was_stale);
-    drops.push_back(limit);
+    drops.push_back(limits);
     return drops.size() >= 2;
   }
 
   Stamp synced = Completeness::kAll;
   Lineage lineage;
-  std::vector<Stamp> drops;  // A drop takes two calls.
+  std::vector<DropLimits> drops;  // A drop takes two calls.
 };
 
 struct RepairParts : PlayedPeers {

@@ -217,7 +217,7 @@ class RegisterStore : public StoreClock,
     last_ = std::max(last_, stamp);
     return true;
   }
-  bool drop_until(Stamp, const SlotSet&) override { return true; }
+  bool drop_until(const DropLimits&, const SlotSet&) override { return true; }
   bool is_crowded() const override { return crowded; }
   Stamp clock() override { return last_; }
   Stamp next_stamp() { return last_ = (last_ / 256 + 1) * 256 + rack_; }

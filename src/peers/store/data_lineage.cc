@@ -5,6 +5,8 @@
 #include <mutex>
 
 #include "engine/replica/missing_values.h"
+#include "engine/replica/unlogged_stamps.h"
+#include "engine/types/bloom/entry_form.h"
 #include "protocol/check.h"
 
 namespace dyno {
@@ -15,6 +17,19 @@ constexpr uint32_t kSlotsDropped = 4096;
 constexpr size_t kKeysDropped = 16384;
 // How many slots that are to be dropped have their values read ahead.
 constexpr uint32_t kSlotsAskedAhead = 256;
+
+Stamp limit_of_fact(const DropLimits& limits, const Fact& fact) {
+  Stamp limit = limits.limit;
+  if (fact.stamp > limits.unlogged_after && is_unlogged_stamp(fact.stamp)) {
+    limit = std::min(limit, limits.unlogged_after);
+  }
+  // A filter's layer has the bits of all racks under one stamp. Rack 0 has written nothing.
+  const bool is_blended = fact.kind == FactKind::kPart && fact.type == bloom::kBloom;
+  const uint8_t rack = stamp_rack(fact.stamp);
+  const bool is_known = !is_blended && (rack == 0 || limits.parting.known[rack]);
+  if (fact.stamp > limits.parting.after && !is_known) limit = std::min(limit, limits.parting.after);
+  return limit;
+}
 
 }  // namespace
 
@@ -41,14 +56,16 @@ bool DataLineage::merge_later() {
 }
 
 // Drops only some slots at a time, so that other work can continue.
-bool DataLineage::drop_until(Stamp limit, const SlotSet& spared) {
-  dropped_until_ = std::max(dropped_until_, limit);
-  if (dropping_until_ != limit) {
+bool DataLineage::drop_until(const DropLimits& limits, const SlotSet& spared) {
+  const Stamp limit = limits.least();
+  dropped_until_ = std::max(dropped_until_, std::min(limits.limit, limits.parting.after));
+  if (dropping_ != limits) {
     next_dropped_ = 0;
     slot_drop_.reset();
     replica_.become_new_actor();
   }
-  dropping_until_ = limit;
+  dropping_ = limits;
+  const auto limit_of = [this](const Fact& fact) { return limit_of_fact(*dropping_, fact); };
   size_t keys = 0;
   if (!merge_later()) return false;
   for (uint32_t end = next_dropped_ + kSlotsDropped;
@@ -58,7 +75,7 @@ bool DataLineage::drop_until(Stamp limit, const SlotSet& spared) {
     if (spared.contains(index)) continue;
     {
       std::lock_guard lock(replica_.keyspace().slot(index).lock);
-      if (!slot_drop_) slot_drop_.emplace(index, limit);
+      if (!slot_drop_) slot_drop_.emplace(index, limit, limit_of);
       if (!slot_drop_->save(replica_, context_.unix_ms())) break;
       keys += slot_drop_->drop(replica_, &later_);
       slot_drop_.reset();
@@ -74,7 +91,7 @@ bool DataLineage::drop_until(Stamp limit, const SlotSet& spared) {
     ask_for_slots(next_dropped_ + (slot_drop_ ? 1 : 0), limit);
     return false;
   }
-  dropping_until_ = 0;
+  dropping_.reset();
   return true;
 }
 

@@ -23,8 +23,8 @@ class DataLineage : public LineageStore {
   Stamp keep_known(Stamp known, Stamp horizon) override;
   void keep_lineage(const Lineage& lineage) override;
   void lease_actor(Stamp born, Stamp until) override { replica_.lease_actor(born, until); }
-  bool drop_until(Stamp limit, const SlotSet& spared) override;
-  // The largest limit so far.
+  bool drop_until(const DropLimits& limits, const SlotSet& spared) override;
+  // The peers had all that the logs had committed up to here, when this node dropped it.
   [[nodiscard]] Stamp dropped_until() const { return dropped_until_; }
 
  private:
@@ -34,7 +34,7 @@ class DataLineage : public LineageStore {
   Replica& replica_;
   const StoreContext& context_;
   FrameMerger& merger_;
-  Stamp dropping_until_ = 0;  // 0: no drop is in progress.
+  std::optional<DropLimits> dropping_;
   Stamp dropped_until_ = 0;
   uint32_t next_dropped_ = 0;
   std::optional<SlotDrop> slot_drop_;  // Of that slot, while it waits for values.

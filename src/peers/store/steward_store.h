@@ -35,8 +35,8 @@ class StewardStore final : public EpochStore, public LineageStore {
   Stamp keep_known(Stamp known, Stamp horizon) override;
   void keep_lineage(const Lineage& lineage) override { data_.lineage.keep_lineage(lineage); }
   void lease_actor(Stamp born, Stamp until) override { data_.lineage.lease_actor(born, until); }
-  bool drop_until(Stamp limit, const SlotSet& spared) override {
-    return data_.lineage.drop_until(limit, spared);
+  bool drop_until(const DropLimits& limits, const SlotSet& spared) override {
+    return data_.lineage.drop_until(limits, spared);
   }
 
   // Stores where the nodes that are up are reached, if that is news.

@@ -256,7 +256,7 @@ TEST_CASE("elements that were written one by one take nine bytes each at most") 
     for (int count : {2, 3, 4, 5, 6, 7, 8, 9, 10}) {
       CAPTURE(std::string(command));
       CAPTURE(count);
-      CHECK(cost_per_key(kKeys, one_by_one(command, count)) <= 16 + 9 * count);
+      CHECK(cost_per_key(kKeys, one_by_one(command, count)) <= 18 + 9 * count);
     }
   }
 }

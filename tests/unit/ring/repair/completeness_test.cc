@@ -244,10 +244,10 @@ TEST_CASE("who was given up while it lived, and has written only to logs, drops 
   own.set_horizon(300, 450);
   own.published(500);
   own.heard(1, {true, 9000, 9000, 8000});
-  CHECK(own.stale_until() == 8000);
+  CHECK((own.stale_until() == 8000 && own.unlogged_after() == kAll));
 }
 
-TEST_CASE("who was given up while it lived drops what all had known, and nothing later") {
+TEST_CASE("who was given up while it lived keeps the unlogged writes that not all had known") {
   Example example;
   Completeness own(example.topology, 0);
   own.note_unlogged(480);
@@ -259,16 +259,16 @@ TEST_CASE("who was given up while it lived drops what all had known, and nothing
   // The others have gone on without it.
   own.heard(1, {true, 9000, 9000, 8000});
   CHECK(own.trusts(1));
-  CHECK(own.stale_until() == 450);
+  CHECK((own.stale_until() == 8000 && own.unlogged_after() == 450));
   CHECK(own.sound() == 500);
   SUBCASE("it drops at once") {}
   SUBCASE("it stays stale, even if it catches up before it has begun to drop") {
     own.published(8500);
-    CHECK(own.stale_until() == 450);
+    CHECK((own.stale_until() == 8000 && own.unlogged_after() == 450));
     CHECK(own.sound() == 500);
   }
-  own.dropped(450);
-  CHECK(own.stale_until() == 0);
+  own.dropped(8000);
+  CHECK((own.stale_until() == 0 && own.unlogged_after() == 450));
   own.heard(1, {true, 9100, 9100, 8100});
   CHECK(own.sound() == 9100);
   CHECK(own.stale_until() == 0);
@@ -415,8 +415,8 @@ TEST_CASE("a node that has served keeps its writes, even if it has never publish
   own.serves(600);
   own.serves(700);
   own.heard(1, {true, 950, kAll, 900});
-  CHECK(own.stale_until() == 600);
-  own.dropped(600);
+  CHECK((own.stale_until() == 900 && own.unlogged_after() == 600));
+  own.dropped(900);
   CHECK(own.stale_until() == 0);
 }
 

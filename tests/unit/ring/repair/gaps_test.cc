@@ -92,13 +92,13 @@ TEST_CASE("a stale node keeps what was written since a gap began, unless it has 
   const Topology topology = four_racks();
   Gaps own(topology, kAway);
   own.heard(kDonor, {{{kEmptied, 50, 200}}}, nobody);
-  CHECK(own.droppable(900, 150) == 900);
+  CHECK(own.droppable(900, 150).least() == 900);
   own.heard(kEmptied, {{{kAway, 100, 200}}}, nobody);
-  CHECK(own.droppable(900, 150) == 100);
-  CHECK(own.droppable(70, 60) == 70);
-  CHECK(own.droppable(900, 201) == 900);
+  CHECK(own.droppable(900, 150).least() == 100);
+  CHECK(own.droppable(70, 60).least() == 70);
+  CHECK(own.droppable(900, 201).least() == 900);
   own.heard(kEmptied, {}, nobody);
-  CHECK(own.droppable(900, 150) == 900);
+  CHECK(own.droppable(900, 150).least() == 900);
 }
 
 TEST_CASE("a report is not outdated if the node has left again while it was open") {
@@ -128,7 +128,7 @@ TEST_CASE("a report is not outdated if the node has left again while it was open
   next.begin(/*is_complete=*/true, own.to_store());
   next.serves(700);
   next.heard(kDonor, {{{kAway, 100, 200}}}, nobody);
-  CHECK(next.droppable(900, 700) == droppable);
+  CHECK(next.droppable(900, 700).least() == droppable);
 }
 
 TEST_CASE("a replica that went on apart keeps all that it has written since, however long" *
@@ -144,9 +144,73 @@ TEST_CASE("a replica that went on apart keeps all that it has written since, how
   Gaps away(topology, kAway);
   away.heard(kDonor, own.list(), nobody);
   const Stamp late = first_stamp_of(1'800'000'000'000);
-  CHECK(away.droppable(late, late) == 100);
+  CHECK(away.droppable(late, late).least() == 100);
   own.pulled(kAway);
   CHECK_FALSE(own.has_gap_towards(kAway));
+}
+
+// What `node` would drop of the data up to 900 for these gaps, before and after a restart.
+DropLimits limits_at(const Topology& topology, NodeIndex node, const Gaps& reporter) {
+  Gaps stale(topology, node);
+  stale.called(kDonor, reporter.list());
+  stale.note_stale(150);
+  Gaps next(topology, node);
+  next.begin(/*is_complete=*/false, stale.to_store());
+  CHECK(next.droppable(900, 150) == stale.droppable(900, 150));
+  next.filled(800);
+  CHECK(next.droppable(900, 150) == DropLimits{.limit = 900});
+  return stale.droppable(900, 150);
+}
+
+TEST_CASE("a data center that went on apart keeps no writes of those that gave it up") {
+  constexpr NodeIndex kFar = 3;
+  const Topology topology = four_racks();
+  Gaps own(topology, kDonor);
+  own.begin(/*is_complete=*/true, {});
+  own.parted(kFar, 100, /*is_narrow=*/true);
+  DropLimits expected{.limit = 100};
+  SUBCASE("they have all their writes") {
+    expected = {.limit = 900, .parting = {.after = 100, .known = {}}};
+    for (const NodeIndex node : {kEmptied, kDonor, kAway})
+      expected.parting.known.set(topology.node(node).rack_number);
+  }
+  SUBCASE("one has had holes") {
+    own.left_holes(kFar, 150);
+  }
+  SUBCASE("they have lost their own majority") {
+    own.parted(kAway, 100);
+  }
+  Gaps restarted(topology, kDonor);
+  restarted.begin(/*is_complete=*/true, own.to_store());
+  CHECK(limits_at(topology, kFar, restarted) == expected);
+}
+
+TEST_CASE("a gap has no writes of logs that became sound before a replica was missed") {
+  const Topology topology = four_racks();
+  Gaps own(topology, kEmptied);
+  own.heard_complete(kDonor, 100);
+  own.pulled(kDonor);
+  DropLimits expected{.limit = 900, .parting = {.after = 100, .known = {}}};
+  expected.parting.known.set(topology.node(3).rack_number);
+  SUBCASE("in time") {
+    own.filled(200);
+    own.logs_are_sound();
+    own.misses_replica();
+    expected = {.limit = 900, .unlogged_after = 100};
+  }
+  SUBCASE("missed during the fill") {
+    own.misses_replica();
+    own.filled(200);
+  }
+  SUBCASE("missed after it") {
+    own.filled(200);
+    own.misses_replica();
+  }
+  SUBCASE("the gap is of an earlier process") {
+    own.begin(/*is_complete=*/true, {{{kAway, 100, 200}}});
+  }
+  own.logs_are_sound();
+  CHECK(limits_at(topology, kAway, own) == expected);
 }
 
 TEST_CASE("a stale node keeps what a peer has lacked, when that peer has forgotten it or is gone") {
@@ -157,12 +221,12 @@ TEST_CASE("a stale node keeps what a peer has lacked, when that peer has forgott
   own.note_stale(150);
   own.heard(kDonor, {}, nobody);
   own.note_stale(150);
-  CHECK(own.droppable(900, 150) == 100);
+  CHECK(own.droppable(900, 150).least() == 100);
   Gaps next(topology, kAway);
   next.begin(/*is_complete=*/false, own.to_store());
-  CHECK(next.droppable(900, 150) == 100);
+  CHECK(next.droppable(900, 150).least() == 100);
   next.filled(800);
-  CHECK(next.droppable(900, 800) == 900);
+  CHECK(next.droppable(900, 800).least() == 900);
 }
 
 }  // namespace

@@ -37,7 +37,7 @@ TEST_CASE("a stale node first stops serving, and then erases until the store is 
   CHECK_FALSE(node.step());
   CHECK(node.purge.is_erasing());
   CHECK(node.step());
-  CHECK(node.store.drops == std::vector<Stamp>{500, 500});
+  CHECK(node.store.drops == std::vector(2, DropLimits{.limit = 500}));
   CHECK(node.purge.drops() == 1);
   CHECK_FALSE(node.step());
   CHECK_FALSE(node.purge.is_active());

@@ -145,7 +145,7 @@ TEST_CASE("a long slot is dropped in bounded steps, and keeps what is later") {
   f.write(kKeys - 50, kKeys + 50);
   for (bool is_done = false; !is_done;) {
     const size_t before = f.records();
-    is_done = f.store.lineage.drop_until(limit, {});
+    is_done = f.store.lineage.drop_until({limit}, {});
     CHECK(before - f.records() <= kStepMax);
   }
   CHECK(f.records() == 100);
