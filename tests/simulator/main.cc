@@ -11,8 +11,8 @@
 // large ring. If the program crashes or is interrupted, its last line names the seed.
 //
 // --controls plants mistakes of ring/core/planted_fault.h, one at a time. Each passes when one of
-// the seeds finds it within --seconds. No seed is named, since each change of the ring shifts them
-// all: kControls has only mistakes that many seeds find, and unit tests have the rest
+// the seeds finds it within --seconds. No control depends on one seed, since each change of the ring
+// shifts them all: kControls has only mistakes that many seeds find, and unit tests have the rest
 // (tests/support/finds.h).
 #include <unistd.h>
 
@@ -251,24 +251,22 @@ constexpr Control kControls[] = {
      &dyno::PlantedFaults::digest_without_deadlines},
 };
 
-// These are tried first, to save time. If one no longer finds its mistake, the others are tried.
+// These are tried first, to save time. If one no longer finds its mistake, the others are tried:
+// then put here the seed that the output names.
 constexpr std::pair<std::string_view, uint64_t> kLikelySeeds[] = {
-    {"absent while held", 13},
-    {"commits after no", 9},
-    {"commits past readers", 5},
-    {"decides unprepared", 19},
-    {"digest without deadlines", 29},
-    {"first lane only", 9},
-    {"inherits no locks", 8},
-    {"leases at once", 8},
-    {"marks pass log", 9},
-    {"no handoff", 21},
-    {"no rerouting", 11},
-    {"observed by winner", 66},
-    {"patches anything", 7},
-    {"promises undrained", 5},
-    {"refused counts", 7},
-    {"trims open", 21},
+    {"absent while held", 13},   {"commits after no", 4},
+    {"commits past readers", 5}, {"digest without deadlines", 29},
+    {"drops beside empty", 2},   {"first lane only", 9},
+    {"fixed grace", 3},          {"flushes all tokens", 3},
+    {"forgetful votes", 2},      {"ignores gaps", 2},
+    {"inherits no locks", 15},   {"keeps birth", 3},
+    {"leases at once", 8},       {"marks pass log", 9},
+    {"no handoff", 21},          {"no rerouting", 11},
+    {"observed by winner", 69},  {"part covers", 3},
+    {"patches anything", 48},    {"promises undrained", 5},
+    {"reads undecided", 3},      {"reads without lease", 2},
+    {"refused counts", 7},       {"skips away", 2},
+    {"unaged frontier", 4},
 };
 
 double seconds_since(std::chrono::steady_clock::time_point started) {
