@@ -11,7 +11,6 @@
 #include <utility>
 #include <vector>
 
-#include "engine/replica/unlogged_stamps.h"
 #include "ring/consensus/receipt.h"
 
 namespace dyno {
@@ -24,7 +23,6 @@ class EntryWriter {
     if (images_ != nullptr || (receipt != nullptr && receipt->images() != nullptr)) [[unlikely]]
       keep_images_of(receipt);
     receipt_ = receipt;
-    draws_logged_stamps = receipt != nullptr;
     outcomes_.clear();
   }
   [[nodiscard]] Receipt* receipt() const { return receipt_; }

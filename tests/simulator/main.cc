@@ -11,9 +11,9 @@
 // large ring. If the program crashes or is interrupted, its last line names the seed.
 //
 // --controls plants mistakes of ring/core/planted_fault.h, one at a time. Each passes when one of
-// the seeds finds it within --seconds. No control depends on one seed, since each change of the ring
-// shifts them all: kControls has only mistakes that many seeds find, and unit tests have the rest
-// (tests/support/finds.h).
+// the seeds finds it within --seconds. No control depends on one seed, since each change of the
+// ring shifts them all: kControls has only mistakes that many seeds find, and unit tests have the
+// rest (tests/support/finds.h).
 #include <unistd.h>
 
 #include <algorithm>

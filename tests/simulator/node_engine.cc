@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "engine/replica/unlogged_stamps.h"
 #include "engine/types/data_type.h"
 #include "protocol/check.h"
 #include "protocol/resp_request.h"
@@ -15,6 +16,12 @@ namespace {
 
 // More actors than one process ever becomes (Replica::become_new_actor()).
 constexpr uint32_t kActors = 1000;
+
+// As WrittenFrames::InTenures does.
+void use_tenures(EntryWriter& entries, Receipt* receipt) {
+  draws_logged_stamps = receipt != nullptr && receipt->tenures() != nullptr;
+  entries.use(draws_logged_stamps ? receipt : nullptr);
+}
 
 std::shared_ptr<const CommandTable> commands() {
   static const auto kTable = [] {
@@ -67,7 +74,7 @@ std::unique_ptr<ToldStore> NodeEngine::make_store(StoreListener listener) {
 }
 
 std::optional<std::string> NodeEngine::run(std::string_view requests, Receipt* receipt) {
-  entries_.use(receipt != nullptr && receipt->tenures() != nullptr ? receipt : nullptr);
+  use_tenures(entries_, receipt);
   RequestParser parser;
   std::string reply;
   while (!requests.empty()) {
@@ -75,20 +82,20 @@ std::optional<std::string> NodeEngine::run(std::string_view requests, Receipt* r
     reply = node_.run({parser.args().begin(), parser.args().end()});
     if (node_.client.session().awaits_disk) {
       node_.client.executor().end_multi(node_.client.session());
-      entries_.use(nullptr);
+      use_tenures(entries_, nullptr);
       return std::nullopt;
     }
     requests.remove_prefix(parser.size());
     parser.next();
   }
-  entries_.use(nullptr);
+  use_tenures(entries_, nullptr);
   return reply;
 }
 
 void NodeEngine::run(Session& session, Args args, Reply& reply, Receipt* receipt) {
-  entries_.use(receipt != nullptr && receipt->tenures() != nullptr ? receipt : nullptr);
+  use_tenures(entries_, receipt);
   executor().run(session, args, reply, node_.client.now_ms);
-  entries_.use(nullptr);
+  use_tenures(entries_, nullptr);
 }
 
 void NodeEngine::prepare_wait(bool takes_only_local, uint64_t ticket, std::function<void()> wake) {

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "src/peers/store/written_frames.h"
 
+#include "engine/replica/unlogged_stamps.h"
 #include "ring/consensus/entry_writer.h"
 #include "ring/replication/joined_frames.h"
 #include "src/peers/store/logged_flush.h"
@@ -74,6 +75,7 @@ void WrittenFrames::InTenures::use(Receipt* receipt, bool keeps_frames) {
   Written& mine = written();
   mine.entries.use(receipt);
   mine.keeps_logged = keeps_frames;
+  draws_logged_stamps = receipt != nullptr;
 }
 
 std::vector<Frame> WrittenFrames::take() {

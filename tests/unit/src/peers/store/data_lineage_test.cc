@@ -5,7 +5,7 @@
 
 #include <doctest/doctest.h>
 
-#include "engine/replica/unlogged_stamps.h"
+#include "src/peers/store/written_frames.h"
 #include "tests/support/module_replicas.h"
 #include "tests/support/store_node.h"
 
@@ -41,11 +41,14 @@ TEST_CASE("a node keeps the keys that it has written past the logs, and no other
   const std::string tag = " {" + f.key("tag", true) + "}";
   f.node("SADD" + tag + "mixed old");
   const Stamp known_by_all = f.node.replica.clock().last();
-  draws_logged_stamps = true;
-  f.node("RPUSH" + tag + "queue a b");
-  f.node("INCR" + tag + "count");
-  f.node("SADD" + tag + "mixed logged");
-  draws_logged_stamps = false;
+  {
+    Receipt receipt;
+    HeldPublications messages;
+    const WrittenFrames::InTenures scope(&messages, &receipt);
+    f.node("RPUSH" + tag + "queue a b");
+    f.node("INCR" + tag + "count");
+    f.node("SADD" + tag + "mixed logged");
+  }
   f.node("SET" + tag + "weak v");
   f.node("SADD" + tag + "mixed weak");
   drop_all(f, {.limit = f.node.replica.clock().last(), .unlogged_after = known_by_all});
