@@ -36,6 +36,14 @@ std::string error_of(LockReply reply) {
   return std::string(reply.verdict == LockVerdict::kUnknown ? kNoLocks : kLocksLost);
 }
 
+// A part that was placed in the layout `switched` may have no single owner in a later one.
+void blame_switch(const Topology& topology, uint32_t switched, LockReply* reply) {
+  if (switched != topology.document().switched && reply->verdict == LockVerdict::kRefused &&
+      reply->bytes.starts_with("-CLUSTERDOWN")) {
+    reply->bytes = kMovedError;
+  }
+}
+
 bool have_same_owners(const Topology& topology, Token a, Token b) {
   const uint16_t owners = topology.owner_set(slot_of(a));
   return owners != 0 && owners == topology.owner_set(slot_of(b));
@@ -193,6 +201,7 @@ void Transaction::end_attempt(LockReply reply) {
   if (reply.verdict == LockVerdict::kDone) return std::exchange(locked_, {})({});
   release();
   const int64_t now_us = host_.now().mono_us;
+  blame_switch(host_.topology(), switched_, &reply);
   const bool is_busy = reply.verdict == LockVerdict::kBusy;
   const bool has_moved = reply.bytes == kMovedError;
   if (has_moved) detours_.clear();
@@ -387,7 +396,9 @@ void Transaction::extend_to_nodes(const std::vector<Owner>& nodes, bool writes, 
 
 void Transaction::lock_further(std::vector<Part> parts, LockOrder order, Then then) {
   further_ = std::move(parts);
-  const auto ended = [this, order, then = std::move(then)](LockReply reply) {
+  const uint32_t switched = host_.topology().document().switched;
+  const auto ended = [this, order, switched, then = std::move(then)](LockReply reply) {
+    blame_switch(host_.topology(), switched, &reply);
     const int64_t now_us = host_.now().mono_us;
     troubled_us_ = reply.verdict == LockVerdict::kDone ? kNever : std::min(troubled_us_, now_us);
     if (reply.verdict == LockVerdict::kDone) return then({});

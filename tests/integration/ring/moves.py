@@ -19,6 +19,8 @@ from tally import ALLOWANCE, heavy, until
 RACKS = ["rack0", "rack1", "rack2"]
 DURABLE = ["--storage-mode=durable"]
 KEYS = ["key:%d" % i for i in range(2000)]
+SPIN = "redis.call('MSET', KEYS[1], 1, KEYS[2], 1) for i = 1, 300000 do end return 1"
+SLOW_SCRIPT = ("EVAL", SPIN, 50, *KEYS[:50])
 
 
 def ring_at(level, *own_options, options=(), **shape):
@@ -233,6 +235,30 @@ class Clients(MoveTest):
     @heavy
     def test_without_replicas(self):
         self.check_steady("dc_one", racks=1)
+
+    def check_beside_locks(self, words, expected):
+        """Two clients repeat the command, and one a slow script on keys of all owners."""
+
+        def repeats(client, command, reply):
+            while True:
+                self.assertEqual([client.call(*command) for _ in range(10)], [reply] * 10)
+                yield
+
+        with contextlib.ExitStack() as stack:
+            ring = stack.enter_context(ring_at("dc_primary", racks=1, nodes=2))
+            locker, *others = (stack.enter_context(ring.client(ring.nodes[0])) for _ in range(3))
+            locker.pipeline([("SET", "%d%s" % (i, "a" * 1000), "v") for i in range(500)])
+            with steady.SteadyClients(
+                *(repeats(other, words, expected) for other in others),
+                repeats(locker, SLOW_SCRIPT, 1),
+            ) as clients:
+                added = ring.join("rack0")
+                ring.await_changed()
+                ring.leave(*added)
+                clients.go_on(1)
+
+    def test_a_transaction_waits_for_locks_in_the_switch(self):
+        self.check_beside_locks(SLOW_SCRIPT, 1)
 
     def check_transfers(self, level):
         with ring_at(level) as ring:
