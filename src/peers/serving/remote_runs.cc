@@ -340,8 +340,10 @@ void RemoteRuns::try_current(bool is_late) {
   session.out.clear();
   session.shrink_buffers();
   made.frames = WrittenFrames::take();
-  if (facts && facts->switched && facts->switched != node_.own_keys.switched() &&
-      made.frames.empty() && !made.receipt.has_written()) {
+  // A command that waits has no reply yet: its next attempt gives the only one.
+  if (attempt.ran == Ran::kDone && facts && facts->switched &&
+      facts->switched != node_.own_keys.switched() && made.frames.empty() &&
+      !made.receipt.has_written()) {
     made.replies = kMovedError;
   }
   made.is_logged = position != WriteLog::position_of_thread();

@@ -257,6 +257,10 @@ class Clients(MoveTest):
                 ring.leave(*added)
                 clients.go_on(1)
 
+    def test_a_command_on_all_keys_waits_for_locks_in_the_switch(self):
+        # The pattern is slow, so that the layout switches while it is matched.
+        self.check_beside_locks(("KEYS", "*" + "a" * 10 + "?b"), [])
+
     def test_a_transaction_waits_for_locks_in_the_switch(self):
         self.check_beside_locks(SLOW_SCRIPT, 1)
 
