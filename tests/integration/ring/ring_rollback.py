@@ -228,6 +228,20 @@ class IntactTest(RollbackCase):
     def test_nor_at_a_node_that_always_syncs(self):
         self.restart_in_all_ways("always")
 
+    def test_a_log_that_has_moved_to_the_data_files_is_remembered(self):
+        with restored_ring() as ring:
+            lock = ring.take_lock()
+            for node in ring.nodes:
+                ring.call(node, "BGREWRITEAOF")
+            for node in ring.nodes:
+                ring.await_true(
+                    "it is rewritten",
+                    lambda at=node: b"aof_rewrite_in_progress:0" in ring.call(at, "INFO"),
+                )
+            ring.kill(ring.behind)
+            ring.lose_both()
+            self.assert_trusted(ring, lock)
+
 
 if __name__ == "__main__":
     local_ring.main(at_once=3)
