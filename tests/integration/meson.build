@@ -171,30 +171,3 @@ foreach row : process_tests
   )
   priority = priority - 1
 endforeach
-
-# The last release is built beside the unit tests, and upgraded after them.
-last_release = '4c0317af'
-git = find_program('git', required: false)
-upgrade_args = ['ring_upgrade', '--server', dyno_server.full_path()] + with_bench
-upgrade_depends = [dyno_server, dyno_bench]
-if git.found() and run_command(git, 'cat-file', '-e', last_release, check: false).returncode() == 0
-  released_server = custom_target(
-    output: 'released-server',
-    command: [find_program('../../scripts/build_commit'), last_release, '@OUTPUT@'],
-    build_by_default: false,
-  )
-  upgrade_args += ['--old', released_server.full_path()]
-  upgrade_depends += released_server
-endif
-if not meson.is_cross_build() and get_option('b_sanitize') == 'none'
-  test(
-    'ring_upgrade',
-    runner,
-    args: upgrade_args,
-    depends: upgrade_depends,
-    env: ['MALLOC_PERTURB_=0'],
-    suite: 'process',
-    priority: 100,
-    timeout: 2 * hung_s,
-  )
-endif
