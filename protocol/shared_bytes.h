@@ -8,7 +8,6 @@
 #include <string>
 #include <string_view>
 #include <utility>
-#include <vector>
 
 namespace dyno {
 
@@ -33,8 +32,5 @@ class SharedBytes {
   std::shared_ptr<const void> owner_;
   std::string_view bytes_;
 };
-
-// Names and contents.
-using SharedRecords = std::vector<std::pair<std::string, SharedBytes>>;
 
 }  // namespace dyno

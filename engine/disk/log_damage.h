@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Distinguishes a torn end of a RocksDB log, which a crash leaves behind, from damage before the
-// end. RocksDB itself takes a record with a wrong length in the last block for a torn end, and
+// end. Its list of files is such a log, and so was the write-ahead log up to disk format 5.
+// RocksDB itself takes a record with a wrong length in the last block for a torn end, and
 // would drop everything after it.
 //
 //   log     := blocks of 32 KiB
@@ -10,7 +11,7 @@
 //   type    := 1 whole, 2 first, 3 middle, 4 last of several; 0: nothing was written after this
 //
 // The end counts as torn if no intact record follows the first broken one. In a log that was filled
-// with zeros in advance (rocks_log_file.h), the last write may lack any of its sectors instead. So
+// with zeros in advance, the last write may lack any of its sectors instead. So
 // there the broken record must have a sector of zeros, and no later write may follow, as in etcd.
 #pragma once
 
@@ -18,9 +19,10 @@
 #include <optional>
 #include <string>
 
+#include "engine/disk/log/segment.h"
+
 namespace dyno {
 
-inline constexpr size_t kSectorBytes = 512;
 // The largest write that replaces zeros.
 inline constexpr size_t kZeroedWriteBytesMax = size_t{64} << 10;
 // The most zeros after the last write.

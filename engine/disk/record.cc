@@ -25,10 +25,6 @@ ChangeHead head_at(const char* first) {
   return head;
 }
 
-size_t head_bytes(const RecordKey& key) {
-  return kSlotBytes + (key.slot == RecordKey::kOther ? 0 : database_bytes(key.db));
-}
-
 }  // namespace
 
 RecordKey RecordKey::read(std::string_view bytes) {
@@ -48,9 +44,13 @@ void RecordKey::append_to(std::string* bytes) const {
   bytes->append(name);
 }
 
+size_t RecordKey::byte_count() const {
+  return kSlotBytes + (slot == kOther ? 0 : database_bytes(db)) + name.size();
+}
+
 std::string RecordKey::bytes() const {
   std::string bytes;
-  bytes.reserve(head_bytes(*this) + name.size());
+  bytes.reserve(byte_count());
   append_to(&bytes);
   return bytes;
 }
@@ -69,23 +69,16 @@ uint64_t number_of_name(std::string_view name) {
 
 void Change::append(const RecordKey& key, std::string_view bytes, bool replaces,
                     std::string* changes) {
-  DYNO_CHECK(bytes.size() <= UINT32_MAX);
-  const ChangeHead head{replaces, static_cast<uint32_t>(head_bytes(key) + key.name.size()),
-                        static_cast<uint32_t>(bytes.size())};
-  changes->append(reinterpret_cast<const char*>(&head), sizeof(head));
-  key.append_to(changes);
+  append_head(key, bytes.size(), replaces, changes);
   changes->append(bytes);
 }
 
-std::string Change::joined(std::span<const Change> changes) {
-  size_t size = 0;
-  for (const Change& each : changes)
-    size += sizeof(ChangeHead) + each.key.size() + each.bytes.size();
-  std::string all;
-  all.reserve(size);
-  for (const Change& each : changes)
-    append(RecordKey::read(each.key), each.bytes, each.replaces, &all);
-  return all;
+void Change::append_head(const RecordKey& key, size_t size, bool replaces, std::string* changes) {
+  DYNO_CHECK(size <= UINT32_MAX);
+  const ChangeHead head{replaces, static_cast<uint32_t>(key.byte_count()),
+                        static_cast<uint32_t>(size)};
+  changes->append(reinterpret_cast<const char*>(&head), sizeof(head));
+  key.append_to(changes);
 }
 
 std::optional<Change> Change::take(std::string_view* changes) {

@@ -38,6 +38,8 @@ struct RecordKey {
   [[nodiscard]] static RecordKey read(std::string_view bytes);
   void append_to(std::string* bytes) const;
   [[nodiscard]] std::string bytes() const;
+  [[nodiscard]] size_t byte_count() const;
+  friend bool operator==(const RecordKey&, const RecordKey&) = default;
 
   SlotIndex slot = 0;
   int db = 0;
@@ -51,8 +53,8 @@ struct RecordKey {
 struct Change {
   static void append(const RecordKey& key, std::string_view bytes, bool replaces,
                      std::string* changes);
-  // In the form that take() reads.
-  [[nodiscard]] static std::string joined(std::span<const Change> changes);
+  // All but the bytes, of which there are `size`.
+  static void append_head(const RecordKey& key, size_t size, bool replaces, std::string* changes);
   // Takes the first change off `changes`; nothing if it is malformed. The views point into them.
   [[nodiscard]] static std::optional<Change> take(std::string_view* changes);
   // REQUIRES: a change that take() has accepted begins there.

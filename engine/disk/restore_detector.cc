@@ -88,13 +88,8 @@ std::string_view RestoreDetector::find_evidence() const {
     return kCanaryIsCopy;
   }
   // Earlier logs and data files are touched whenever a snapshot links them.
-  std::string last_log;
-  (void)for_each_log(path_, [&](const std::string& log) {
-    last_log = log;
-    return std::string();
-  });
   const bool may_be_chown = canary.is_touched() && link.born != Inode::Time();
-  for (const Inode& log : {Inode(last_log), Inode(list_of_files(path_))}) {
+  for (const Inode& log : {Inode(newest_log(path_)), Inode(list_of_files(path_))}) {
     // What has happened before the last canary has happened under a running node.
     if (!log.is_touched() || log.changed < canary.modified) continue;
     if (!may_be_chown || log.is_younger_than_content()) return kLogIsCopy;

@@ -209,13 +209,10 @@ void set_up_durable(RecordFold& fold, rocksdb::Options* db,
   db->level0_stop_writes_trigger = 3 * kFilesToCompact;
   db->env->IncBackgroundThreadsIfNeeded(kCompactingThreads, rocksdb::Env::LOW);
   db->file_checksum_gen_factory = DataFile::checksum_factory();
-  db->create_missing_column_families = true;
+  // These three are for the log of an old journal (rocks_old_journal.h).
   // The default would silently stop at the first damaged record, wherever it is.
   db->wal_recovery_mode = rocksdb::WALRecoveryMode::kTolerateCorruptedTailRecords;
   db->track_and_verify_wals_in_manifest = true;
-  // After a crash, the log must be read before clients are served. So it is kept short, and its
-  // contents stay in memory instead of being written to a file first.
-  db->max_total_wal_size = kBuffersMax * db->write_buffer_size;
   db->avoid_flush_during_recovery = true;
   table->block_size = kBlockBytes;
   // The index can say that a slot has no records, without reading the next block, which may hold a

@@ -24,8 +24,6 @@
 namespace dyno {
 namespace {
 
-constexpr size_t kPageFilesMax = 8;
-
 // What opening the files again makes: a log, lists of files, and options under two names.
 constexpr int kOpeningFiles = 8;
 
@@ -50,24 +48,17 @@ std::string apply(RecordFold& fold, std::span<const Change> changes, std::string
   return {};
 }
 
+// Drops the changes that the records have in a snapshot, which was taken after they were found.
+std::string drop_checkpointed(const RocksCheckpoints& checkpoints,
+                              const rocksdb::Snapshot* snapshot, Checkpointer::Recent* recent) {
+  if (recent->changes.empty()) return {};
+  uint64_t end = 0;
+  std::string why = checkpoints.read_end(snapshot, &end);
+  if (why.empty()) recent->keep_from(end);
+  return why;
+}
+
 }  // namespace
-
-void RocksStore::Batch::share(const RecordKey& key, SharedBytes bytes, bool replaces) {
-  if (key.slot == RecordKey::kOther) others_at_.push_back(changes_.size());
-  const bool is_shared = bytes.size() >= SharedBytes::kWorthBytes;
-  if (is_shared) shared_[changes_.size()] = bytes;
-  Change::append(key, is_shared ? std::string_view() : bytes.view(), replaces, &changes_);
-}
-
-std::vector<Change> RocksStore::Batch::all_changes() const {
-  std::vector<Change> all;
-  for (std::string_view rest = changes_; !rest.empty();) {
-    const auto shared = shared_.find(changes_.size() - rest.size());
-    all.push_back(*Change::take(&rest));
-    if (shared != shared_.end()) all.back().bytes = shared->second.view();
-  }
-  return all;
-}
 
 RocksStore::RocksStore() = default;
 RocksStore::~RocksStore() {
@@ -76,10 +67,9 @@ RocksStore::~RocksStore() {
 
 void RocksStore::shrink_to(const Options& options) {
   const std::shared_lock lock(mutex_);
-  if (files_ == nullptr || files_->journal == nullptr) return;
+  if (files_ == nullptr || files_->checkpointer == nullptr) return;
   files_->cache->SetCapacity(std::min(options.cache_bytes, options_.cache_bytes));
-  files_->journal->set_memory_bytes(kBuffersMax *
-                                    std::min(options.buffer_bytes, options_.buffer_bytes));
+  files_->checkpointer->set_buffer_bytes(std::min(options.buffer_bytes, options_.buffer_bytes));
 }
 
 void RocksStore::empty_cache() {
@@ -93,11 +83,11 @@ void RocksStore::close() {
 }
 
 std::string RocksStore::write(Batch& batch, bool sync) {
-  Batch taken = std::exchange(batch, {});
+  const Batch taken = std::exchange(batch, {});
   std::shared_lock lock(mutex_);
   if (files_ == nullptr) return std::string(kIsShut);
-  if (!options_.is_scratch) return write_durable(std::move(taken), sync);
-  DYNO_CHECK(!taken.has_shared());
+  if (!options_.is_scratch) return write_durable(taken, sync);
+  DYNO_CHECK(taken.has_only_changes());
   rocksdb::WriteBatch records(taken.byte_count());
   std::string_view rest = taken.changes();
   while (const std::optional<Change> change = Change::take(&rest)) {
@@ -120,27 +110,17 @@ std::string RocksStore::write(Batch& batch, bool sync) {
   }
 }
 
-std::string RocksStore::write_durable(Batch batch, bool sync) {
-  SharedRecords others;
-  for (const size_t at : batch.others_at_) {
-    const Change change = Change::at(&batch.changes_[at]);
-    const auto shared = batch.shared_.find(at);
-    others.emplace_back(
-        RecordKey::read(change.key).name,
-        shared != batch.shared_.end() ? shared->second : SharedBytes(std::string(change.bytes)));
-  }
-  Journal& journal = *files_->journal;
-  std::string why = batch.has_shared() ? journal.write_large(batch.all_changes(), sync)
-                                       : journal.write(std::move(batch.changes_), sync);
+std::string RocksStore::write_durable(const Batch& batch, bool sync) {
+  std::string why = files_->failure->reason();
+  if (why.empty()) why = files_->checkpointer->write(batch, sync);
   if (!why.empty()) return why;
   const std::lock_guard lock(others_mutex_);
-  for (auto& [name, bytes] : others) {
-    if (bytes.size() == 0 && name.starts_with(RecordKey::kPassingPrefix)) {
-      others_.erase(name);
-    } else {
-      others_[name] = std::move(bytes);
-    }
-  }
+  batch.for_each_other([this](std::string_view name, std::string_view bytes) {
+    auto other = others_.find(name);
+    if (other == others_.end()) other = others_.emplace(name, "").first;
+    other->second = bytes;
+    if (bytes.empty() && name.starts_with(RecordKey::kPassingPrefix)) others_.erase(other);
+  });
   return {};
 }
 
@@ -154,20 +134,17 @@ std::string RocksStore::erase_all() {
 std::string RocksStore::sync() {
   std::shared_lock lock(mutex_);
   if (files_ == nullptr) return std::string(kIsShut);
-  return files_->journal->sync();
-}
-
-void RocksStore::presync() {
-  const std::shared_lock lock(mutex_);
-  if (files_ != nullptr) files_->journal->presync();
+  return files_->checkpointer->sync();
 }
 
 std::string RocksStore::shorten_log() {
   constexpr uint64_t kWorthwhileBytes = 256 << 10;
   std::shared_lock lock(mutex_);
   if (files_ == nullptr) return std::string(kIsShut);
-  Journal& journal = *files_->journal;
-  return journal.figures().memory_bytes < kWorthwhileBytes ? std::string() : journal.settle();
+  // The entries are written again.
+  const Checkpointer::Figures now = files_->checkpointer->figures();
+  const bool is_worthwhile = now.log_bytes >= kWorthwhileBytes + 2 * now.entry_bytes;
+  return is_worthwhile ? files_->checkpointer->checkpoint() : "";
 }
 
 std::string RocksStore::resume(bool* forgets) {
@@ -177,7 +154,7 @@ std::string RocksStore::resume(bool* forgets) {
   // After a failed sync, Linux shows bytes of the log that it will never write.
   if (options_.is_scratch || !sync_failed_.exchange(false)) return {};
   const std::shared_lock lock(mutex_);
-  std::string why = files_ == nullptr ? std::string(kIsShut) : files_->journal->settle();
+  std::string why = files_ == nullptr ? std::string(kIsShut) : files_->checkpointer->checkpoint();
   if (!why.empty()) sync_failed_.store(true);
   return why;
 }
@@ -194,16 +171,16 @@ std::string RocksStore::resume_files(bool* forgets) {
       if (why.empty()) why = try_room(*files_->db->GetFileSystem(), options_.path, bytes);
       return why.empty() ? text(files_->db->Resume()) : why;
     }
-    if (files_ != nullptr && files_->journal->log_failure().empty() && files_->db->Resume().ok()) {
-      return files_->journal->resume();
+    if (files_ != nullptr) {
+      // Other threads still read, so the files are not closed unless they can be reopened. And a
+      // full disk may have room for one more record at the end of the log.
+      std::string why = try_disk(*files_->db->GetFileSystem(), options_.path, kOpeningFiles);
+      if (!why.empty()) return why;
+      if (fatal_failure().empty() && files_->db->Resume().ok())
+        return files_->checkpointer->resume();
     }
-    // Other threads still read, so the files are not closed unless they can be reopened.
-    std::string why;
-    if (files_ != nullptr)
-      why = try_disk(*files_->db->GetFileSystem(), options_.path, kOpeningFiles);
-    if (!why.empty()) return why;
   }
-  // RocksDB recovers from some failures only by being reopened.
+  // The log and RocksDB recover from some failures only by being reopened.
   *forgets = true;
   std::unique_lock lock(mutex_);
   return reopen();
@@ -220,7 +197,17 @@ std::string RocksStore::look() const {
 
 std::string RocksStore::log_failure() const {
   const std::shared_lock lock(mutex_);
-  return files_ == nullptr ? std::string(kIsShut) : files_->journal->log_failure();
+  return files_ == nullptr ? std::string(kIsShut) : fatal_failure();
+}
+
+std::string RocksStore::fatal_failure() const {
+  const std::string why = files_->failure->reason();
+  return why.empty() ? files_->checkpointer->log_failure() : why;
+}
+
+std::vector<GroupEntry> RocksStore::entries() const {
+  const std::shared_lock lock(mutex_);
+  return files_ == nullptr ? std::vector<GroupEntry>() : files_->checkpointer->entries();
 }
 
 std::string RocksStore::get(std::string_view name, std::string* bytes) {
@@ -260,24 +247,25 @@ void RocksStore::read_keys(std::span<KeyRead> keys) {
   names.reserve(keys.size());
   std::vector<KeyRead*> asked;  // Those that need their record. The next two go with them.
   std::vector<rocksdb::Slice> slices;
-  std::vector<Journal::Unsettled> unsettled;
+  std::vector<Checkpointer::Recent> recent;
   std::optional<rocksdb::ManagedSnapshot> moment;
   for (KeyRead& key : keys) {
-    const std::string_view name = names.emplace_back(RecordKey{key.slot, key.db, key.name}.bytes());
-    if (files_->journal != nullptr) {
-      Journal::Unsettled found = files_->journal->find(name);
+    const RecordKey record{key.slot, key.db, key.name};
+    const std::string_view name = names.emplace_back(record.bytes());
+    if (files_->checkpointer != nullptr) {
+      Checkpointer::Recent found = files_->checkpointer->find(record);
       // As a rule, a record is replaced because it takes long to read.
       if (std::ranges::any_of(found.changes, &Change::replaces)) {
         key.failure = apply(fold_, found.changes, &key.bytes);
         continue;
       }
-      unsettled.push_back(std::move(found));
+      recent.push_back(std::move(found));
     }
     asked.push_back(&key);
     slices.emplace_back(name);
   }
-  auto has_changes = [](const Journal::Unsettled& each) { return !each.changes.empty(); };
-  if (std::ranges::any_of(unsettled, has_changes)) moment.emplace(files_->db.get());
+  auto has_changes = [](const Checkpointer::Recent& each) { return !each.changes.empty(); };
+  if (std::ranges::any_of(recent, has_changes)) moment.emplace(files_->db.get());
   const rocksdb::Snapshot* snapshot = moment ? moment->snapshot() : nullptr;
   std::vector<rocksdb::PinnableSlice> values(asked.size());
   std::vector<rocksdb::Status> statuses(asked.size());
@@ -288,8 +276,8 @@ void RocksStore::read_keys(std::span<KeyRead> keys) {
     key.bytes.assign(statuses[i].ok() ? values[i].ToStringView() : std::string_view());
     key.failure = statuses[i].IsNotFound() ? std::string() : text(statuses[i]);
     if (!moment || !key.failure.empty()) continue;
-    key.failure = files_->journal->drop_settled(snapshot, &unsettled[i]);
-    if (key.failure.empty()) key.failure = apply(fold_, unsettled[i].changes, &key.bytes);
+    key.failure = drop_checkpointed(*files_->checkpoints, snapshot, &recent[i]);
+    if (key.failure.empty()) key.failure = apply(fold_, recent[i].changes, &key.bytes);
   }
   for (size_t i = 0; i < keys.size() && !options_.is_scratch; ++i) {
     if (!keys[i].failure.empty() && options_.note_failure) options_.note_failure(keys[i].failure);
@@ -304,12 +292,12 @@ std::string RocksStore::read_slot(SlotIndex slot, const Visit& visit, uint64_t* 
 }
 
 std::string RocksStore::read_slot_within(SlotIndex slot, const Visit& visit, uint64_t* gone) {
-  Journal::Unsettled unsettled = files_->journal->find(slot);
+  Checkpointer::Recent recent = files_->checkpointer->find(slot);
   rocksdb::ManagedSnapshot moment(files_->db.get());
-  std::string why = files_->journal->drop_settled(moment.snapshot(), &unsettled);
+  std::string why = drop_checkpointed(*files_->checkpoints, moment.snapshot(), &recent);
   if (!why.empty()) return why;
   const RecordKey next{static_cast<SlotIndex>(slot + 1), 0, {}};
-  const std::string end = (slot == RecordKey::kOther ? RecordKey{slot, 1, {}} : next).bytes();
+  const std::string end = (slot == RecordKey::kOther ? RecordKey::other("\xff") : next).bytes();
   const rocksdb::Slice upper(end);
   // Slots are read one after the other, and many of them share a block of a small file.
   rocksdb::ReadOptions options;
@@ -340,7 +328,7 @@ std::string RocksStore::read_slot_within(SlotIndex slot, const Visit& visit, uin
     if (why.empty()) show(key, frame);
     return why.empty();
   };
-  return for_each_key(unsettled.changes, show_changed) ? show_before(end) : why;
+  return for_each_key(recent.changes, show_changed) ? show_before(end) : why;
 }
 
 std::string RocksStore::snapshot(const std::string& path, const std::function<void()>& frozen) {
@@ -350,15 +338,13 @@ std::string RocksStore::snapshot(const std::string& path, const std::function<vo
   rocksdb::Status status = rocksdb::Checkpoint::Create(files_->db.get(), &made);
   std::unique_ptr<rocksdb::Checkpoint> checkpoint(made);
   if (!status.ok()) return text(status);
-  Journal& journal = *files_->journal;
-  std::string why = journal.between_writes([&] {
-    if (frozen) frozen();
-    return text(checkpoint->CreateCheckpoint(path));
-  });
-  // Each snapshot leaves a file of pages, and a quiet node would never settle them.
-  if (why.empty() && journal.file_count() >= kPageFilesMax) why = journal.settle();
-  // If the failure has stopped the database, this shows it in log_failure().
-  if (!why.empty()) (void)journal.sync();
+  const auto copy = [&](uint64_t end, std::span<const GroupEntry> entries) {
+    if (std::string why = text(checkpoint->CreateCheckpoint(path)); !why.empty()) return why;
+    const std::unique_ptr<LogFolder> segments = options_.segments(path);
+    WriteAheadLog log(*segments);
+    return begin_log(log, end, entries);
+  };
+  const std::string why = files_->checkpointer->freeze(frozen, copy);
   return why.empty() ? RestoreDetector(path).note_restored() : why;
 }
 
@@ -368,7 +354,7 @@ std::string RocksStore::compact() {
   rocksdb::CompactRangeOptions options;
   options.bottommost_level_compaction = rocksdb::BottommostLevelCompaction::kForceOptimized;
   if (options_.is_scratch) return text(files_->db->CompactRange(options, nullptr, nullptr));
-  if (std::string why = files_->journal->settle(); !why.empty()) return why;
+  if (std::string why = files_->checkpointer->checkpoint(); !why.empty()) return why;
   // The first pass folds dead records to empty ones, the second one drops those.
   rocksdb::Status status = files_->db->CompactRange(options, nullptr, nullptr);
   options.bottommost_level_compaction = rocksdb::BottommostLevelCompaction::kForce;
@@ -395,17 +381,18 @@ RocksStore::Figures RocksStore::figures() const {
     return db.GetAggregatedIntProperty(name, &value) ? value : 0;
   };
   using Properties = rocksdb::DB::Properties;
-  const Journal::Figures journal =
-      files_->journal ? files_->journal->figures() : Journal::Figures();
+  const Checkpointer::Figures recent =
+      files_->checkpointer ? files_->checkpointer->figures() : Checkpointer::Figures();
   Figures figures;
   figures.disk_bytes = of_all(Properties::kTotalSstFilesSize);
+  figures.log_bytes = recent.log_bytes;
   figures.memory_bytes = of_all(Properties::kCurSizeAllMemTables) +
                          of_all(Properties::kEstimateTableReadersMem) +
-                         of_records(Properties::kBlockCacheUsage) + journal.memory_bytes;
-  figures.keys_estimate = of_records(Properties::kEstimateNumKeys) + journal.changes;
+                         of_records(Properties::kBlockCacheUsage) + recent.memory_bytes;
+  figures.keys_estimate = of_records(Properties::kEstimateNumKeys) + recent.keys;
   figures.compaction_debt_bytes = of_records(Properties::kEstimatePendingCompactionBytes);
   figures.is_delayed = of_records(Properties::kActualDelayedWriteRate) != 0 ||
-                       of_records(Properties::kIsWriteStopped) != 0 || journal.is_full;
+                       of_records(Properties::kIsWriteStopped) != 0 || recent.is_full;
   figures.cache_hits = files_->statistics->getTickerCount(rocksdb::BLOCK_CACHE_HIT);
   figures.cache_misses = files_->statistics->getTickerCount(rocksdb::BLOCK_CACHE_MISS);
   return figures;

@@ -2,14 +2,14 @@
 //
 // The data set on disk: one record for each key (record.h), in RocksDB. A write to a key is a frame
 // (delta.h), which RocksDB takes as a merge operand and later folds into the existing record
-// (delta_fold.h). So a write never reads, whatever it changes. Writes reach the records by way of a
-// journal (rocks_journal.h); reads see them at once.
+// (delta_fold.h). So a write never reads, whatever it changes. Writes go to a write-ahead log, and
+// reach the records as checkpoints (checkpointer.h); reads see them at once.
 //
 // A scratch store holds the values of cold keys (cold_value.h), which are useless once the process
 // has ended: it is emptied when it is opened, keeps no log, and its records are values, not frames.
 // They are only put, erased and read by name.
 //
-// The write-ahead log is RocksDB's own. A torn end, which a crash leaves behind, is cut off; damage
+// A torn end of the log, which a crash leaves behind, is cut off; damage
 // anywhere else is reported, and the store is not opened. A damaged log can be *salvaged*: the
 // store then has all changes up to some moment before the damage, and no later one. So can
 // damaged data files: each key is then as it was last written, or gone. A store with other damage
@@ -31,12 +31,15 @@
 #include <string_view>
 #include <vector>
 
+#include "engine/disk/log/log_folder.h"
 #include "engine/disk/record.h"
 #include "engine/disk/rocks_data_file.h"
+#include "engine/disk/segment_files.h"
 #include "engine/disk/store_failure.h"
 #include "engine/disk/store_folder.h"
+#include "engine/disk/write_batch.h"
+#include "engine/replica/delta/log_entry.h"
 #include "engine/replica/delta/stamp.h"
-#include "protocol/shared_bytes.h"
 #include "protocol/token.h"
 
 namespace rocksdb {
@@ -69,51 +72,16 @@ class RocksStore {
     std::function<void(bool begins)> note_compaction;
     // Unless empty, it is told why a key could not be read.
     std::function<void(const std::string& why)> note_failure;
-    // Null: the machine's file system. Tests of failing disks set their own.
+    // Null: the machine's file system. Tests of failing disks set their own, and the next.
     std::shared_ptr<rocksdb::FileSystem> files;
+    std::function<std::unique_ptr<LogFolder>(std::string path)> segments = segments_in;
   };
 
-  // Changes that become durable together, and take effect in their order.
-  class Batch {
-   public:
-    // REQUIRES: `entry` (delta_fold.h) concerns only this key, and the store is no scratch store.
-    void merge(const RecordKey& key, std::string_view entry) {
-      Change::append(key, entry, false, &changes_);
-    }
-    // Replaces the record; no bytes erase it.
-    void put(const RecordKey& key, std::string_view bytes) {
-      Change::append(key, bytes, true, &changes_);
-    }
-    void put(std::string_view name, std::string_view bytes) {
-      others_at_.push_back(changes_.size());
-      put(RecordKey::other(name), bytes);
-    }
-    // As merge() or put(), but large bytes are not copied. REQUIRES: it is no scratch store.
-    void share(const RecordKey& key, SharedBytes bytes, bool replaces);
-    void erase(const RecordKey& key) { put(key, {}); }
-    void erase(std::string_view name) { put(name, {}); }
-    void reserve(size_t bytes) { changes_.reserve(bytes); }
-    [[nodiscard]] bool has_shared() const { return !shared_.empty(); }
-    // These two leave out the shared ones.
-    [[nodiscard]] size_t byte_count() const { return changes_.size(); }
-    [[nodiscard]] std::string_view changes() const { return changes_; }
-    // Whoever may split it should write it now.
-    [[nodiscard]] bool is_large() const { return byte_count() >= size_t{4} << 20; }
-
-   private:
-    friend class RocksStore;
-    // The change at that place in changes_ has these bytes instead of none.
-    using Shared = std::map<size_t, SharedBytes>;
-
-    [[nodiscard]] std::vector<Change> all_changes() const;
-
-    std::string changes_;
-    std::vector<size_t> others_at_;  // Where those begin that are not of keys.
-    Shared shared_;
-  };
+  using Batch = WriteBatch;
 
   struct Figures {
-    uint64_t disk_bytes = 0;
+    uint64_t disk_bytes = 0;  // Of the records.
+    uint64_t log_bytes = 0;
     uint64_t memory_bytes = 0;  // Buffers, cache, and the memory of open files.
     uint64_t keys_estimate = 0;
     uint64_t compaction_debt_bytes = 0;
@@ -150,6 +118,8 @@ class RocksStore {
   [[nodiscard]] StoreFolder folder() const { return StoreFolder(options_.path); }
   // Whether open() has dropped a write that the last process did not finish.
   [[nodiscard]] bool had_torn_write() const { return had_torn_write_; }
+  // And later ones with it, as only a loss of power should make it do.
+  [[nodiscard]] bool had_early_tear() const { return had_early_tear_; }
   [[nodiscard]] const Repairs& repairs() const { return repairs_; }
   // Whether this or an earlier process has made any, and not called note_repaired() since.
   [[nodiscard]] bool lacks_writes() const { return folder().lacks_writes(); }
@@ -162,12 +132,9 @@ class RocksStore {
   // Empties a scratch store whose values are useless, and deletes its files. After a failure the
   // store refuses everything until a later call succeeds.
   [[nodiscard]] std::string erase_all();
-  // Returns when everything written before is on the disk.
+  // Returns when everything written before is on the disk. Writes go on meanwhile.
   [[nodiscard]] std::string sync();
-  // Does most of the work of the next sync(), but holds up no write. See log_failure().
-  void presync();
-  // Writes what is only in the journal to a file, so that a restart has less to read, if there is
-  // enough to be worth a file.
+  // Makes a checkpoint, so that a restart has less to read, if there is enough to be worth a file.
   [[nodiscard]] std::string shorten_log();
   // Tries to continue after a failure. Writes that were not known to be on disk are written again.
   // If this sets `forgets`, even when it fails, they may be lost, since the files were reopened as
@@ -177,7 +144,7 @@ class RocksStore {
   [[nodiscard]] std::string refusal() const;
   // Checks that the directory still exists: open files remain usable without it.
   [[nodiscard]] std::string look() const;
-  // Why a write, a sync or a snapshot has broken the log, if so: all of them fail until resume().
+  // Why a sync or RocksDB has failed, if so: nothing more is stored for good until resume().
   // REQUIRES: not a scratch store.
   [[nodiscard]] std::string log_failure() const;
 
@@ -185,6 +152,8 @@ class RocksStore {
   [[nodiscard]] std::string get(std::string_view name, std::string* bytes);
   // The names and contents of all records with RecordKey::kPassingPrefix.
   [[nodiscard]] std::string get_passing(std::vector<std::pair<std::string, std::string>>* records);
+  // Those of the groups' logs that were put and not erased.
+  [[nodiscard]] std::vector<GroupEntry> entries() const;
   // Reads the records of several keys at once. Sets `failure` for each that could not be read; a
   // missing record is empty.
   struct KeyRead {
@@ -224,7 +193,8 @@ class RocksStore {
   void set_suspect(bool is_suspect) { is_suspect_.store(is_suspect); }
   [[nodiscard]] bool is_suspect() const { return is_suspect_.load(); }
   // Replaces all files with those of an empty store that `fill` has written the keys to. Of the
-  // other records, those are kept that this object has read or written. Reads go on meanwhile.
+  // other records, those are kept that this object has read or written, and so are the entries.
+  // Reads go on meanwhile.
   // After a failure the store is the old one. Either may need resume().
   [[nodiscard]] std::string rewrite(const std::function<std::string(RocksStore&)>& fill);
   // Why that is bound to fail, as for lack of room.
@@ -234,8 +204,8 @@ class RocksStore {
   // Makes a running compact() return soon and later ones do nothing. Callable from any thread.
   void end_compacting();
 
-  // Limits the cache and the journal to the sizes in `options`, or to those that it was opened with
-  // if they are smaller. Holds until the files are reopened.
+  // Limits the cache and the write buffers to the sizes in `options`, or to those that it was
+  // opened with if they are smaller. Holds until the files are reopened.
   void shrink_to(const Options& options);
 
   // What they cover leaves the files as these are rewritten. Returns all known flushes.
@@ -258,7 +228,11 @@ class RocksStore {
   [[nodiscard]] std::string open_intact();
   [[nodiscard]] std::string salvage_logs();
   [[nodiscard]] std::string open_files(bool salvages = false);
-  [[nodiscard]] std::string write_durable(Batch batch, bool sync);
+  [[nodiscard]] std::string begin_own_log(Files& files, uint64_t checkpoint, bool salvages);
+  [[nodiscard]] std::string open_log(Files& files, bool salvages);
+  [[nodiscard]] std::string write_durable(const Batch& batch, bool sync);
+  // REQUIRES: mutex_ is held, and the files are open.
+  [[nodiscard]] std::string fatal_failure() const;
   [[nodiscard]] std::string resume_files(bool* forgets);
   // REQUIRES: mutex_ is held exclusively.
   [[nodiscard]] std::string reopen();
@@ -273,11 +247,12 @@ class RocksStore {
 
   Options options_;
   bool had_torn_write_ = false;
+  bool had_early_tear_ = false;
   bool was_opened_ = false;
   Repairs repairs_;
   std::atomic<bool> sync_failed_{false};  // Of a log that may still be needed.
   std::atomic<bool> is_suspect_{false};
-  bool has_bad_log_ = false;  // As verify_logs() has found last. Used between writes.
+  std::atomic<bool> has_bad_log_{false};  // As verify_logs() has found last.
   RecordFold fold_;
   std::mutex turnstile_;  // Before mutex_, which would let new readers pass a rewrite for ever.
   mutable std::shared_mutex mutex_;  // Held exclusively while files_ changes.
@@ -286,7 +261,7 @@ class RocksStore {
 
   std::mutex others_mutex_;
   // For rewrite(), since damage may hit them, too. Not in a scratch store.
-  std::map<std::string, SharedBytes> others_;
+  std::map<std::string, std::string, std::less<>> others_;
 };
 
 }  // namespace dyno

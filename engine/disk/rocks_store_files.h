@@ -10,7 +10,8 @@
 #include <memory>
 #include <vector>
 
-#include "engine/disk/rocks_journal.h"
+#include "engine/disk/checkpointer.h"
+#include "engine/disk/rocks_checkpoints.h"
 #include "engine/disk/rocks_store.h"
 #include "engine/disk/rocks_versions.h"
 
@@ -23,7 +24,15 @@ struct RocksStore::Files {
   std::shared_ptr<rocksdb::Cache> cache;
   std::unique_ptr<rocksdb::DB> db;
   std::vector<std::unique_ptr<rocksdb::ColumnFamilyHandle>> families;  // That of records first.
-  std::unique_ptr<Journal> journal;                                    // Null in a scratch store.
+  // These are null in a scratch store.
+  std::shared_ptr<RocksFailure> failure;
+  std::unique_ptr<RocksCheckpoints> checkpoints;
+  std::unique_ptr<LogFolder> segments;
+  std::unique_ptr<Checkpointer> checkpointer;
 };
+
+// Adds the column families that the store has besides the default one. Returns why it cannot.
+[[nodiscard]] std::string add_families(const rocksdb::Options& options, const std::string& path,
+                                       std::vector<rocksdb::ColumnFamilyDescriptor>* families);
 
 }  // namespace dyno

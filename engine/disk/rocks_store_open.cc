@@ -10,7 +10,7 @@
 #include <system_error>
 #include <utility>
 
-#include "engine/disk/rocks_log_file.h"
+#include "engine/disk/folder.h"
 #include "engine/disk/rocks_options.h"
 #include "engine/disk/rocks_status.h"
 #include "engine/disk/rocks_store_files.h"
@@ -21,13 +21,11 @@
 namespace dyno {
 namespace {
 
-constexpr const char* kPageFamilies[] = {"journal_a", "journal_b"};
-
 // Keeps the files that RocksDB would wrongly delete:
 //
 // - While the store is opened, all data files that its list of files lacks. The list may have lost
-//   its end, which only the journal can tell afterwards.
-// - When it fails to take over the journal's file, its own name for that, although its list may
+//   its end, which only the log can tell afterwards.
+// - When it fails to take over a checkpoint's file, its own name for that, although its list may
 //   already have the name: the directory could never be opened again. If the list lacks it, RocksDB
 //   deletes it later, like any file that it does not know.
 // - The list of files that CURRENT names. RocksDB 8.9 to 9.4 take it for obsolete when they have
@@ -37,12 +35,12 @@ class KeepsData final : public rocksdb::FileSystemWrapper {
   explicit KeepsData(const RocksStore::Options& options)
       : FileSystemWrapper(options.files != nullptr ? options.files : Default()),
         folder_(options.path),
-        settling_(options.path + "/" + std::string(Journal::kFileName)) {}
+        new_file_(options.path + "/" + std::string(RocksCheckpoints::kFileName)) {}
 
   rocksdb::IOStatus DeleteFile(const std::string& path, const rocksdb::IOOptions& options,
                                rocksdb::IODebugContext* context) override {
     const bool is_kept =
-        path.ends_with(".sst") ? !is_open_.load() || may_be_settling(path) : is_current_list(path);
+        path.ends_with(".sst") ? !is_open_.load() || may_be_new_file(path) : is_current_list(path);
     return is_kept ? rocksdb::IOStatus() : target()->DeleteFile(path, options, context);
   }
   // File systems without hard links say so in more ways than RocksDB knows. It then copies.
@@ -66,9 +64,9 @@ class KeepsData final : public rocksdb::FileSystemWrapper {
 
  private:
   // By its size, since it is a copy where there are no hard links.
-  [[nodiscard]] bool may_be_settling(const std::string& path) const {
+  [[nodiscard]] bool may_be_new_file(const std::string& path) const {
     std::error_code error;
-    const uintmax_t bytes = std::filesystem::file_size(settling_, error);
+    const uintmax_t bytes = std::filesystem::file_size(new_file_, error);
     return !error && std::filesystem::file_size(path, error) == bytes;
   }
 
@@ -82,7 +80,7 @@ class KeepsData final : public rocksdb::FileSystemWrapper {
   }
 
   const std::string folder_;
-  const std::string settling_;
+  const std::string new_file_;
   std::atomic<bool> is_open_{false};
 };
 
@@ -109,11 +107,13 @@ std::string while_locked(rocksdb::FileSystem& files, const std::string& path,
   return why;
 }
 
-// Makes the logs of the last process fit to be read.
-std::string prepare_logs(rocksdb::FileSystem& files, const std::string& path) {
+// Makes RocksDB's logs of the last process fit to be read.
+std::string prepare_logs(const std::string& path) {
   // They may be only in the system's cache, and RocksDB syncs only logs that it writes itself.
-  const std::string why =
-      for_each_log(path, [&](const std::string& log) { return text(sync_file(files, log)); });
+  const std::string why = for_each_log(path, [](const std::string& log) {
+    const std::error_code error = sync_path(log, O_RDONLY);
+    return error ? "IO error: While syncing " + log + ": " + error.message() : "";
+  });
   return why.empty() ? cut_zeros_of_logs(path) : why;
 }
 
@@ -186,17 +186,12 @@ std::string RocksStore::open_or_salvage() {
 std::string RocksStore::open_intact() {
   std::string why = find_damaged_log(options_.path, LogPart::kLastBlock);
   had_torn_write_ = why.empty() && has_torn_write(options_.path);
-  if (why.empty()) why = open_files();
-  if (why.empty()) note_opened(options_.path);
-  return why;
+  return why.empty() ? open_files() : why;
 }
 
-// RocksDB moves all that it can read from the logs to files, and the journal drops the pages behind
-// the first gap. If the process ends in between, the gap is still there.
 std::string RocksStore::salvage_logs() {
   std::string why = open_files(/*salvages=*/true);
   files_.reset();
-  if (why.empty()) note_opened(options_.path);
   return why;
 }
 
@@ -210,19 +205,16 @@ std::string RocksStore::open_files(bool salvages) {
   files->statistics = options.statistics;
   files->cache = options.table_factory->GetOptions<rocksdb::BlockBasedTableOptions>()->block_cache;
   const auto keeps_data = std::make_shared<KeepsData>(options_);
-  const auto logs = std::make_shared<LogFiles>(keeps_data, options_.path, &sync_failed_);
-  files->env = rocksdb::NewCompositeEnv(logs);
+  files->env = rocksdb::NewCompositeEnv(keeps_data);
   options.env = files->env.get();
   std::vector<rocksdb::ColumnFamilyDescriptor> families{
       {rocksdb::kDefaultColumnFamilyName, options}};
   if (!options_.is_scratch) {
-    files->journal = std::make_unique<Journal>(fold_, *logs, kBuffersMax * options_.buffer_bytes);
-    for (const char* name : kPageFamilies) {
-      families.emplace_back(name, files->journal->family_options());
-    }
-    rocksdb::FileSystem& system = *options.env->GetFileSystem();
-    std::string why = while_locked(system, options_.path, [&] {
-      return salvages ? cut_damaged_logs(options_) : prepare_logs(system, options_.path);
+    options.listeners.push_back(files->failure = std::make_shared<RocksFailure>());
+    std::string why = while_locked(*keeps_data, options_.path, [&] {
+      const std::string failure = add_families(options, options_.path, &families);
+      if (!failure.empty()) return failure;
+      return salvages ? cut_damaged_logs(options_) : prepare_logs(options_.path);
     });
     if (!why.empty()) return why;
   }
@@ -237,14 +229,37 @@ std::string RocksStore::open_files(bool salvages) {
   files->db.reset(db);
   for (rocksdb::ColumnFamilyHandle* handle : handles) files->families.emplace_back(handle);
   if (!options_.is_scratch) {
-    using enum Journal::Salvage;
-    const auto salvage = salvages ? kGap : options_.salvages_files ? kDamage : kNothing;
-    std::string why = files->journal->open(*db, {handles[1], handles[2]}, salvage);
-    if (!why.empty()) return why;
+    if (std::string why = open_log(*files, salvages); !why.empty()) return why;
   }
   if (std::string why = keeps_data->note_open(*db); !why.empty()) return why;
+  if (!options_.is_scratch) {
+    // After a failed sync, a loss of power may still shorten the log.
+    note_opened(options_.path, sync_failed_.load() ? 1 : files->checkpointer->log_end());
+  }
   files_ = std::move(files);
   return {};
+}
+
+std::string RocksStore::open_log(Files& files, bool salvages) {
+  files.segments = options_.segments(options_.path);
+  files.checkpoints =
+      std::make_unique<RocksCheckpoints>(*files.db, fold_, *files.failure, options_.buffer_bytes);
+  uint64_t checkpoint = 0;
+  std::string why = files.checkpoints->read_end(nullptr, &checkpoint);
+  if (why.empty()) why = begin_own_log(files, checkpoint, salvages);
+  if (!why.empty()) return why;
+  using enum LogEnd::Kind;
+  Replay replay = replay_log(*files.segments, checkpoint, options_.hash_rule);
+  LogEnd& end = replay.end;
+  if (end.kind != kUnreadable && end.next < opened_log_end(options_.path)) end.kind = kDamaged;
+  why = failure_of(end);
+  if (replay.begins_later) return why + ", and " + std::string(kLogBeginsLater);
+  if (!why.empty() && !(salvages && end.kind == kDamaged)) return why;
+  had_torn_write_ |= end.kind == kTorn || end.kind == kTornEarly;
+  had_early_tear_ |= end.kind == kTornEarly;
+  files.checkpointer =
+      std::make_unique<Checkpointer>(*files.segments, *files.checkpoints, options_.buffer_bytes);
+  return files.checkpointer->open(std::move(replay), sync_failed_.load());
 }
 
 std::string RocksStore::open_empty() {
@@ -257,9 +272,12 @@ std::string RocksStore::open_empty() {
 }
 
 std::string RocksStore::reopen() {
+  if (files_ != nullptr && !files_->checkpointer->log_failure().empty()) sync_failed_.store(true);
   files_.reset();
   refusal_ = folder().prepare();
   if (refusal_.empty()) refusal_ = open_files();
+  // Opening syncs the log, too.
+  if (!refusal_.empty()) sync_failed_.store(true);
   return refusal_;
 }
 

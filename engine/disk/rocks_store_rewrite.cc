@@ -43,14 +43,12 @@ std::string RocksStore::verify_logs() {
   if (files_ == nullptr) return refusal_;
   std::string why = find_list_damage(options_.path);
   if (!why.empty()) return why;
+  Checkpointer& checkpointer = *files_->checkpointer;
   // A log that has failed is about to be replaced.
-  (void)files_->journal->between_writes([&] {
-    if (has_bad_log_ || bytes_of_logs(options_.path) <= kVerifiedLogBytesMax) {
-      why = find_damaged_log(options_.path, LogPart::kAll);
-    }
-    has_bad_log_ = !why.empty();
-    return why;
-  });
+  if (!checkpointer.log_failure().empty()) return {};
+  if (!has_bad_log_.load() && checkpointer.figures().log_bytes > kVerifiedLogBytesMax) return {};
+  why = failure_of(checkpointer.verify_log());
+  has_bad_log_.store(!why.empty());
   return why;
 }
 
@@ -69,7 +67,8 @@ std::string RocksStore::rewrite(const std::function<std::string(RocksStore&)>& f
                           .buffer_bytes = std::min(options_.buffer_bytes, kSuccessorBufferBytes),
                           .hash_rule = options_.hash_rule,
                           .note_compaction = options_.note_compaction,
-                          .files = options_.files});
+                          .files = options_.files,
+                          .segments = options_.segments});
   }
   if (why.empty()) why = fill(successor);
   if (why.empty()) why = successor.finish_successor();
@@ -82,7 +81,7 @@ std::string RocksStore::rewrite(const std::function<std::string(RocksStore&)>& f
 }
 
 std::string RocksStore::finish_successor() {
-  std::string why = files_->journal->settle();
+  std::string why = files_->checkpointer->checkpoint();
   if (why.empty()) why = text(files_->db->PauseBackgroundWork());
   for (const DataFile& file : data_files()) {
     if (why.empty()) why = file.verify();
@@ -98,9 +97,11 @@ std::string RocksStore::yield_to(RocksStore& successor) {
   {
     const std::lock_guard others_lock(others_mutex_);
     for (const auto& [name, bytes] : others_) {
-      if (!successor.others_.contains(name))
-        others.share(RecordKey::other(name), bytes, /*replaces=*/true);
+      if (!successor.others_.contains(name)) others.put(name, bytes);
     }
+  }
+  if (files_ != nullptr) {
+    for (const GroupEntry& entry : files_->checkpointer->entries()) others.put_entry(entry);
   }
   std::string why = successor.write(others, /*sync=*/true);
   if (!why.empty()) {
@@ -127,10 +128,6 @@ std::string RocksStore::salvage_files(const Salvager& salvager) {
     if (!is_damage(why)) return why;
     repairs_.data_file = std::move(why);
     damaged.push_back(file);
-  }
-  if (const std::string& why = files_->journal->damage(); !why.empty()) {
-    if (damaged.empty()) return why;
-    repairs_.log = why;
   }
   if (damaged.empty()) return text(files_->db->EnableAutoCompaction({files_->families[0].get()}));
   Batch added;
@@ -174,9 +171,9 @@ std::string RocksStore::copy_readable(const KeyCensus& census, RocksStore& to,
 std::string RocksStore::read_key_by_key(const KeyCensus& census, SlotIndex slot, const Visit& visit,
                                         const Salvager& salvager) {
   std::set<std::string> keys;
-  // The journal comes first, since its changes may move to a file meanwhile.
-  const Journal::Unsettled unsettled = files_->journal->find(slot);
-  for (const Change& change : unsettled.changes) keys.emplace(change.key);
+  // The buffers come first, since their changes may move to a file meanwhile.
+  const Checkpointer::Recent recent = files_->checkpointer->find(slot);
+  for (const Change& change : recent.changes) keys.emplace(change.key);
   if (std::string why = census.add_keys(slot, &keys); !why.empty()) return why;
   for (const std::string& bytes : keys) {
     const RecordKey key = RecordKey::read(bytes);

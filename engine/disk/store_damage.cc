@@ -7,16 +7,19 @@
 #include <cstdlib>
 #include <filesystem>
 #include <fstream>
+#include <iterator>
 #include <system_error>
 #include <vector>
 
 #include "engine/disk/folder.h"
+#include "engine/disk/segment_files.h"
 
 namespace dyno {
 namespace {
 
-// Has the number of the log with which the last process began, and the name and the size that the
-// list of files had then. A snapshot lacks this file.
+// Has the number of RocksDB's log with which the last process began, the name and the size that the
+// list of files had then, and from disk format 6 on the end of the write-ahead log. A snapshot
+// lacks this file.
 constexpr char kOpenedName[] = "opened";
 
 struct Opened {
@@ -24,12 +27,13 @@ struct Opened {
   uint64_t log = 0;
   std::string list;
   uint64_t list_bytes = 0;
+  uint64_t log_end = 0;
 };
 
 Opened read_opened(const std::string& path) {
   std::ifstream file(path + "/" + kOpenedName);
   Opened opened{file.is_open()};
-  file >> opened.log >> opened.list >> opened.list_bytes;
+  file >> opened.log >> opened.list >> opened.list_bytes >> opened.log_end;
   return opened;
 }
 
@@ -43,9 +47,9 @@ std::string describe_damage(const std::string& log, const LogDamage& damage) {
 }
 
 // The oldest first.
-Listing logs_in(const std::string& path) {
+Listing logs_in(const std::string& path, std::string_view extension = ".log") {
   Listing found = files_in(path);
-  std::erase_if(found.files, [](const auto& file) { return file.extension() != ".log"; });
+  std::erase_if(found.files, [&](const auto& file) { return file.extension() != extension; });
   std::ranges::sort(found.files, {}, number_of);
   return found;
 }
@@ -85,8 +89,10 @@ std::string for_each_log(const std::string& path,
   return failure;
 }
 
-uint64_t bytes_of_logs(const std::string& path) {
-  return logs_in(path).bytes();
+std::string newest_log(const std::string& path) {
+  Listing logs = logs_in(path, kSegmentExtension);
+  if (logs.files.empty()) logs = logs_in(path);
+  return logs.files.empty() ? "" : logs.files.back().string();
 }
 
 std::string find_list_damage(const std::string& path) {
@@ -124,7 +130,8 @@ std::string find_damaged_log(const std::string& path, LogPart part) {
   const auto [logs, failure] = logs_in(path);
   if (!failure.empty()) return failure;
   const Opened opened = read_opened(path);
-  if (opened.exists && (logs.empty() || number_of(logs.back()) < opened.log)) {
+  const bool needs_log = opened.exists && opened.log_end == 0;
+  if (needs_log && (logs.empty() || number_of(logs.back()) < opened.log)) {
     return std::string(kCorruption) + "the log is missing";
   }
   for (const std::filesystem::path& log : logs) {
@@ -147,7 +154,10 @@ bool has_torn_write(const std::string& path) {
 
 bool blames_logs(const std::string& path, std::string_view refusal) {
   constexpr std::string_view kMissing = "Missing WAL with log number: ";  // RocksDB's words.
-  if (!refusal.starts_with(kCorruption) || refusal.find(kFirstPage) != refusal.npos) return false;
+  if (!refusal.starts_with(kCorruption) || refusal.find(kFirstPage) != refusal.npos ||
+      refusal.find(kLogBeginsLater) != refusal.npos) {
+    return false;
+  }
   const size_t at = refusal.find(kMissing);
   if (at == refusal.npos) return true;
   const std::vector<std::filesystem::path> logs = logs_in(path).files;
@@ -165,8 +175,14 @@ std::string cut_logs_at_damage(const std::string& path) {
   });
 }
 
+std::string failure_of(const LogEnd& end) {
+  if (end.kind == LogEnd::Kind::kDamaged) return std::string(kCorruption) + "the log " + end.text;
+  return end.kind == LogEnd::Kind::kUnreadable ? end.text : "";
+}
+
 std::string copy_logs(const std::string& path, const std::string& to) {
-  const auto [logs, failure] = logs_in(path);
+  auto [logs, failure] = logs_in(path);
+  std::ranges::copy(logs_in(path, kSegmentExtension).files, std::back_inserter(logs));
   std::error_code error = make_folder(to);
   for (const std::filesystem::path& log : logs) {
     if (!error) error = copy_log(log, to);
@@ -174,14 +190,24 @@ std::string copy_logs(const std::string& path, const std::string& to) {
   return error ? "its damaged logs cannot be copied to " + to + ": " + error.message() : failure;
 }
 
-void note_opened(const std::string& path) {
+uint64_t opened_log_end(const std::string& path) {
+  return read_opened(path).log_end;
+}
+
+void note_opened(const std::string& path, uint64_t log_end) {
   const std::vector<std::filesystem::path> logs = logs_in(path).files;
   const std::filesystem::path list = list_of_files(path);
   std::error_code error;
   const uint64_t size = std::filesystem::file_size(list, error);
-  std::ofstream(path + "/" + kOpenedName)
-      << (logs.empty() ? 0 : number_of(logs.back())) << " " << list.filename().string() << " "
-      << (error ? 0 : size) << "\n";
+  // A salvage lowers the end, and a loss of power must not bring the former one back.
+  const std::string name = path + "/" + kOpenedName;
+  const std::string fresh = name + ".new";
+  const bool is_written =
+      static_cast<bool>(std::ofstream(fresh) << (logs.empty() ? 0 : number_of(logs.back())) << " "
+                                             << list.filename().string() << " "
+                                             << (error ? 0 : size) << " " << log_end << std::endl);
+  if (is_written && !sync_path(fresh, O_RDONLY)) std::filesystem::rename(fresh, name, error);
+  (void)sync_folder(path);
 }
 
 }  // namespace dyno

@@ -4,24 +4,28 @@
 // if the list of files is missing, and ignores logs that are missing or damaged near their end.
 #pragma once
 
+#include <cstdint>
 #include <functional>
 #include <string>
 #include <string_view>
 
+#include "engine/disk/log/log_reader.h"
 #include "engine/disk/log_damage.h"
 #include "engine/disk/store_failure.h"
 
 namespace dyno {
 
-// In the text of damage: the journal (rocks_journal.h) does not go on where the files end.
+// In the text of damage: the log, or an old journal, does not go on where the data files end.
 inline constexpr std::string_view kFirstPage = "the first page";
+inline constexpr std::string_view kLogBeginsLater = "the log begins later";
 
-// Calls visit(path of a log), the oldest first, until it returns a failure. Returns that, or why
-// the directory cannot be listed.
+// Calls visit(path of a log of RocksDB), the oldest first, until it returns a failure. Returns
+// that, or why the directory cannot be listed.
 [[nodiscard]] std::string for_each_log(const std::string& path,
                                        const std::function<std::string(const std::string&)>& visit);
 
-[[nodiscard]] uint64_t bytes_of_logs(const std::string& path);
+// The newest segment of the write-ahead log; in an older format, RocksDB's newest log.
+[[nodiscard]] std::string newest_log(const std::string& path);
 
 // The path of the list of files (MANIFEST), which is a log, too. Empty if CURRENT cannot be read.
 [[nodiscard]] std::string list_of_files(const std::string& path);
@@ -46,11 +50,16 @@ inline constexpr std::string_view kFirstPage = "the first page";
 // Cuts each log where it is damaged. Returns why that failed.
 [[nodiscard]] std::string cut_logs_at_damage(const std::string& path);
 
-// Copies the logs to another directory. Returns why that failed.
+// The reason for which a log that ends so cannot be used; empty if it can.
+[[nodiscard]] std::string failure_of(const LogEnd& end);
+
+// Copies the logs of both kinds to another directory. Returns why that failed.
 [[nodiscard]] std::string copy_logs(const std::string& path, const std::string& to);
 
-// Notes that a process has opened the store, so that from now on it must have the log that this
-// has begun, or a later one, and all that is in its list of files.
-void note_opened(const std::string& path);
+// Notes that a process has opened the store. From now on it must have all that is in its list of
+// files, and the write-ahead log must not end before the record `log_end`.
+void note_opened(const std::string& path, uint64_t log_end);
+// What that was told last; 0 if the store is new, a snapshot, or of an older format.
+[[nodiscard]] uint64_t opened_log_end(const std::string& path);
 
 }  // namespace dyno

@@ -1,84 +1,99 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Changes of records (record.h) in memory, until they become a file (rocks_journal.h). They stay as
-// they came, and each is linked to the one before it in its slot. So adding one compares no keys,
-// and a slot's few dozen are sorted when they are needed. A second link, by the hash of the key,
-// finds the changes of one key where a hash tag has put very many into a slot.
+// Changes of records (record.h) in memory, until they become a checkpoint (checkpointer.h). Those
+// of one record lie together. One that overrides the last takes its place, so a key that is set
+// again and again takes no further memory. Records are linked by their slots, and sorted when they
+// are needed.
 #pragma once
 
-#include <algorithm>
 #include <cstddef>
 #include <cstdint>
 #include <deque>
 #include <functional>
+#include <memory>
 #include <span>
 #include <string>
 #include <string_view>
 #include <vector>
 
 #include "engine/disk/record.h"
+#include "protocol/shared_bytes.h"
 
 namespace dyno {
 
-// Not thread-safe. The views of the changes that it returns are valid as long as it exists.
+// Not thread-safe.
 class WriteBuffer {
  public:
-  // False if the changes are malformed; those before the first such one are added.
-  [[nodiscard]] bool add(std::string changes);
+  struct Addition {
+    RecordKey key;
+    std::string_view bytes;
+    bool replaces = false;
+    Stamp set_stamp = 0;  // Not 0: it is a plain SET (plain_set.h) of that stamp.
+    std::shared_ptr<const void> owner = {};  // Of `bytes`, which are then not copied if large.
+  };
+  // The views are of `owners`, so they outlast the buffer.
+  struct Found {
+    std::vector<Change> changes;
+    std::vector<SharedBytes> owners;
+  };
 
-  [[nodiscard]] size_t size() const { return links_.size(); }
-  [[nodiscard]] bool empty() const { return links_.empty(); }
-  [[nodiscard]] size_t memory_bytes() const { return text_bytes_ + size() * sizeof(Link); }
+  void add(const Addition& addition) { add(addition, hash_of(addition.key)); }
+  // Waits for memory once for many.
+  void add_all(std::span<const Addition> additions);
 
-  // Calls visit(changes of a slot) for each slot that has any, in the order of their records, until
-  // it returns false. Returns whether it reached the end. `later` count as if they had been added.
-  [[nodiscard]] bool for_each_slot(std::vector<Change> later,
-                                   const std::function<bool(std::span<Change>)>& visit) const;
-  // Append the changes of a slot, or those of one key. All are in the order of their arrival.
-  void find(SlotIndex slot, std::vector<Change>* changes) const;
-  void find(std::string_view key, std::vector<Change>* changes) const;
+  // The number of records.
+  [[nodiscard]] size_t size() const { return records_.size(); }
+  [[nodiscard]] size_t memory_bytes() const { return memory_bytes_; }
+
+  // Calls visit(changes of one record), in the order of their keys, until it returns false. Returns
+  // whether it reached the end.
+  [[nodiscard]] bool for_each_record(
+      const std::function<bool(std::span<const Change>)>& visit) const;
+  // Append the changes of a slot, or those of one key. Those of a key are in their order.
+  void find(SlotIndex slot, Found* found) const;
+  void find(const RecordKey& key, Found* found) const;
 
  private:
   static constexpr uint32_t kNone = UINT32_MAX;
-  static constexpr size_t kBuckets = size_t{1} << 15;
+  static constexpr size_t kBucketsMin = size_t{1} << 12;
 
-  struct Link {
-    [[nodiscard]] const char* change() const { return reinterpret_cast<const char*>(address); }
+  struct Record {
+    [[nodiscard]] std::string_view key() const { return {text.data(), key_bytes}; }
 
-    uintptr_t address : 48;  // As in table.h.
-    uintptr_t index : 16;    // See index_of().
-    uint32_t before;
-    uint32_t before_in_bucket;
+    // The key, and then each change: size:u32 and its bytes, or kNone and its place in large_.
+    std::string text;
+    Stamp set_stamp = 0;      // Of the last change,
+    uint32_t last_bytes = 0;  // which takes so many of `text`.
+    uint32_t key_bytes = 0;
+    uint32_t hash = 0;
+    uint32_t before_in_bucket = kNone;
+    uint32_t before_in_slot = kNone;
+    uint16_t index = 0;     // See index_of().
+    bool replaces = false;  // The first change does.
   };
 
-  [[nodiscard]] static size_t bucket_of(std::string_view key);
-  [[nodiscard]] static uint16_t index_of(SlotIndex slot) {
-    return std::min<uint16_t>(slot, kSlotCount);
-  }
-  [[nodiscard]] static uint16_t index_of_change(const Change& change) {
-    return index_of(RecordKey::read(change.key).slot);
-  }
+  [[nodiscard]] static uint32_t hash_of(const RecordKey& key);
+  [[nodiscard]] static uint16_t index_of(SlotIndex slot);
+  [[nodiscard]] size_t bucket_of(uint32_t hash) const { return hash & (buckets_.size() - 1); }
+  [[nodiscard]] uint32_t place_of(const RecordKey& key, uint32_t hash) const;
+  [[nodiscard]] Record& insert(const RecordKey& key, uint32_t hash, size_t room_bytes);
+  void link_to_bucket(uint32_t place);
+  void add(const Addition& addition, uint32_t hash);
+  // `text` is the record's, or a copy of it.
+  void read(const Record& record, std::string_view text, std::vector<Change>* changes,
+            std::vector<SharedBytes>* owners) const;
+  void copy(const Record& record, Found* found) const;
 
-  std::deque<std::string> texts_;
-  size_t text_bytes_ = 0;
-  std::deque<Link> links_;
-  std::vector<uint32_t> last_ = std::vector<uint32_t>(kSlotCount + 1, kNone);  // By index_of().
-  std::vector<uint32_t> last_in_bucket_ = std::vector<uint32_t>(kBuckets, kNone);
+  std::deque<Record> records_;
+  std::vector<SharedBytes> large_;
+  size_t memory_bytes_ = 0;
+  std::vector<uint32_t> last_in_slot_ = std::vector<uint32_t>(kSlotCount + 1, kNone);
+  std::vector<uint32_t> buckets_ = std::vector<uint32_t>(kBucketsMin, kNone);
 };
-
-// Changes of one key keep their order.
-void sort_by_key(std::span<Change> changes);
 
 // Sorts the changes by their keys, and calls visit(changes of one key, in their former order) until
 // it returns false. Returns whether it reached the end.
-template <class Visit>
-[[nodiscard]] bool for_each_key(std::span<Change> changes, Visit&& visit) {
-  sort_by_key(changes);
-  for (auto first = changes.begin(), end = first; first != changes.end(); first = end) {
-    while (end != changes.end() && end->key == first->key) ++end;
-    if (!visit(std::span<const Change>(first, end))) return false;
-  }
-  return true;
-}
+[[nodiscard]] bool for_each_key(std::span<Change> changes,
+                                const std::function<bool(std::span<const Change>)>& visit);
 
 }  // namespace dyno

@@ -49,10 +49,10 @@ Consensus::Consensus(const Topology& topology, NodeIndex self, uint64_t draw,
 
 Consensus::~Consensus() = default;
 
-void Consensus::use_disk(RecordDisk& disk, const Records& records) {
+void Consensus::use_disk(RecordDisk& disk, const StoredLogs& stored) {
   context_.disk = &disk;
-  kept_ = read_logs(records);
-  rollbacks_->use_disk(disk, records);
+  kept_ = read_logs(stored);
+  rollbacks_->use_disk(disk, stored.records);
 }
 
 // --- Groups -------------------------------------------------------------------------------------

@@ -12,28 +12,10 @@
 #include <string>
 #include <vector>
 
-#include "engine/replica/delta/stamp.h"
+#include "engine/replica/delta/log_entry.h"
 #include "protocol/log_messages.h"
 
 namespace dyno {
-
-// All that some commands have written, each as a whole.
-struct LogEntry {
-  // Its node's keys may have changed with it.
-  [[nodiscard]] bool has_writes() const { return !frames.empty() || !records.empty(); }
-  // Its records may have withheld writes of this node, and so name keys that are dirty.
-  [[nodiscard]] bool may_name_keys() const { return is_own && !records.empty(); }
-
-  uint64_t term = 0;
-  uint64_t index = 0;
-  Stamp stamp = 0;    // The oldest in `frames` and `records`.
-  uint32_t seal = 0;  // Not 0: the group ends here, for the layout of RingDocument::switched.
-  std::string frames;
-  bool is_own = false;        // This node has run the commands, so its keys may have their writes.
-  std::string outcomes = {};  // Of those that other nodes have sent: see outcomes.h.
-  std::string records = {};   // Of transactions over several groups: see transaction_records.h.
-};
-using SharedEntry = std::shared_ptr<const LogEntry>;
 
 // The last index up to which two logs are known to be equal.
 [[nodiscard]] uint64_t common_prefix(std::span<const TermStart> a, uint64_t a_last,

@@ -37,7 +37,7 @@ GroupMember::GroupMember(Now now, Group group, const MemberContext& context, Kep
       records_(group_.id, log_, context.disk),
       catch_up_(group_, links_, context.repair, context.draw + group_.id),
       dirty_(group_, links_, context.store, context.repair, ~(context.draw + group_.id)),
-      applier_(log_, context.store, catch_up_, dirty_),
+      applier_(group_.id, log_, context.store, catch_up_, dirty_),
       cleanup_(group_.id, context.shared.drafts(), context.store, applier_),
       election_(group_, links_, log_, restore(kept, is_new),
                 now.mono_us + (kept == nullptr && !is_planted(PlantedFault::kForgetfulVotes)

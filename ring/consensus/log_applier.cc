@@ -25,6 +25,7 @@ void LogApplier::begin_at(uint64_t applied, uint32_t seal) {
 }
 
 bool LogApplier::merge(Now now, const LogEntry& entry, size_t* merged_bytes, size_t* bytes_left) {
+  const EntrySource source({{group_, entry.term, entry.index}}, entry.frames);
   while (*merged_bytes < entry.frames.size()) {
     if (*bytes_left == 0) {
       due_us_ = now.mono_us;

@@ -21,8 +21,9 @@ namespace dyno {
 
 class LogApplier {
  public:
-  LogApplier(const EntryLog& log, EntryStore& store, KeyCatchUp& catch_up, DirtyKeys& dirty)
-      : log_(log), store_(store), catch_up_(catch_up), dirty_(dirty) {}
+  LogApplier(GroupId group, const EntryLog& log, EntryStore& store, KeyCatchUp& catch_up,
+             DirtyKeys& dirty)
+      : group_(group), log_(log), store_(store), catch_up_(catch_up), dirty_(dirty) {}
 
   [[nodiscard]] uint64_t applied() const { return applied_; }
   [[nodiscard]] uint32_t seal() const { return seal_; }
@@ -85,6 +86,7 @@ class LogApplier {
   [[nodiscard]] bool replay(Now now);
   [[nodiscard]] bool clean_keys(Now now);
 
+  const GroupId group_;
   const EntryLog& log_;
   EntryStore& store_;
   KeyCatchUp& catch_up_;

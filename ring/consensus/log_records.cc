@@ -12,7 +12,6 @@ namespace {
 // Applied entries that stay on disk for members that lack them.
 constexpr uint64_t kAppliedEntriesMax = 1024;
 constexpr uint64_t kAppliedBytesMax = uint64_t{4} << 20;
-constexpr size_t kPieceBytes = SharedBytes::kWorthBytes;
 // If nothing else is to be written.
 constexpr int64_t kSaveAppliedUs = 100 * kMicrosPerMs;
 
@@ -28,100 +27,26 @@ struct StateName {
 
   void visit(auto& codec) { codec(group); }
 };
-struct EntryName {
-  GroupId group = 0;
-  uint64_t term = 0;
-  uint64_t index = 0;
-
-  void visit(auto& codec) { codec(group, term, index); }
-  auto operator<=>(const EntryName&) const = default;
-};
-struct PieceName {
-  EntryName entry;
-  bool is_records = false;
-  uint32_t number = 0;
-
-  void visit(auto& codec) { codec(entry, is_records, number); }
-  auto operator<=>(const PieceName&) const = default;
-};
-struct EntryBody {
-  Stamp stamp = 0;
-  uint32_t seal = 0;
-  bool is_own = false;
-  std::string_view frames;
-  std::string_view outcomes;
-  std::string_view records;
-
-  void visit(auto& codec) { codec(stamp, seal, is_own, frames, outcomes, records); }
-};
 
 std::string record_name(auto name) {
   return std::string(kLogRecordPrefix) + body_of(name);
 }
 
-// None for bytes that stay in the entry's own record.
-uint32_t piece_count(size_t bytes) {
-  return bytes <= kPieceBytes ? 0 : static_cast<uint32_t>((bytes + kPieceBytes - 1) / kPieceBytes);
-}
-
-using Pieces = std::map<PieceName, std::string_view>;
-
-// `own` is what the entry's own record has of them.
-std::string join_pieces(const Pieces& pieces, PieceName first, std::string_view own) {
-  const auto begin = pieces.lower_bound(first);
-  const auto end = pieces.upper_bound({first.entry, first.is_records, UINT32_MAX});
-  std::string bytes(own);
-  bytes.reserve(static_cast<size_t>(std::distance(begin, end)) * kPieceBytes);
-  for (auto piece = begin; piece != end; ++piece) bytes += piece->second;
-  return bytes;
-}
-
 }  // namespace
 
-SharedRecords records_of(GroupId group, const SharedEntry& entry) {
-  const EntryName name{group, entry->term, entry->index};
-  SharedRecords records(1);
-  const auto cut = [&](bool is_records, std::string_view bytes) {
-    const uint32_t count = piece_count(bytes.size());
-    for (uint32_t i = 0; i < count; ++i) {
-      records.emplace_back(record_name(PieceName{name, is_records, i}),
-                           SharedBytes(entry, bytes.substr(i * kPieceBytes, kPieceBytes)));
-    }
-    return count == 0 ? bytes : std::string_view();
-  };
-  const EntryBody body{entry->stamp,    entry->seal,
-                       entry->is_own,   cut(false, entry->frames),
-                       entry->outcomes, cut(true, entry->records)};
-  records.front() = {record_name(name), SharedBytes(body_bytes(body))};
-  return records;
-}
-
-std::map<GroupId, KeptLog> read_logs(const Records& records) {
-  const auto rest_of = [](std::string_view name) { return name.substr(kLogRecordPrefix.size()); };
-  Pieces pieces;
-  for (const auto& [name, bytes] : records) {
-    if (PieceName piece; read_body(rest_of(name), &piece)) pieces[piece] = bytes;
-  }
+std::map<GroupId, KeptLog> read_logs(const StoredLogs& stored) {
   std::map<GroupId, KeptLog> logs;
-  for (const auto& [name, bytes] : records) {
-    const std::string_view rest = rest_of(name);
-    if (PieceName piece; read_body(rest, &piece)) continue;
-    EntryName entry;
-    EntryBody body;
+  for (const auto& [name, bytes] : stored.records) {
     StateName group;
     WithExtensions<KeptState> state;
     CleanedTerm cleaned;
-    if (read_body(rest, &entry) && read_body(bytes, &body)) {
-      logs[entry.group].entries.push_back(std::make_shared<LogEntry>(
-          LogEntry{entry.term, entry.index, body.stamp, body.seal,
-                   join_pieces(pieces, {entry, false}, body.frames), body.is_own,
-                   std::string(body.outcomes), join_pieces(pieces, {entry, true}, body.records)}));
-    } else if (read_body(rest, &group) && read_body(bytes, &state) &&
-               read_extension(state.extensions, kCleanedTermTag, &cleaned)) {
+    if (read_body(std::string_view(name).substr(kLogRecordPrefix.size()), &group) &&
+        read_body(bytes, &state) && read_extension(state.extensions, kCleanedTermTag, &cleaned)) {
       state.body.cleaned_term = cleaned.term;
       logs[group.group].state = std::move(state.body);
     }
   }
+  for (const auto& [group, entry] : stored.entries) logs[group].entries.push_back(entry);
   for (auto& [group, log] : logs) {
     std::ranges::sort(log.entries, {}, [](const SharedEntry& entry) {
       return std::pair(entry->index, entry->term);
@@ -170,15 +95,11 @@ std::vector<SharedEntry> LogRecords::restore(KeptLog* kept, EntryLog* log) {
   return strays;
 }
 
-void LogRecords::put(const SharedEntry& entry) {
-  disk_->put_together(records_of(group_, entry));
-}
-
 void LogRecords::save(Now now, KeptState state, uint64_t trimmed, uint64_t needed, bool is_dirty) {
   if (disk_ == nullptr) return;
   is_dirty_ = is_dirty;
   if (!is_dirty) {
-    for (const Written& entry : std::exchange(spared_, {})) erase_records(entry);
+    for (const Written& entry : std::exchange(spared_, {})) erase(entry);
   }
   const uint64_t recoveries = disk_->recoveries();
   const bool rewrites = std::exchange(recoveries_, recoveries) != recoveries;
@@ -229,21 +150,12 @@ void LogRecords::save(Now now, KeptState state, uint64_t trimmed, uint64_t neede
 void LogRecords::erase_through(uint64_t index) {
   for (; !written_.empty() && written_.front().index <= index; written_.pop_front()) {
     const Written& entry = written_.front();
-    is_dirty_&& entry.may_name_keys ? spared_.push_back(entry) : erase_records(entry);
+    is_dirty_&& entry.may_name_keys ? spared_.push_back(entry) : erase(entry);
   }
 }
 
-void LogRecords::erase_records(const Written& entry) {
-  if (disk_ == nullptr) return;
-  const EntryName name{group_, entry.term, entry.index};
-  SharedRecords erased{{record_name(name), {}}};
-  for (const bool is_records : {false, true}) {
-    const uint32_t count = piece_count(is_records ? entry.record_bytes : entry.frame_bytes);
-    for (uint32_t i = 0; i < count; ++i) {
-      erased.emplace_back(record_name(PieceName{name, is_records, i}), SharedBytes());
-    }
-  }
-  disk_->put_together(std::move(erased));
+void LogRecords::erase(const Written& entry) {
+  if (disk_ != nullptr) disk_->erase_entry({group_, entry.term, entry.index});
 }
 
 void LogRecords::truncate(uint64_t index) {

@@ -1,15 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// A group's log on the disk of a durable node: records beside those of the keys, written in order
-// with them.
+// A group's log on the disk of a durable node. Its entries are in the node's write-ahead log, until
+// they are trimmed or long applied. Its state is a record beside those of the keys:
 //
-//   "log" group:u64                       KeptState, and its cleaned_term as an extension
-//   "log" group:u64 term:u64 index:u64    an entry, until it is trimmed or long applied
-//   the same, is_records:bool number:u32  a piece of a large entry's frames or records, which are
-//                                         left out of its own record. All come and go together.
+//   "log:" group:u64    KeptState, and its cleaned_term as an extension
 //
-// The leader's own entries are written ahead of the changes that they have made to its keys
-// (shared_logs.h), so a restart knows which keys it may have to undo.
+// Both are written in order with the keys. The leader's own entries are written ahead of the
+// changes that they have made to its keys (shared_logs.h), so a restart knows which keys it may
+// have to undo.
 #pragma once
 
 #include <cstdint>
@@ -20,7 +18,6 @@
 #include <utility>
 #include <vector>
 
-#include "protocol/shared_bytes.h"
 #include "ring/consensus/election.h"
 #include "ring/consensus/entry_log.h"
 #include "ring/core/log_disk.h"
@@ -39,8 +36,8 @@ class RecordDisk {
 
   // Without bytes, the record is erased.
   virtual void put(std::string_view name, std::string_view bytes) = 0;
-  // The disk takes all of them or none.
-  virtual void put_together(SharedRecords records) = 0;
+  virtual void put_entry(GroupEntry entry) = 0;
+  virtual void erase_entry(const EntryId& id) = 0;
   // Behind all that the node has written or merged.
   [[nodiscard]] virtual LogPosition end() = 0;
   // If not, lane 0 is drained again when the disk has made progress.
@@ -74,10 +71,14 @@ struct KeptLog {
   std::vector<SharedEntry> entries;  // By index; some may be of no log any more.
 };
 
+// What a process finds when it starts.
+struct StoredLogs {
+  Records records;
+  std::vector<GroupEntry> entries;
+};
+
 // Records that cannot be read are left out.
-[[nodiscard]] std::map<GroupId, KeptLog> read_logs(const Records& records);
-// The entry's own record, followed by its pieces, which are not copied.
-[[nodiscard]] SharedRecords records_of(GroupId group, const SharedEntry& entry);
+[[nodiscard]] std::map<GroupId, KeptLog> read_logs(const StoredLogs& stored);
 
 class LogRecords {
  public:
@@ -93,7 +94,7 @@ class LogRecords {
   void save(Now now, KeptState state, uint64_t trimmed, uint64_t needed = UINT64_MAX,
             bool is_dirty = false);
   // The entry has left the log, and the keys.
-  void erase(const LogEntry& entry) { erase_records(Written(entry)); }
+  void erase(const LogEntry& entry) { erase(Written(entry)); }
   // The log has no entries after this one any more.
   void truncate(uint64_t index);
   // The group has ended.
@@ -110,24 +111,17 @@ class LogRecords {
   [[nodiscard]] int64_t next_timeout() const { return due_us_; }
 
  private:
-  // Enough of an entry to name its records.
   struct Written {
     explicit Written(const LogEntry& entry)
-        : term(entry.term),
-          index(entry.index),
-          frame_bytes(entry.frames.size()),
-          record_bytes(entry.records.size()),
-          may_name_keys(entry.may_name_keys()) {}
+        : term(entry.term), index(entry.index), may_name_keys(entry.may_name_keys()) {}
 
     uint64_t term;
     uint64_t index;
-    size_t frame_bytes;
-    size_t record_bytes;
     bool may_name_keys;
   };
 
-  void put(const SharedEntry& entry);
-  void erase_records(const Written& entry);
+  void put(const SharedEntry& entry) { disk_->put_entry({group_, entry}); }
+  void erase(const Written& entry);
   void erase_through(uint64_t index);
 
   const GroupId group_;

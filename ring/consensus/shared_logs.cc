@@ -2,7 +2,6 @@
 #include "ring/consensus/shared_logs.h"
 
 #include <algorithm>
-#include <iterator>
 
 #include "protocol/contains.h"
 #include "ring/core/planted_fault.h"
@@ -26,22 +25,16 @@ void SharedLogs::note_opened(SharedTenure tenure, Stamp stamp) {
 void SharedLogs::note_closed(GroupId group, const SharedEntry& entry) {
   if (!is_durable_ || !entry->has_writes()) return;
   const std::lock_guard lock(mutex_);
-  unstored_.emplace_back(group, entry);
+  unstored_.push_back({group, entry});
 }
 
-SharedRecords SharedLogs::take_records() {
+std::vector<GroupEntry> SharedLogs::take_entries() {
   std::unique_lock lock(mutex_);
   const std::vector<SharedTenure> tenures = summary_.undecided;
   lock.unlock();
   for (const SharedTenure& tenure : tenures) tenure->close_entry();
   lock.lock();
-  const auto entries = std::exchange(unstored_, {});
-  lock.unlock();
-  SharedRecords records;
-  for (const auto& [group, entry] : entries) {
-    std::ranges::move(records_of(group, entry), std::back_inserter(records));
-  }
-  return records;
+  return std::exchange(unstored_, {});
 }
 
 Stamp SharedLogs::limit_watermark(NodeIndex to, Stamp watermark) const {

@@ -33,15 +33,15 @@ class SharedLogs final : public Tenure::Keeper {
     std::vector<std::shared_ptr<const SlotSet>> dirty;  // See dirty_keys.h.
   };
 
-  // `is_durable`: somebody calls take_records().
+  // `is_durable`: somebody calls take_entries().
   SharedLogs(uint16_t lanes, bool is_durable) : is_durable_(is_durable), waits_(lanes) {}
 
   void note_opened(SharedTenure tenure, Stamp stamp) override;
   void note_closed(GroupId group, const SharedEntry& entry) override;
 
-  // For the thread that writes the disk, after it has taken some changes of keys: the records that
+  // For the thread that writes the disk, after it has taken some changes of keys: the entries that
   // must be written before them.
-  [[nodiscard]] SharedRecords take_records();
+  [[nodiscard]] std::vector<GroupEntry> take_entries();
 
   // For lanes.
   // True once when lane 0 has entries to send.
@@ -93,7 +93,7 @@ class SharedLogs final : public Tenure::Keeper {
   Stamp oldest_written_ = kNoLimit;
   Stamp oldest_taken_ = kNoLimit;
   Summary summary_;
-  std::vector<std::pair<GroupId, SharedEntry>> unstored_;
+  std::vector<GroupEntry> unstored_;
 };
 
 }  // namespace dyno

@@ -52,6 +52,7 @@ uint64_t Tenure::write(const Written& written, const std::function<void()>& stor
     keeper_.note_opened(self_.lock(), written.stamp);
   }
   open_->seal = std::max(open_->seal, written.seal);
+  const size_t offset = open_->frames.size();
   if (is_large && written.spare_frames != nullptr) {
     open_->frames = std::move(*written.spare_frames);
   } else {
@@ -61,6 +62,8 @@ uint64_t Tenure::write(const Written& written, const std::function<void()>& stor
   open_->outcomes += written.outcomes;
   if (written.ticket != 0) append_outcome(written.ticket, written.reply, &open_->outcomes);
   if (!written.frames.empty()) mark(open_->index, written.tokens);
+  const EntrySource source({{group_.id, term_, open_->index}, offset},
+                           std::string_view(open_->frames).substr(offset));
   store();
   if (written.is_apart) close_locked();
   return last();

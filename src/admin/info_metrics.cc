@@ -66,6 +66,7 @@ constexpr FieldMetric kFieldMetrics[] = {
     {"followers", "followers", "Redis or Valkey servers that follow this node."},
     {"follower_full_syncs", "follower_copies_total", "Full copies that followers have asked for."},
     {"storage_disk_bytes", "storage_disk_bytes", "Disk space of the data."},
+    {"storage_log_bytes", "storage_log_bytes", "Disk space of the write-ahead log."},
     {"storage_pages_disk_bytes", "storage_pages_disk_bytes", "Disk space of paged collections."},
     {"storage_queue_bytes", "storage_queue_bytes", "Writes that are queued for the disk."},
     {"storage_compaction_debt_bytes", "storage_compaction_debt_bytes",

@@ -23,6 +23,7 @@ int64_t seconds_since(int64_t began_us) {
 
 void add_store(const RocksStore::Figures& store, Section& s) {
   s.add("storage_disk_bytes", store.disk_bytes);
+  s.add("storage_log_bytes", store.log_bytes);
   s.add("storage_memory_bytes", store.memory_bytes);
   s.add("storage_compaction_debt_bytes", store.compaction_debt_bytes);
   s.add("storage_writes_delayed", store.is_delayed ? 1 : 0);

@@ -428,8 +428,8 @@ void add_storage_rows(std::vector<ConfigRow>& rows, Config& config) {
         .shape = bytes(1 << 20, int64_t{1} << 32),
         .fallback = "16mb",
         .number = bind(storage.buffer_bytes),
-        .doc = "Size of each of up to three write buffers. The log that is replayed after a crash "
-               "grows to about as much."},
+        .doc = "Recent writes take up to three times this much memory. A checkpoint begins at the "
+               "latest when the log is eight times as long."},
        {.name = "storage.readers",
         .shape = integer(1, 64),
         .fallback = "4",

@@ -253,7 +253,7 @@ void RingNode::open_logs(LogDisk& lane_log) {
   log_records_ = std::make_unique<LogRecordDisk>(storage, context_.config.storage, lane_log,
                                                  identity_.claim.draw);
   storage.log().put_ahead(logs_);
-  steward_->use_disk(*log_records_, storage.take_log_records());
+  steward_->use_disk(*log_records_, storage.take_stored_logs());
 }
 
 std::unique_ptr<LaneDriver> RingNode::make_lane(LaneHost& thread, EventLoop& loop) {

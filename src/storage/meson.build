@@ -3,6 +3,7 @@ dyno_storage_sources = files(
   'disk_tier.cc',
   'hint_file.cc',
   'kept_values.cc',
+  'old_entries.cc',
   'page_store.cc',
   'scratch_space.cc',
   'scratch_values.cc',

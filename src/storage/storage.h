@@ -127,7 +127,8 @@ class Storage {
     bool has_data = false;
     bool lacks_writes = false;  // Acknowledged ones, by damage; until the others have repaired it.
     bool has_holes = false;     // See Steward::note_holes().
-    Stamp early_flush = 0;      // See Steward::note_early_flush().
+    bool had_early_tear = false;  // See RocksStore.
+    Stamp early_flush = 0;        // See Steward::note_early_flush().
     KnownData known;
     std::string ring;  // See RingIdentity::begin(), also for what follows.
     int64_t flushed_ms = 0;
@@ -136,7 +137,7 @@ class Storage {
   };
   [[nodiscard]] const Kept& kept() const { return kept_; }
   // Those of ring/consensus/log_records.h, as the start has found them.
-  [[nodiscard]] Records take_log_records() { return std::exchange(log_records_, {}); }
+  [[nodiscard]] StoredLogs take_stored_logs() { return std::exchange(stored_logs_, {}); }
   // Differs for a copy of the data, such as a snapshot that was put back.
   [[nodiscard]] const std::string& copy_mark() const;
   // Soon removes deleted data from the files, which compaction would otherwise do in time.
@@ -225,7 +226,7 @@ class Storage {
   std::unique_ptr<Snapshots> snapshots_;
   SlotHeat heat_;
   Kept kept_;
-  Records log_records_;
+  StoredLogs stored_logs_;
   std::unique_ptr<RestoreDetector> restores_;
   Tombstones evicted_;  // Of forget_evicted().
   std::atomic<bool> compact_soon_{false};

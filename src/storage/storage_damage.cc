@@ -58,6 +58,7 @@ std::string Storage::open_store(RocksStore::Options options) {
   restores_->begin();
   if (!has_replicas() || is_asked) store_.note_repaired();
   kept_.lacks_writes = store_.lacks_writes();
+  kept_.had_early_tear = store_.had_early_tear();
   log_repairs(options.path, salvager.keep_path, given_up.count());
   return {};
 }
@@ -68,6 +69,10 @@ std::string Storage::begin_salvage(RocksStore::Batch* added) {
   for (const std::string& name : record_names::all()) {
     if (why.empty()) why = store_.get(name, &bytes);
   }
+  // The entries are kept in any case. Without these, the node only takes its own ones for
+  // undecided.
+  Records of_logs;
+  (void)store_.get_passing(&of_logs);
   added->put(record_names::kHoles, "1");
   return why;
 }

@@ -13,6 +13,7 @@
 #include "protocol/number.h"
 #include "ring/repair/former_replicas.h"
 #include "ring/repair/prehistory.h"
+#include "src/storage/old_entries.h"
 #include "src/storage/storage.h"
 #include "src/storage/writing/foreign_flushes.h"
 #include "src/storage/writing/record_names.h"
@@ -39,7 +40,9 @@ RangeSet founded_ranges(RingDocument document, NodeIndex self) {
 // A node without a ring reads them, too: it may return to one, and a rewrite keeps what was read.
 std::string Storage::open_ring_records() {
   static_assert(kLogRecordPrefix == RecordKey::kPassingPrefix);
-  if (std::string why = store_.get_passing(&log_records_); !why.empty()) return why;
+  if (std::string why = store_.get_passing(&stored_logs_.records); !why.empty()) return why;
+  if (std::string why = move_old_entries(&stored_logs_.records, store_); !why.empty()) return why;
+  stored_logs_.entries = store_.entries();
   renew_canary();
   if (has_replicas()) kept_.restore_evidence = restores_->evidence();
   RocksStore::Batch batch;

@@ -18,7 +18,7 @@ namespace {
 
 constexpr auto kAttempt = std::chrono::milliseconds(500);
 // When no reply waits for the disk, frames gather for this long: a write then costs no wake-up, and
-// thousands share one record of RocksDB's log.
+// thousands share one record of the log.
 constexpr auto kGather = std::chrono::milliseconds(100);
 // More is written while the turn goes on.
 constexpr size_t kTurnFrameBytes = size_t{64} << 10;
@@ -47,7 +47,7 @@ WriteLog::WriteLog(Replica& replica, RocksStore& store, const Config::Storage& c
 
 void WriteLog::start(Hooks hooks) {
   hooks_ = std::move(hooks);
-  presyncer_.emplace("presync");
+  syncer_.emplace("log_sync");
   thread_ = start_thread("write_log", [this] { run(); });
 }
 
@@ -59,7 +59,7 @@ void WriteLog::stop() {
   }
   wake_.notify_one();
   thread_.join();
-  presyncer_.reset();
+  syncer_.reset();
 }
 
 // --- Other threads ------------------------------------------------------------------------------
@@ -109,17 +109,20 @@ void WriteLog::enqueue(const FrameQueue::Append& more) {
 }
 
 void WriteLog::enqueue_frames(std::span<const std::string_view> frames,
-                              std::optional<SlotIndex> replaced) {
-  const size_t bytes = bytes_in(frames);
-  if (bytes < SharedBytes::kWorthBytes) return enqueue({frames, replaced});
-  const auto large = std::make_shared<LargeAppend>();
-  large->frames.reserve(bytes);
-  for (const std::string_view frame : frames) large->frames += frame;
-  enqueue({.replaced = replaced, .large = large});
+                              std::optional<SlotIndex> replaced, std::optional<EntryPlace> place) {
+  FrameQueue::Append more{frames, replaced};
+  if (place) more.of_entry = *place;
+  if (const size_t bytes = bytes_in(frames); bytes >= SharedBytes::kWorthBytes) {
+    const auto large = std::make_shared<std::string>();
+    large->reserve(bytes);
+    for (const std::string_view frame : frames) *large += frame;
+    more.large = large;
+  }
+  enqueue(more);
 }
 
 void WriteLog::append(std::span<const std::string_view> frames) {
-  enqueue_frames(frames, std::nullopt);
+  enqueue_frames(frames, std::nullopt, EntrySource::place_of(frames));
 }
 
 void WriteLog::replace_slot(SlotIndex slot, std::string_view frames) {
@@ -142,19 +145,7 @@ void WriteLog::keep_flushes(std::span<const TokenRange> ranges, int db) {
 void WriteLog::append_change(const RecordKey& key, std::string_view bytes, bool replaces) {
   std::string change;
   Change::append(key, bytes, replaces, &change);
-  append(std::array{std::string_view(change)});
-}
-
-void WriteLog::put_together(SharedRecords records) {
-  if (bytes_in(records) >= SharedBytes::kWorthBytes) {
-    return enqueue(
-        {.large = std::make_shared<LargeAppend>(LargeAppend{.records = std::move(records)})});
-  }
-  std::string changes;
-  for (const auto& [name, bytes] : records) {
-    Change::append(RecordKey::other(name), bytes.view(), /*replaces=*/true, &changes);
-  }
-  append(std::array{std::string_view(changes)});
+  enqueue_frames(std::array{std::string_view(change)}, std::nullopt);
 }
 
 void WriteLog::append_known() {
@@ -350,24 +341,35 @@ void WriteLog::advance(uint64_t position, size_t appends) {
 }
 
 void WriteLog::sync_if_due() {
+  if (sync_ && sync_->failure.wait_for(std::chrono::seconds(0)) == std::future_status::ready)
+    end_sync();
   if (!schedule_.is_pending() || is_failing()) return;
   if (config_.fsync.load(std::memory_order_relaxed) == StorageFsync::kNo) return note_kept();
-  const auto due = schedule_.take_due(monotonic_us(), safe() - kept(), is_presyncing_.load());
-  if (due == SyncSchedule::Due::kPresync) {
-    is_presyncing_.store(true);
-    presyncer_->post([this] {
-      store_.presync();
-      is_presyncing_.store(false);
-    });
-  }
-  if (due != SyncSchedule::Due::kSync) return;
-  if (const std::string why = store_.sync(); !why.empty()) return fail(why);
+  if (!schedule_.take_due(monotonic_us())) return;
+  // Writes wait for a disk that has not finished the last second's yet.
+  end_sync();
+  if (is_failing()) return;
+  const auto ended = std::make_shared<std::promise<std::string>>();
+  sync_ = {ended->get_future(), safe(), known_.written()};
+  writer_.begin_sync();
+  syncer_->post([this, ended] {
+    ended->set_value(store_.sync());
+    look();
+  });
+}
+
+void WriteLog::end_sync() {
+  if (!sync_) return;
+  Sync ended = *std::exchange(sync_, std::nullopt);
+  if (const std::string why = ended.failure.get(); !why.empty()) return fail(why);
   syncs_.fetch_add(1, std::memory_order_relaxed);
-  writer_.note_synced();
-  note_kept();
+  writer_.end_sync();
+  kept_.store(ended.position, std::memory_order_release);
+  known_.note_kept(ended.known);
 }
 
 void WriteLog::note_kept() {
+  sync_.reset();
   schedule_.note_kept();
   kept_.store(safe(), std::memory_order_release);
   known_.note_kept();
@@ -403,6 +405,7 @@ std::string WriteLog::find_failure() const {
 
 void WriteLog::fail(const std::string& reason, const FrameQueue& unwritten, size_t first) {
   identity_.forget();
+  sync_.reset();
   std::unique_lock lock(mutex_);
   const bool is_new = outage_.fail(reason, unix_time_ms());
   missed_.keep_refused(unwritten, first);

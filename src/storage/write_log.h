@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The queue of writes to disk. Any thread appends the frames that it wrote; one thread writes all
-// that has gathered, and publishes how far the disk has got. Its parts are in writing/.
+// The queue of writes to disk. Any thread appends the frames that it wrote; one thread hands all
+// that has gathered to the write-ahead log (engine/disk/checkpointer.h), and publishes how far the
+// disk has got. Its parts are in writing/.
 //
 //   queue      frames (delta.h), and between them changes (record.h) for what the node forgets
 //   position   bytes of frames appended so far; a reply waits for its write's position
@@ -17,14 +18,15 @@
 // has missed is kept, and written in order when it recovers, which is tried twice a second: so a
 // recovery that is interrupted leaves whole commands, too. The ring and expiry go on changing the
 // data. Of what is too much to keep, and of what the disk may have lost, only the slots are
-// remembered, and then written again from memory. A failed sync is never simply repeated: RocksDB
-// begins a new log.
+// remembered, and then written again from memory. A failed sync is never simply repeated: the
+// store makes a checkpoint, and begins a new log.
 #pragma once
 
 #include <atomic>
 #include <condition_variable>
 #include <cstdint>
 #include <functional>
+#include <future>
 #include <mutex>
 #include <optional>
 #include <span>
@@ -102,9 +104,9 @@ class WriteLog final : public FrameLog {
   void put(std::string_view name, std::string_view bytes) {
     append_change(RecordKey::other(name), bytes, /*replaces=*/true);
   }
-  // The disk takes all of them or none.
-  void put_together(SharedRecords records);
-  // The writing thread asks it for such records after it has taken some frames, and writes them
+  void put_entry(GroupEntry entry) { enqueue({.of_entry = std::move(entry)}); }
+  void erase_entry(const EntryId& id) { enqueue({.of_entry = id}); }
+  // The writing thread asks it for its own entries after it has taken some frames, and writes them
   // first. Once; it must outlive the thread.
   void put_ahead(SharedLogs& logs) { writer_.put_ahead(logs); }
   // `known` is written with the next frames, or by itself after some seconds without any.
@@ -171,6 +173,12 @@ class WriteLog final : public FrameLog {
     bool had_no_room = false;
     StoreRewrite* rewrite = nullptr;
   };
+  // One that runs beside the writes, and what it will make safe.
+  struct Sync {
+    std::future<std::string> failure;
+    uint64_t position = 0;
+    KnownData known;
+  };
   // The thread sleeps until there is any frame, or enough of them.
   enum class Sleep : uint8_t { kAwake, kUntilAny, kUntilEnough };
 
@@ -180,7 +188,8 @@ class WriteLog final : public FrameLog {
   }
   // Whether the thread has to be notified of the queue's frames.
   [[nodiscard]] bool end_sleep();
-  void enqueue_frames(std::span<const std::string_view> frames, std::optional<SlotIndex> replaced);
+  void enqueue_frames(std::span<const std::string_view> frames, std::optional<SlotIndex> replaced,
+                      std::optional<EntryPlace> place = {});
   void append_change(const RecordKey& key, std::string_view bytes, bool replaces);
 
   void run();
@@ -193,6 +202,8 @@ class WriteLog final : public FrameLog {
   [[nodiscard]] bool write_frames(const FrameQueue& frames, const KnownData& known, bool sync);
   void advance(uint64_t position, size_t appends);
   void sync_if_due();
+  // Waits for the running one, if there is any.
+  void end_sync();
   // All that was written is now as safe as storage.fsync promises.
   void note_kept();
   // Everything taken from the queue is written, and synced if that was due.
@@ -224,8 +235,8 @@ class WriteLog final : public FrameLog {
   FormatIdentity identity_;
   RecordWriter writer_{replica_, store_, known_, identity_};
   SyncSchedule schedule_;
-  std::atomic<bool> is_presyncing_{false};  // presyncer_ clears it.
-  std::optional<SideThread> presyncer_;     // From start() until stop().
+  std::optional<Sync> sync_;
+  std::optional<SideThread> syncer_;  // From start() until stop().
   FrameQueue writing_;
 
   mutable std::mutex mutex_;  // Guards the rest, with the same exception.

@@ -18,6 +18,15 @@ int fdatasync(int file) {
   return usleep(%d);
 }
 """
+# A sync finds no room while a certain file exists, as on a volume that is provisioned thinly.
+FULL = """
+#include <errno.h>
+#include <unistd.h>
+int fdatasync(int file) {
+  (void)file;
+  return access("%s", F_OK) == 0 ? (errno = ENOSPC, -1) : usleep(%d);
+}
+"""
 # A read waits first, while a certain file exists.
 READ = """
 #define _GNU_SOURCE
@@ -32,7 +41,7 @@ ssize_t pread(int file, void* bytes, size_t size, off_t at) {
 }
 """
 # A sync of a log waits, and then brings a copy up to date: what the medium has. The zeros that a
-# log replaces (rocks_log_file.h) lie in its last 320 KiB.
+# log replaces (write_ahead_log.h) lie in its last 320 KiB.
 VOLATILE = """
 #define _GNU_SOURCE
 #include <fcntl.h>
@@ -45,7 +54,7 @@ int fdatasync(int file) {
   char link[64], path[4096] = {0};
   sprintf(link, "/proc/self/fd/%%d", file);
   ssize_t length = readlink(link, path, sizeof path - 16);
-  if (length < 4 || strcmp(path + length - 4, ".log") != 0) return 0;
+  if (length < 4 || strcmp(path + length - 4, ".wal") != 0) return 0;
   usleep(%d);
   int from = open(link, O_RDONLY);
   int to = open(strcat(path, ".synced"), O_WRONLY | O_CREAT, 0644);
@@ -92,6 +101,11 @@ def slow_syncs(sync_ms):
     return switched(SYNC, sync_ms)
 
 
+def full_at_syncs():
+    """Gives the name of a file: syncs fail while it exists."""
+    return switched(FULL, 0)
+
+
 def slow_reads(read_ms):
     """Gives the name of a file: reads are slow while it exists."""
     return switched(READ, read_ms)
@@ -106,5 +120,5 @@ def volatile_logs(sync_ms):
 
 def lose_power(storage_path):
     """The logs of a process that has ended lose all that it has not synced."""
-    for log in glob.glob(storage_path + "/db/*.log"):
+    for log in glob.glob(storage_path + "/db/*.wal"):
         shutil.copyfile(log + ".synced" if os.path.exists(log + ".synced") else os.devnull, log)

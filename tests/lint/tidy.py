@@ -41,7 +41,9 @@ INCLUDES = {
     "tests": {"protocol", "engine", "ring", "src", "bench", "tests"},
 }
 # The headers of the engine that the ring knows.
-INCLUDES_EXTRA = {"ring": {"engine/replica/delta/delta.h", "engine/replica/delta/stamp.h"}}
+INCLUDES_EXTRA = {
+    "ring": {"engine/replica/delta/" + name for name in ("delta.h", "log_entry.h", "stamp.h")}
+}
 # Every folder with code, from the bottom up: each includes only itself and those before it. The
 # star stands for the folder of any type that plugs in; those do not include each other.
 ORDER = """
@@ -49,7 +51,8 @@ ORDER = """
     engine/base engine/memory engine/keyspace engine/execution engine/types/shared engine/types
     engine/types/string engine/types/list engine/types/set engine/types/zset engine/types/hash
     engine/paging engine/script engine/replica/delta engine/replica/record engine/replica
-    engine/disk engine/types/string/commands engine/types/list/commands engine/types/set/commands
+    engine/disk/log engine/disk
+    engine/types/string/commands engine/types/list/commands engine/types/set/commands
     engine/types/zset/commands engine/types/hash/commands engine/commands engine/types/*
     engine/search engine/maintenance
     ring/core ring/replication ring/membership ring/repair ring/consensus ring/change

@@ -3,7 +3,6 @@
 
 #include <algorithm>
 #include <array>
-#include <map>
 #include <string>
 #include <utility>
 
@@ -43,16 +42,17 @@ void Disk::keep_flushes(std::span<const TokenRange> ranges, int db) {
 
 void Disk::hand_over(Stamp clock) {
   constexpr int64_t kOftenMs = 50;
+  std::vector<LogPut>& puts = puts_.puts;
   if (logs_ != nullptr) {
-    const Records later = std::exchange(puts_, {});
-    put_together(logs_->take_records());
-    puts_.insert(puts_.end(), later.begin(), later.end());
+    const std::vector<LogPut> later = std::exchange(puts, {});
+    puts_.put_ahead(*logs_);
+    puts.insert(puts.end(), later.begin(), later.end());
   }
   const bool has_news =
-      !appended_.empty() || !puts_.empty() || (!is_empty() && lineage_.gaps != lineage().gaps);
+      !appended_.empty() || !puts.empty() || (!is_empty() && lineage_.gaps != lineage().gaps);
   if (!has_news && stamp_ms(known_) - stamp_ms(known()) < kOftenMs) return;
   records_.push_back(
-      {std::exchange(appended_, {}), clock, known_, horizon_, lineage_, std::exchange(puts_, {})});
+      {std::exchange(appended_, {}), clock, known_, horizon_, lineage_, std::exchange(puts, {})});
   handed_ = records_.size();
 }
 
@@ -77,7 +77,7 @@ void Disk::lose_power(size_t kept) {
 void Disk::cut(size_t count) {
   is_failing_ = false;
   appended_.clear();
-  puts_.clear();
+  puts_ = {};
   logs_ = nullptr;
   records_.resize(count);
   handed_ = synced_ = count;
@@ -93,13 +93,11 @@ void Disk::lose_keys(std::span<const std::string> keys) {
   ++copy_;
 }
 
-Records Disk::log_records() const {
-  std::map<std::string, std::string> latest;
-  for (const Record& record : records_) {
-    for (const auto& [name, bytes] : record.puts) latest[name] = bytes;
-  }
-  std::erase_if(latest, [](const auto& each) { return each.second.empty(); });
-  return {latest.begin(), latest.end()};
+StoredLogs Disk::stored_logs() const {
+  std::vector<LogPut> all;
+  for (const Record& record : records_)
+    all.insert(all.end(), record.puts.begin(), record.puts.end());
+  return stored_after(all);
 }
 
 Stamp Disk::keep_known(Stamp known, Stamp horizon) {

@@ -24,6 +24,7 @@
 #include "ring/consensus/shared_logs.h"
 #include "ring/core/log_disk.h"
 #include "tests/simulator/conditions.h"
+#include "tests/support/model_record_disk.h"
 
 namespace dyno::simulator {
 
@@ -51,15 +52,12 @@ class Disk final : public FrameLog, public LogDisk, public RecordDisk {
   [[nodiscard]] bool has_all_of(uint32_t incarnation) const {
     return is_intact_ && incarnation_ == incarnation;
   }
-  void put(std::string_view name, std::string_view bytes) override {
-    puts_.emplace_back(name, bytes);
-  }
-  void put_together(SharedRecords records) override {
-    for (const auto& [name, bytes] : records) put(name, bytes.view());
-  }
+  void put(std::string_view name, std::string_view bytes) override { puts_.put(name, bytes); }
+  void put_entry(GroupEntry entry) override { puts_.put_entry(std::move(entry)); }
+  void erase_entry(const EntryId& id) override { puts_.erase_entry(id); }
   uint64_t recoveries() override { return 0; }
   std::string survival() override;
-  [[nodiscard]] Records log_records() const;
+  [[nodiscard]] StoredLogs stored_logs() const;
   // It is not what the last process has left.
   void note_copied(uint64_t number) {
     copy_ = number;
@@ -81,7 +79,7 @@ class Disk final : public FrameLog, public LogDisk, public RecordDisk {
   [[nodiscard]] LogPosition size() const { return records_.size(); }
   LogPosition end() override {
     if (awaited_ == Awaited::kNothing) return 0;
-    return size() + (appended_.empty() && puts_.empty() ? 0 : 1);
+    return size() + (appended_.empty() && puts_.puts.empty() ? 0 : 1);
   }
   bool has(LogPosition position) override;
   bool is_failing() override { return is_failing_; }
@@ -117,7 +115,7 @@ class Disk final : public FrameLog, public LogDisk, public RecordDisk {
     Stamp known = 0;
     Stamp horizon = 0;
     Lineage lineage;
-    Records puts;
+    std::vector<LogPut> puts;
   };
   // What was known as of the first `count` records.
   [[nodiscard]] Stamp known_at(size_t count) const {
@@ -126,7 +124,7 @@ class Disk final : public FrameLog, public LogDisk, public RecordDisk {
   void cut(size_t count);
 
   std::vector<Change> appended_;
-  Records puts_;
+  ModelRecordDisk puts_;  // Those that are not handed over.
   SharedLogs* logs_ = nullptr;
   Awaited awaited_ = Awaited::kNothing;
   uint32_t incarnation_ = 0;

@@ -147,7 +147,7 @@ void World::make_machines(NodeIndex node) {
                                               process.stores.front()->parts(), *process.logs);
   if (conditions_.has_disks) {
     process.disk.serve_logs(process.logs.get(), conditions_.awaited(), process.incarnation);
-    process.steward->use_disk(process.disk, process.disk.log_records());
+    process.steward->use_disk(process.disk, process.disk.stored_logs());
   }
   if (!process.disk.is_empty()) {
     probe<"process came back with its disk">();

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// A disk for RocksDB that remembers how much of each file was synced, can lose the rest, and can
-// fail.
+// A disk for RocksDB and the log that remembers how much of each file was synced, can lose the
+// rest, and can fail.
 #pragma once
 
 #include <doctest/doctest.h>
@@ -19,7 +19,8 @@
 #include <string>
 #include <utility>
 
-#include "engine/disk/log_damage.h"
+#include "engine/disk/log/segment.h"
+#include "engine/disk/rocks_store.h"
 
 namespace dyno {
 
@@ -35,16 +36,23 @@ class FaultyDisk final : public rocksdb::FileSystemWrapper {
   std::atomic<int> failing_appends{0};
   std::atomic<int> failing_syncs{0};
   size_t taken_percent = 0;  // Of the bytes of an append that fails.
-  std::string ending = ".log";
+  std::string ending = ".wal";
   std::string containing;  // Its name also has this in it.
   IOStatus failure = IOStatus::IOError("the disk failed");
   IOStatus link_failure;  // Of all hard links.
 
-  // Runs in place of a presync, which therefore saves nothing from a loss of power.
-  std::function<IOStatus()> presync = [] { return IOStatus::OK(); };
+  // Runs during each sync of a segment, which saves nothing that is written meanwhile.
+  std::function<IOStatus()> during_sync = [] { return IOStatus::OK(); };
 
   // Of the sectors that replaced zeros and were not synced, so many in a hundred survive.
   unsigned lucky_percent = 0;
+
+  // For a store on that disk.
+  static RocksStore::Options options(const std::shared_ptr<FaultyDisk>& disk, std::string path) {
+    return {.path = std::move(path), .files = disk, .segments = [disk](std::string folder) {
+              return std::make_unique<Segments>(*disk, std::move(folder));
+            }};
+  }
 
   // Nothing changes any more, and then what was not synced is lost.
   void cut_power() { is_off_.store(true); }
@@ -84,14 +92,6 @@ class FaultyDisk final : public rocksdb::FileSystemWrapper {
     if (!status.ok()) return status;
     size_t size = std::filesystem::file_size(path);
     *made = std::make_unique<File>(*this, path, std::move(*made), size);
-    return status;
-  }
-  IOStatus NewRandomRWFile(const std::string& path, const rocksdb::FileOptions& options,
-                           std::unique_ptr<rocksdb::FSRandomRWFile>* made,
-                           rocksdb::IODebugContext* context) override {
-    IOStatus status = target()->NewRandomRWFile(path, options, made, context);
-    if (status.ok() && path.ends_with(".log"))
-      *made = std::make_unique<LogAgain>(*this, std::move(*made));
     return status;
   }
   IOStatus RenameFile(const std::string& from, const std::string& to,
@@ -163,7 +163,6 @@ class FaultyDisk final : public rocksdb::FileSystemWrapper {
       std::lock_guard lock(disk_.mutex_);
       if (!status.ok()) return status;
       disk_.synced_[path_] = size_;
-      if (path_.ends_with(".log")) disk_.synced_room_[path_] = std::filesystem::file_size(path_);
       return status;
     }
 
@@ -172,14 +171,74 @@ class FaultyDisk final : public rocksdb::FileSystemWrapper {
     size_t size_;
   };
 
-  struct LogAgain final : rocksdb::FSRandomRWFileOwnerWrapper {
-    LogAgain(FaultyDisk& owner, std::unique_ptr<rocksdb::FSRandomRWFile>&& file)
-        : FSRandomRWFileOwnerWrapper(std::move(file)), disk(owner) {}
-    IOStatus Sync(const rocksdb::IOOptions&, rocksdb::IODebugContext*) override {
-      return disk.presync();
+  struct Segment final : SegmentFile {
+    Segment(FaultyDisk& owner, std::string name, SharedSegmentFile real)
+        : disk(owner), path(std::move(name)), file(std::move(real)) {}
+
+    std::string write(uint64_t offset, std::span<const std::string_view> parts) override {
+      if (disk.is_off_) return off().ToString();
+      std::string bytes;
+      for (const std::string_view part : parts) bytes += part;
+      const bool fails = disk.fails(&disk.failing_appends, path);
+      const std::string_view taken(bytes.data(),
+                                   bytes.size() * (fails ? disk.taken_percent : 100) / 100);
+      CHECK(file->write(offset, {&taken, 1}) == "");
+      if (!fails && bytes[0] != '\0') size = offset + bytes.size();
+      return fails ? disk.failure.ToString() : "";
+    }
+    std::string truncate(uint64_t bytes) override {
+      return disk.is_off_ ? off().ToString() : file->truncate(bytes);
+    }
+    std::string read(uint64_t offset, std::span<char> bytes) override {
+      return file->read(offset, bytes);
+    }
+    std::string sync() override {
+      std::error_code error;
+      const size_t written = size;
+      const size_t room = std::filesystem::file_size(path, error);
+      if (const IOStatus status = disk.during_sync(); !status.ok()) return status.ToString();
+      if (disk.is_off_) return off().ToString();
+      if (disk.fails(&disk.failing_syncs, path)) return disk.failure.ToString();
+      const std::lock_guard lock(disk.mutex_);
+      disk.synced_[path] = written;
+      disk.synced_room_[path] = room;
+      return {};
     }
 
     FaultyDisk& disk;
+    const std::string path;
+    const SharedSegmentFile file;
+    std::atomic<size_t> size{std::filesystem::file_size(path)};  // Without the zeros ahead.
+  };
+
+  struct Segments final : LogFolder {
+    Segments(FaultyDisk& owner, std::string path)
+        : disk(owner), real(segments_in(std::move(path))) {}
+
+    std::string list(std::vector<Listed>* segments) override { return real->list(segments); }
+    std::string create(uint64_t first, SharedSegmentFile* file) override {
+      if (disk.is_off_) return off().ToString();
+      const std::lock_guard lock(disk.mutex_);
+      disk.synced_[path_of(first)] = disk.synced_room_[path_of(first)] = 0;
+      return wrap(real->create(first, file), first, file);
+    }
+    std::string open(uint64_t first, SharedSegmentFile* file) override {
+      return wrap(real->open(first, file), first, file);
+    }
+    std::string remove(uint64_t first) override {
+      return disk.is_off_ ? off().ToString() : real->remove(first);
+    }
+    std::string sync() override { return {}; }
+    [[nodiscard]] std::string path_of(uint64_t first) const override {
+      return real->path_of(first);
+    }
+    std::string wrap(std::string why, uint64_t first, SharedSegmentFile* file) {
+      if (why.empty()) *file = std::make_shared<Segment>(disk, path_of(first), *file);
+      return why;
+    }
+
+    FaultyDisk& disk;
+    const std::unique_ptr<LogFolder> real;
   };
 
   void lose_sectors(const std::string& path, size_t at, size_t end) {

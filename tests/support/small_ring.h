@@ -276,7 +276,7 @@ class SmallRing {
     shared_logs[node] = std::make_unique<SharedLogs>(1, is_durable_);
     stewards[node] = std::make_unique<Steward>(topology, node, incarnation, StewardOptions{},
                                                *stores[node], *shared_logs[node]);
-    if (is_durable_) stewards[node]->use_disk(disks[node], disks[node].records());
+    if (is_durable_) stewards[node]->use_disk(disks[node], disks[node].stored());
     options.log_disk = &logs[node];
     lanes[node] =
         std::make_unique<Lane>(topology, Identity{"ring", 0, node, incarnation, 1}, uint16_t{0},
@@ -426,7 +426,7 @@ class SmallRing {
     }
   }
   bool settle(NodeIndex node) {
-    disks[node].put_together(shared_logs[node]->take_records());
+    disks[node].put_ahead(*shared_logs[node]);
     Outbox box = std::exchange(lanes[node]->drain(now), {});
     for (const auto& [peer, address] : box.dials) {
       if (cut_.contains({node, peer})) {

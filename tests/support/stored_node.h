@@ -20,7 +20,7 @@
 namespace dyno {
 
 struct StoredNode {
-  StoredNode() { REQUIRE(store.open({.path = folder + "/db", .files = faults}) == ""); }
+  StoredNode() { REQUIRE(store.open(FaultyDisk::options(faults, folder + "/db")) == ""); }
   ~StoredNode() {
     store.close();
     std::filesystem::remove_all(folder);

@@ -9,6 +9,8 @@ LogRecordDisk::LogRecordDisk(Storage& storage, const Config::Storage& config, Lo
                              uint64_t draw)
     : log_(storage.log()), config_(config), lane_log_(lane_log), process_(std::to_string(draw)) {
   if (!storage.kept().lacks_writes && !storage.kept().has_holes) files_ = storage.copy_mark();
+  // The log looks as after a loss of power. If the machine has not rebooted, that is damage.
+  if (storage.kept().had_early_tear) return;
   std::ifstream("/proc/sys/kernel/random/boot_id") >> boot_;
 }
 

@@ -18,7 +18,8 @@ class LogRecordDisk final : public RecordDisk {
   LogRecordDisk(Storage& storage, const Config::Storage& config, LogDisk& lane_log, uint64_t draw);
 
   void put(std::string_view name, std::string_view bytes) override { log_.put(name, bytes); }
-  void put_together(SharedRecords records) override { log_.put_together(std::move(records)); }
+  void put_entry(GroupEntry entry) override { log_.put_entry(std::move(entry)); }
+  void erase_entry(const EntryId& id) override { log_.erase_entry(id); }
   [[nodiscard]] LogPosition end() override { return lane_log_.end(); }
   [[nodiscard]] bool has(LogPosition position) override {
     return lane_log_.has(position) && !log_.has_failed();

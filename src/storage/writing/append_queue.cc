@@ -10,8 +10,9 @@ namespace dyno {
 
 void AppendQueue::append(const FrameQueue::Append& more) {
   count(more.byte_count());
+  const size_t large_before = frames_.large_bytes();
   frames_.append(more);
-  if (more.large) large_bytes_.fetch_add(more.byte_count());
+  if (const size_t large = frames_.large_bytes() - large_before) large_bytes_.fetch_add(large);
   memory_bytes_.store(frames_.memory_bytes(), std::memory_order_relaxed);
 }
 

@@ -96,9 +96,9 @@ void KnownRecords::add_known(const KnownData& known, RocksStore::Batch* batch) c
   if (known.lineage != written_.lineage) add_lineage(known.lineage, batch);
 }
 
-void KnownRecords::note_kept() {
-  kept_complete_.store(written_.complete);
-  kept_horizon_ = written_.horizon;
+void KnownRecords::note_kept(const KnownData& known) {
+  kept_complete_.store(known.complete);
+  kept_horizon_ = known.horizon;
 }
 
 // Without a lineage, so that the next write has it again.

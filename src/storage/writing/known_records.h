@@ -57,7 +57,9 @@ class KnownRecords {
   void add_known(const KnownData& known, RocksStore::Batch* batch) const;
 
   void note_written(const KnownData& known) { written_ = known; }
-  void note_kept();
+  void note_kept() { note_kept(written_); }
+  // As written() was when the sync began.
+  void note_kept(const KnownData& known);
   // The disk may have lost what was not kept.
   void note_lost();
 

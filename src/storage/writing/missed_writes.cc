@@ -59,11 +59,16 @@ void MissedWrites::add_slots_of(FrameQueue::Batch batch) {
   } else if (batch.replaced) {
     slots_.add(*batch.replaced, true);
   }
-  const auto add_delta = [this](const Delta& delta, std::string_view, bool) {
-    // All flushes are written again in any case.
-    if (!is_flush(delta)) slots_.add(hash_key(delta.key, rule_).slot(), false);
+  std::vector<Delta> deltas;
+  const auto add_frame = [&](std::string_view frame) {
+    const std::string refused = read_frame(frame, &deltas);
+    DYNO_CHECK(refused.empty());
+    for (const Delta& delta : deltas) {
+      // All flushes are written again in any case.
+      if (!is_flush(delta)) slots_.add(hash_key(delta.key, rule_).slot(), false);
+    }
   };
-  for_each_queued(batch.frames, add_delta, [this](const RecordKey& key, const Change&) {
+  for_each_queued(batch.frames, add_frame, [this](const RecordKey& key, const Change&) {
     if (key.slot != RecordKey::kOther) slots_.add(key.slot, true);
   });
 }

@@ -5,28 +5,19 @@
 #include <mutex>
 #include <utility>
 
+#include "protocol/check.h"
 #include "src/storage/writing/foreign_flushes.h"
 #include "src/storage/writing/record_names.h"
 #include "src/storage/writing/slot_records.h"
 
 namespace dyno {
-namespace {
-
-void add_records(const SharedRecords& records, RocksStore::Batch* batch) {
-  for (const auto& [name, bytes] : records)
-    batch->share(RecordKey::other(name), bytes, /*replaces=*/true);
-}
-
-}  // namespace
 
 RecordWriter::Failure RecordWriter::write(const FrameQueue& queue, const KnownData& known,
                                           bool sync) {
   RocksStore::Batch batch;
   add_horizon(known.horizon, &batch);
-  if (SharedLogs* logs = ahead_.load()) add_records(logs->take_records(), &batch);
-  // Or else the frames of a large collection would be folded now, and not in the background.
-  if (batch.has_shared()) {
-    if (std::string why = store_.write(batch, false); !why.empty()) return {std::move(why), 0};
+  if (SharedLogs* logs = ahead_.load()) {
+    for (GroupEntry& entry : logs->take_entries()) batch.put_entry(std::move(entry));
   }
   const size_t count = std::max<size_t>(queue.batch_count(), 1);
   for (size_t i = 0; i < count; ++i) {
@@ -46,10 +37,17 @@ RecordWriter::Failure RecordWriter::write(const FrameQueue& queue, const KnownDa
   return {};
 }
 
-std::string RecordWriter::add(FrameQueue::Batch queued, RocksStore::Batch* batch) {
+DirtySlots RecordWriter::unsynced() const {
+  DirtySlots slots = unsynced_;
+  slots.add(syncing_);
+  return slots;
+}
+
+std::string RecordWriter::add(const FrameQueue::Batch& queued, RocksStore::Batch* batch) {
   std::string why;
+  std::string_view rest = queued.frames;
   if (queued.replaced == FrameQueue::kForeignSlots) {
-    const auto [held, db] = take_held_ranges(&queued.frames);
+    const auto [held, db] = take_held_ranges(&rest);
     why = erase_foreign_flushes(store_, replica_.keyspace().hash_rule(), held, db);
   } else if (queued.replaced) {
     unsynced_.add(*queued.replaced, true);
@@ -57,43 +55,44 @@ std::string RecordWriter::add(FrameQueue::Batch queued, RocksStore::Batch* batch
       batch->erase({*queued.replaced, db, name});
     });
   }
-  if (queued.large) add_records(queued.large->records, batch);
-  add_frames(queued, batch);
+  for (const auto& [at, size, of_entry] : queued.notes) {
+    add_items({rest.data(), queued.frames.data() + at}, queued.large, batch);
+    rest = queued.frames.substr(at + size);
+    if (const auto* place = std::get_if<EntryPlace>(&of_entry)) {
+      add_frames({queued.frames.substr(at, size), queued.large, *place}, batch);
+    } else if (const auto* entry = std::get_if<GroupEntry>(&of_entry)) {
+      batch->put_entry(*entry);
+    } else {
+      batch->erase_entry(std::get<EntryId>(of_entry));
+    }
+  }
+  add_items(rest, queued.large, batch);
   return why;
 }
 
-void RecordWriter::add_frames(const FrameQueue::Batch& queued, RocksStore::Batch* batch) {
-  constexpr size_t kShared = SharedBytes::kWorthBytes;
-  // Each frame comes with its key once more.
-  if (!queued.large)
-    batch->reserve(queued.frames.size() + std::min(queued.frames.size(), FrameQueue::kBatchBytes));
-  const auto add_change = [&](const RecordKey& key, std::string_view bytes, bool replaces) {
-    if (bytes.size() >= kShared && queued.large)
-      return batch->share(key, {queued.large, bytes}, replaces);
-    replaces ? batch->put(key, bytes) : batch->merge(key, bytes);
-  };
-  FrameWriter alone;
-  const auto add_delta = [&](const Delta& delta, std::string_view frame, bool is_only) {
+void RecordWriter::add_items(std::string_view items, const LargeFrames& owner,
+                             RocksStore::Batch* batch) {
+  const auto add_frame = [&](std::string_view frame) { add_frames({frame, owner}, batch); };
+  for_each_queued(items, add_frame, [&](const RecordKey& key, const Change& change) {
+    if (key.slot == RecordKey::kOther) return batch->put(key.name, change.bytes);
+    unsynced_.add(key.slot, true);
+    if (owner != nullptr) return batch->share(key, {owner, change.bytes}, change.replaces);
+    change.replaces ? batch->put(key, change.bytes) : batch->merge(key, change.bytes);
+  });
+}
+
+void RecordWriter::add_frames(const RocksStore::Batch::Frames& frames, RocksStore::Batch* batch) {
+  const auto note = [this, batch](const Delta& delta, const RecordKey& key) {
     if (is_flush(delta)) {
       FlushMap one;
       one.raise(flush_of(delta));
       return add_flushes(one, batch);
     }
     replica_.keyspace().databases().note_use(delta.db);  // It may have only tombstones.
-    const RecordKey key{replica_.keyspace().hash(delta.key).slot(), delta.db, delta.key};
     unsynced_.add(key.slot, false);
-    if (is_only) return add_change(key, frame, /*replaces=*/false);
-    alone.clear();
-    for (const Fact& fact : delta.facts) alone.add(delta.db, delta.key, fact);
-    if (alone.byte_count() < kShared) return batch->merge(key, alone.finish());
-    const auto owner = std::make_shared<FrameWriter>(std::exchange(alone, {}));
-    batch->share(key, {owner, owner->finish()}, /*replaces=*/false);
   };
-  for_each_queued(queued.frames, add_delta, [&](const RecordKey& key, const Change& change) {
-    if (key.slot == RecordKey::kOther) return batch->put(key.name, change.bytes);
-    unsynced_.add(key.slot, true);
-    add_change(key, change.bytes, change.replaces);
-  });
+  const bool are_frames = batch->add_frames(frames, replica_.keyspace().hash_rule(), note);
+  DYNO_CHECK(are_frames);
 }
 
 std::string RecordWriter::write_slots(RocksStore& to, const DirtySlots& slots, Stamp horizon) {

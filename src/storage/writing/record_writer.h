@@ -11,6 +11,7 @@
 #include <cstddef>
 #include <string>
 #include <string_view>
+#include <utility>
 
 #include "engine/disk/rocks_store.h"
 #include "engine/replica/replica.h"
@@ -33,7 +34,8 @@ class RecordWriter {
                FormatIdentity& identity)
       : replica_(replica), store_(store), known_(known), identity_(identity) {}
 
-  // Each write() begins with the records of these logs. Any thread, once; they must outlive this.
+  // Each write() begins with the own entries of these logs. Any thread, once; they must outlive
+  // this.
   void put_ahead(SharedLogs& logs) { ahead_.store(&logs); }
 
   // The last batch has `known`.
@@ -46,15 +48,19 @@ class RecordWriter {
   void add_horizon(Stamp horizon, RocksStore::Batch* batch) const;
 
   // Those that a failing disk may lose although it took them.
-  [[nodiscard]] const DirtySlots& unsynced() const { return unsynced_; }
-  void note_synced() { unsynced_ = {}; }
+  [[nodiscard]] DirtySlots unsynced() const;
+  void note_synced() { unsynced_ = syncing_ = {}; }
+  // The same for a sync beside which writes go on.
+  void begin_sync() { syncing_.add(std::exchange(unsynced_, {})); }
+  void end_sync() { syncing_ = {}; }
   // Whether a database has been flushed since the last call. Any thread.
   [[nodiscard]] bool take_flushed() { return has_flushed_.exchange(false); }
 
  private:
   // Turns a batch of the queue into changes of records.
-  [[nodiscard]] std::string add(FrameQueue::Batch queued, RocksStore::Batch* batch);
-  void add_frames(const FrameQueue::Batch& queued, RocksStore::Batch* batch);
+  [[nodiscard]] std::string add(const FrameQueue::Batch& queued, RocksStore::Batch* batch);
+  void add_items(std::string_view items, const LargeFrames& owner, RocksStore::Batch* batch);
+  void add_frames(const RocksStore::Batch::Frames& frames, RocksStore::Batch* batch);
   void add_flushes(const FlushMap& more, RocksStore::Batch* batch);
   void add_clock(RocksStore::Batch* batch);
 
@@ -64,6 +70,7 @@ class RecordWriter {
   FormatIdentity& identity_;
   std::atomic<SharedLogs*> ahead_{nullptr};
   DirtySlots unsynced_;
+  DirtySlots syncing_;
   std::atomic<bool> has_flushed_{false};
 };
 

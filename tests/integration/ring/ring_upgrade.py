@@ -13,7 +13,6 @@ import glob
 import os
 import random
 import signal
-import sys
 
 import local_ring
 import ring_verify
@@ -217,7 +216,7 @@ def a_node_keeps_its_vote(old, new):
         ring.await_true("all are ready", lambda: all(map(ring.is_ready, ring.nodes)))
         same(ring.call(absent, "SET", "k", "v"), b"OK")
         ring.kill(absent)
-        for builds in (new, old), (new, new), (old, new), (new, new):
+        for builds in (new, old), (new, old), (new, new), (new, new):
             for node, build in zip(pair, builds):
                 ring.kill(node)
                 ring.builds[node] = build
@@ -226,15 +225,29 @@ def a_node_keeps_its_vote(old, new):
             ring.await_true("two elect", lambda: ring.call(pair[0], "GET", "k") == b"v")
 
 
+def the_old_build_leaves_a_new_directory_alone(old, new):
+    with DurableTrio(old, new) as ring:
+        node = ring.nodes[0]
+        ring.await_true("all are ready", lambda: all(map(ring.is_ready, ring.nodes)))
+        same(ring.call(node, "SET", "k", "v"), b"OK")
+        for build in new, old, new:
+            ring.kill(node)
+            ring.builds[node] = build
+            ring.start(node)
+            if build is old:
+                same(node.process.wait(tally.PATIENCE), 1)
+                require("format 6" in ring.log(node), ring.log(node))
+            else:
+                ring.await_true("it serves", lambda: ring.call(node, "GET", "k") == b"v")
+        require(not os.path.exists(ring.path(node) + "/damaged"), "it was taken for damaged")
+
+
 def main():
     parser = tally.arguments(__doc__)
-    parser.add_argument("--old", help="command line of the older server")
+    parser.add_argument("--old", required=True, help="command line of the older server")
     parser.add_argument("--bench", required=True, help="dyno-bench")
     parser.add_argument("--only", default="", help="run the cases with this in their name")
     given = parser.parse_args()
-    if given.old is None:
-        print("skipped: no --old server; a shallow clone needs git fetch --unshallow to build one")
-        sys.exit(77)  # Skipped, for meson.
     ring_verify.BENCH.append(os.path.abspath(given.bench))
     builds = words_of(given.old), words_of(given.server)
     count = tally.Tally("ring_upgrade")
@@ -245,6 +258,7 @@ def main():
     cases += [("all kinds of data", both_builds_take_all_kinds_of_data)]
     cases += [("snapshot", a_snapshot_needs_one_upgraded_rack)]
     cases += [("keeps its vote", a_node_keeps_its_vote)]
+    cases += [("no way back in place", the_old_build_leaves_a_new_directory_alone)]
     for level in None, "dc_primary", "dc_one":
         for kind, mode in ("durable", "durable"), ("in memory", "off"):
             name = "%s, %s" % (kind, level or "no level")

@@ -138,7 +138,7 @@ class Stage:
         self.noise_turn = 0.0
         self.fill_seconds = 0.0  # What the load that is the baseline took.
         # Those that have time are not to take the processors from the others.
-        patient = "mover", "reader", "write_log", "presync", "storage"
+        patient = "mover", "reader", "write_log", "log_sync", "storage"
         self.hurried = hurry(server.process.pid, 1, but=patient)
 
     def probe(self):

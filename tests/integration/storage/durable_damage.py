@@ -18,9 +18,21 @@ from server_process import free_port
 from slow_disk import slow_syncs
 from tally import require, same
 
+HEAD_BYTES = 25
+
 
 def records(path):
-    """Where the records of a log begin and end, by RocksDB's format: crc:4 length:2 type:1."""
+    """Where the records of a segment begin and end, by engine/disk/log/segment.h."""
+    data = pathlib.Path(path).read_bytes()
+    places, at = [], 0
+    while data[at : at + 1] == b"\xd7":
+        places.append((at, at + HEAD_BYTES + int.from_bytes(data[at + 1 : at + 9], "little")))
+        at = places[-1][1]
+    return places
+
+
+def edits(path):
+    """The same for a list of files, by RocksDB's format: crc:4 length:2 type:1."""
     with open(path, "rb") as file:
         data = file.read()
     places, at = [], 0
@@ -76,12 +88,12 @@ def torn_tail(every):
     """Cut at every byte of the last record: what was before it is there."""
     node = killed_node(12)
     try:
-        log = node.files(".log")[-1]
+        log = node.files(".wal")[-1]
         begin, end = records(log)[-1]
         same(end, os.path.getsize(log))
         for size in range(begin, end, every):
             copy = node.copy()
-            truncated(copy.files(".log")[-1], size)
+            truncated(copy.files(".wal")[-1], size)
             with copy:
                 with copy.client() as client:
                     same(client.must("DBSIZE"), 11)
@@ -101,15 +113,15 @@ def flipped_log(places):
     node = killed_node(30)
     rng = random.Random(5)
     try:
-        found = records(node.files(".log")[-1])
+        found = records(node.files(".wal")[-1])
         begin, end = found[len(found) // 2]
-        wanted = [begin, begin + 3, begin + 4, begin + 5, begin + 6, begin + 7, end - 1]
+        wanted = [begin + at for at in (0, 1, 8, 9, 17, 21, HEAD_BYTES)] + [end - 1]
         wanted += [rng.randrange(begin, end) for _ in range(places)]
         for at in wanted:
             copy = node.copy()
-            flipped(copy.files(".log")[-1], at, rng.randrange(8))
+            flipped(copy.files(".wal")[-1], at, rng.randrange(8))
             try:
-                copy.start_refused("corrupt", copy.path, ".log")
+                copy.start_refused("corrupt", copy.path, ".wal")
             except AssertionError as error:
                 raise AssertionError("byte %d of the record: %s" % (at - begin, error)) from None
             finally:
@@ -135,11 +147,11 @@ def salvaged_log():
         def halve(log):
             truncated(log, records(log)[-10][0])
 
-        damages = [(flip, 0, 20), (flip, 2, 80), (halve, 1, 50), (os.remove, 1, 30)]
-        for damage, which, count in damages + [(os.remove, 2, 60)]:
+        damages = [(flip, -3, 20), (flip, -1, 80), (halve, -2, 50), (os.remove, -2, 30)]
+        for damage, which, count in damages + [(os.remove, -1, 60)]:
             copy = node.copy()
-            damage(copy.files(".log")[which])
-            names = [os.path.basename(log) for log in copy.files(".log")]
+            damage(copy.files(".wal")[which])
+            names = [os.path.basename(log) for log in copy.files(".wal")]
             wanted = {b"k%d" % i for i in range(count)}
             copy.start_refused("corruption")
             copy.options = node.options + ["--storage-salvage", "yes"]
@@ -158,12 +170,12 @@ def salvaged_log():
 
 
 def salvaged_twice():
-    """Records of several blocks are damaged, and then those that have taken their numbers."""
+    """Records of several sectors are damaged, and then those that have taken their numbers."""
     value = b"v" * 40_000
     wanted = set()
     with Node(fsync="always", options=["--storage-salvage", "yes"]) as node:
         for name, kept in ((b"old", 3), (b"new", 1)):
-            log = node.files(".log")[-1]
+            log = node.files(".wal")[-1]
             with node.client() as client:
                 for i in range(6):
                     if i == kept:
@@ -176,7 +188,7 @@ def salvaged_twice():
             with node.client() as client:
                 same(set(client.must("KEYS", "*")), wanted)
         node.kill()
-        os.remove(node.files(".log")[-1])
+        os.remove(node.files(".wal")[-1])
         node.start()
         with node.client() as client:
             same(set(client.must("KEYS", "*")), wanted)
@@ -200,7 +212,7 @@ def damages_to_files(folder):
     current = os.path.join(folder, "CURRENT")
     (manifest,) = glob.glob(folder + "/MANIFEST-*")
     data = max(glob.glob(folder + "/*.sst"), key=os.path.getsize)
-    found = records(manifest)
+    found = edits(manifest)
     start, end = found[len(found) // 2]
 
     def garble_current():
@@ -208,7 +220,7 @@ def damages_to_files(folder):
             file.write("nonsense")
 
     with open(os.path.join(folder, "opened"), encoding="ascii") as file:
-        size_at_start = int(file.read().split()[-1])
+        size_at_start = int(file.read().split()[2])
     return [
         ("a bit in a file", lambda: flipped(data, os.path.getsize(data) // 3, 5), [".sst"]),
         ("a file is missing", lambda: os.remove(data), [os.path.basename(data)[:-4]]),
@@ -247,7 +259,7 @@ def damaged_files():
 
 
 def missing_log():
-    """A log that is gone or cut short though it held what no file has: any of three."""
+    """A log that is gone or cut short though it held what no file has: any of four."""
     node = killed_node(30)
     try:
         for _ in range(2):
@@ -255,13 +267,13 @@ def missing_log():
             with node.client() as client:
                 client.must("SET", "k", "v")
             node.kill()
-        same(len(node.files(".log")), 3)
-        damages = [(os.remove, which) for which in range(3)]
-        damages += [(lambda log: truncated(log, os.path.getsize(log) // 2), 0)]
+        same(len(node.files(".wal")), 4)
+        damages = [(os.remove, which) for which in range(4)]
+        damages += [(lambda log: truncated(log, records(log)[-1][1] // 2), 1)]
         for damage, which in damages:
             copy = node.copy()
             try:
-                damage(copy.files(".log")[which])
+                damage(copy.files(".wal")[which])
                 copy.start_refused("log", copy.path)
             finally:
                 copy.remove()

@@ -251,7 +251,7 @@ def idle_log(count=20000):
     """What is in the log becomes files while nothing is written, so that a restart is short."""
 
     def log_bytes():
-        return sum(map(size_of, node.files(".log")))
+        return sum(map(size_of, node.files(".wal")))
 
     with Node("everysec") as node:
         rng = random.Random(3)
@@ -280,7 +280,7 @@ def size_of(path):
 
 
 def used_bytes(node):
-    return sum(map(size_of, node.files(".sst") + node.files(".log")))
+    return sum(map(size_of, node.files(".sst") + node.files(".wal")))
 
 
 def space_comes_back():

@@ -217,8 +217,8 @@ def disk_recovers_while_reading(keys=3000):
         node.shut_down()
         time.sleep(0.7)
         node.start(options=["--storage-buffer", "1mb"])
-        # Unlike a failure of RocksDB's log, this one needs no new opening, which waits for readers.
-        blocker = os.path.join(node.path, "db", "settling")
+        # Unlike a failed sync of the log, this one needs no new opening, which waits for readers.
+        blocker = os.path.join(node.path, "db", "checkpoint.new")
         node.await_true("no file is in the way", lambda: makes_folder(blocker))
         node.await_true("it fails", lambda: "disk fails" in node.log() or "all data" in node.log())
         os.rmdir(blocker)

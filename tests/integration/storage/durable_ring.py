@@ -134,7 +134,7 @@ def one_log_is_damaged():
             three.kill(unaware)
             for each in (keeper, node):
                 three.await_nodes_up(each, 2)
-            log = max(glob.glob(folder + "/*.log"))
+            log = max(glob.glob(folder + "/*.wal"))
             first = len(records(log))
             for i in range(50):
                 client.must("DEL", "k%d" % i)
@@ -200,7 +200,7 @@ def one_cannot_read_its_files():
         if os.getuid() == 0:
             node.command = ["setpriv", "--bounding-set=-dac_override,-dac_read_search"]
         path = two.path(node)
-        for pattern in "CURRENT", "MANIFEST-*", "*.log":
+        for pattern in "CURRENT", "MANIFEST-*", "*.wal":
             file = max(glob.glob(path + "/db/" + pattern))
             os.chmod(file, 0)
             two.start(node)

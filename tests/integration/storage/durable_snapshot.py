@@ -16,7 +16,7 @@ import urllib.request
 import resp_client
 from durable_damage import flip_value
 from durable_node import Node, differences, everything
-from slow_disk import preloaded, slow_syncs
+from slow_disk import full_at_syncs, preloaded, slow_syncs
 from tally import PATIENCE, require, same
 
 
@@ -152,12 +152,11 @@ def shutdown_on_a_full_disk():
 
 def waitaof_on_a_full_disk():
     """Its sync is the first to fail, and the node recovers although nobody writes."""
-    with Node(fsync="no") as node, node.client() as client:
+    with full_at_syncs() as is_full, Node(fsync="no") as node, node.client() as client:
         client.pipeline([("SET", i, os.urandom(1000)) for i in range(200)])
-        time.sleep(0.2)
-        limit_files(node, 2000)
+        pathlib.Path(is_full).touch()
         same(client.must("WAITAOF", 1, 0, 500), [0, 0])
-        limit_files(node, resource.RLIM_INFINITY)
+        os.remove(is_full)
         same(client.must("WAITAOF", 1, 0, 30000), [1, 0])
 
 

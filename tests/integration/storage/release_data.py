@@ -7,6 +7,7 @@ They are in releases/, each with the replies that its release gave. See write_re
 
 import ast
 import glob
+import itertools
 import os
 import shutil
 import subprocess
@@ -16,14 +17,23 @@ import durable_node
 import local_ring
 import tally
 from durable_node import Node
+from environment import faulty
 from followed_data import must_restore
 from ring_mixed import words_of
 from server_process import free_port
-from tally import require, same
+from tally import require, same, until
 
 RELEASES = os.path.join(os.path.dirname(os.path.abspath(__file__)), "releases")
 OPTIONS = ["--databases=256"]
 RING_OPTIONS = OPTIONS + ["--storage-mode=durable", "--storage-fsync=always"]
+ENDS_AT_SYNC = """
+static int syncs;
+static void count(void) {
+  if (is_on() && __sync_add_and_fetch(&syncs, 1) == atoi(getenv("SYNCS"))) crash();
+}
+int fsync(int file) { return count(), 0; }
+int fdatasync(int file) { return count(), 0; }
+"""
 
 
 def ask(client, words):
@@ -67,6 +77,27 @@ def single_node_opens(archive):
         with node.client() as client:
             require_replies(client, replies)
             require_counts_on(client)
+
+
+def first_start_is_interrupted(archive):
+    """It moves the journal into a log of its own, and is killed before each sync in turn."""
+    with faulty(ENDS_AT_SYNC) as (switch, heeding):
+        switch.touch()
+        for syncs in itertools.count(1, 5 if tally.IS_QUICK else 1):
+            node = Node(options=OPTIONS + ["--peer-listen=127.0.0.1:%d" % free_port()])
+            replies = unpack(archive, node.path)
+            server = list(durable_node.SERVER)
+            durable_node.SERVER[:] = [*heeding, "env", "SYNCS=%d" % syncs, *server]
+            process = node.launch()
+            durable_node.SERVER[:] = server
+            until(lambda p=process, n=node: p.poll() or "ready to accept" in n.log(), "it starts")
+            has_started = "ready to accept" in node.log()
+            process.kill()
+            process.wait()
+            with node, node.client() as client:
+                require_replies(client, replies)
+            if has_started:
+                return require(syncs > 10, "only %d syncs" % syncs)
 
 
 class RestoredRing(local_ring.DiskRing):
@@ -137,6 +168,7 @@ def main():
     for kind, case in CASES.items():
         for archive in sorted(glob.glob("%s/*-%s.tar.xz" % (RELEASES, kind))):
             count.run(os.path.basename(archive), case, archive)
+    count.run("interrupted", first_start_is_interrupted, RELEASES + "/4c0317af-single.tar.xz")
     count.finish()
 
 

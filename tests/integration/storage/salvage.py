@@ -27,20 +27,10 @@ ssize_t sendfile(int to, int from, off_t* at, size_t size) {
 """
 
 
-def record_files(node):
-    """Without those that hold pages of the journal for a moment, and name no merge operator."""
-    found = []
-    for file in node.files(".sst"):
-        with contextlib.suppress(FileNotFoundError):
-            if b"dyno.fold" in pathlib.Path(file).read_bytes():
-                found.append(file)
-    return found
-
-
 def settle(node):
-    """An idle node writes its journal to a file of its own."""
-    files = set(record_files(node))
-    until(lambda: set(record_files(node)) - files, "there is another file")
+    """An idle node makes a checkpoint, which is a file of its own."""
+    files = set(node.files(".sst"))
+    until(lambda: set(node.files(".sst")) - files, "there is another file")
 
 
 @contextlib.contextmanager
@@ -92,7 +82,7 @@ class SalvageTest(unittest.TestCase):
             node.crash()
             check_values(self, node, gone=[7])
 
-    def test_the_last_writes_of_a_backup_are_salvaged_like_a_log(self):
+    def test_the_last_writes_of_a_backup_are_salvaged_like_all_others(self):
         values = [os.urandom(5000) for _ in range(10)]
         with filled() as (node, client):
             for value in values:
@@ -103,11 +93,11 @@ class SalvageTest(unittest.TestCase):
             self.assertTrue(flip_value(node.path, values[6]))
             node.start_refused("Corruption")
             node.start(options=SALVAGE)
-            self.assertIn("the writes from the damage on are dropped", node.log())
+            self.assertIn("a data file was damaged", node.log())
             node.crash()
             check_values(self, node)
             with node.client() as again:
-                self.assertTrue(again.must("LRANGE", "late", 0, -1) == values[:6])
+                self.assertEqual(again.must("EXISTS", "late"), 0)
 
     def test_neighbours_in_a_slot_stay_and_an_older_value_does_not_return(self):
         keys = ["{tag}%02d" % i for i in range(20)]
@@ -132,7 +122,7 @@ class SalvageTest(unittest.TestCase):
             with layered(tag) as (node, hashes):
                 for index in range(3):
                     copy = node.copy()
-                    file = record_files(copy)[index]
+                    file = copy.files(".sst")[index]
                     flipped(file, os.path.getsize(file) // 2, 0)
                     copy.options = node.options + SALVAGE
                     with copy:
@@ -147,7 +137,7 @@ class SalvageTest(unittest.TestCase):
             client.pipeline([("SET", "hot%d" % (i % 200), os.urandom(20)) for i in range(10_000)])
             settle(node)
             node.shut_down()
-            flipped(record_files(node)[-1], 500, 0)
+            flipped(node.files(".sst")[-1], 500, 0)
             node.start(options=SALVAGE)
             with node.client() as again:
                 self.assertLess(len(again.must("KEYS", "hot*")), 200)
@@ -170,7 +160,7 @@ class SalvageTest(unittest.TestCase):
             for value in VALUES[:3]:
                 client.must("SET", "late", value)
             node.kill()
-            log = pathlib.Path(node.files(".log")[-1])
+            log = pathlib.Path(node.files(".wal")[-1])
             flipped(log, log.read_bytes().index(VALUES[0][:32]), 0)
             damaged = log.read_bytes()
             switch.touch()

@@ -175,7 +175,7 @@ class ScrubTest(unittest.TestCase):
         with filled() as (node, client):
             for key in range(3):
                 client.must("DEL", key)
-            flipped(node.files(".log")[-1], 20, 0)
+            flipped(node.files(".wal")[-1], 20, 0)
             scrub(client)
             await_info(node, "storage_rewrites", "1")
             self.check_restart(node, gone=range(3))
@@ -193,7 +193,7 @@ class ScrubTest(unittest.TestCase):
             switch.touch()
             for key in range(3):
                 client.must("DEL", key)
-            flipped(node.files(".log")[-1], 20, 0)
+            flipped(node.files(".wal")[-1], 20, 0)
             scrub(client)
             await_info(node, "storage_is_damaged", "1")
             client.must("SET", "long", os.urandom(3 << 20))

@@ -208,7 +208,7 @@ def anonymous(entry):
 
 
 def require_tables_and_log(directory):
-    logs = bytes_of(directory + "/db/*.log")
+    logs = bytes_of(directory + "/db/*.wal")
     require(bytes_of(directory + "/db/*.sst"), "there are no table files")
     require(b"log:large:hash" in logs, "the later writes are not in the log")
     require(b"fields end" not in logs, "the earlier writes are still in the log")

@@ -37,8 +37,7 @@ constexpr SlotIndex kSlot = 77;
 struct Disk {
   explicit Disk(const std::string& suffix = "") {
     folder += suffix;
-    options.path = folder + "/db";
-    options.files = faults;
+    options = FaultyDisk::options(faults, folder + "/db");
     REQUIRE(store.open(options) == "");
   }
   ~Disk() {
@@ -74,7 +73,7 @@ struct Disk {
   std::filesystem::path newest_log() const {
     std::filesystem::path newest;
     for (const auto& each : std::filesystem::directory_iterator(options.path)) {
-      if (each.path().extension() == ".log") newest = std::max(newest, each.path());
+      if (each.path().extension() == ".wal") newest = std::max(newest, each.path());
     }
     return newest;
   }
@@ -82,7 +81,7 @@ struct Disk {
   bool log_has_zeros() const {
     std::ifstream log(newest_log(), std::ios::binary);
     const std::string bytes(std::istreambuf_iterator<char>(log), {});
-    return bytes.ends_with(std::string(kZeroedWriteBytesMax / 2, '\0'));
+    return bytes.ends_with(std::string(size_t{20} << 10, '\0'));
   }
   void reopen() {
     store.close();
@@ -339,7 +338,7 @@ TEST_CASE("a tombstone goes with its mark") {
   CHECK(disk.read().empty());
 }
 
-// Writes and erases random keys, in a journal that is settled every few dozen changes.
+// Writes and erases random keys, with a checkpoint every few dozen changes.
 struct RandomChanges {
   using Values = std::map<std::string, std::string>;
 
@@ -367,7 +366,7 @@ struct RandomChanges {
   std::vector<Values> history{1};  // After each change.
 };
 
-TEST_CASE("reads see every change, in the journal or in the records") {
+TEST_CASE("reads see every change, in a buffer or in the records") {
   RandomChanges changes;
   for (int i = 0; i < 1000; ++i) {
     REQUIRE(changes.change(false) == "");
@@ -394,11 +393,11 @@ TEST_CASE("the loss of power leaves the changes up to some moment since the last
   }
 }
 
-TEST_CASE("a journal that cannot be settled refuses changes, and keeps those that it has") {
+TEST_CASE("a store that cannot write a checkpoint refuses changes, and keeps those that it has") {
   for (bool is_sync : {false, true}) {
     RandomChanges changes;
     FaultyDisk& faults = *changes.disk.faults;
-    faults.ending = "settling";
+    faults.ending = "checkpoint.new";
     (is_sync ? faults.failing_syncs : faults.failing_appends) = 2;
     while (changes.change(false).empty()) REQUIRE(changes.history.size() < 1000);
     changes.history.pop_back();
@@ -445,9 +444,9 @@ TEST_CASE("the disk may fill up at the list of files, and then refuse the log") 
   std::ifstream(disk.options.path + "/CURRENT") >> disk.faults->ending;
   disk.faults->failing_appends = 1;
   CHECK(disk.store.compact() != "");
-  disk.faults->ending = ".log";
+  disk.faults->ending = ".wal";
   disk.faults->failing_syncs = 1;
-  CHECK(disk.store.sync() != "");
+  CHECK(disk.set("during", 10, "v", true) != "");
   // RocksDB tries to resume by itself.
   std::this_thread::sleep_for(std::chrono::milliseconds(200));
   disk.faults->failing_syncs = 0;
@@ -463,7 +462,7 @@ TEST_CASE("the list of files stays when the disk is too full for its successor")
     disk.options.list_bytes_max = 1;
     disk.reopen();
     REQUIRE(disk.set("before", 10, "v", true) == "");
-    // Else the journal's file would meet the failure first, while deletions are switched off.
+    // Else the checkpoint's file would meet the failure first, while deletions are switched off.
     REQUIRE(disk.store.compact() == "");
     disk.faults->failure = IOStatus::NoSpace("the disk is full");
     disk.faults->ending = "";
@@ -486,42 +485,70 @@ TEST_CASE("a disk may be full when there is nothing to flush") {
   disk.resume_until_it_works();
 }
 
-TEST_CASE("the journal takes writes while its pages go to the disk for a file") {
+TEST_CASE("the store takes writes while its log goes to the disk for a checkpoint") {
   Disk disk;
   REQUIRE(disk.set("before", 10, "v", false) == "");
   std::string during = "not written";
-  disk.faults->presync = [&] {
+  disk.faults->during_sync = [&] {
     during = disk.set("during", 10, "v", false);
     return IOStatus::OK();
   };
   REQUIRE(disk.store.compact() == "");
+  disk.faults->during_sync = [] { return IOStatus::OK(); };
   CHECK(during == "");
-  disk.lose_power();
   CHECK(disk.read() == std::map<std::string, std::string>{{"before", "v"}, {"during", "v"}});
+  disk.lose_power();
+  CHECK(disk.read().contains("before"));
 }
 
-TEST_CASE("a presync that fails breaks the log") {
+TEST_CASE("a sync that fails breaks the log") {
   Disk disk;
-  REQUIRE(disk.set("before", 10, "v", true) == "");
-  disk.faults->presync = [&] { return disk.faults->failure; };
-  disk.store.presync();
+  REQUIRE(disk.set("before", 10, "v", false) == "");
+  disk.faults->failing_syncs = 1;
+  CHECK(disk.store.sync() != "");
   CHECK(disk.store.sync() != "");
   CHECK(disk.set("during", 10, "v", false) != "");
-  disk.faults->presync = [] { return IOStatus::OK(); };
   disk.resume_until_it_works();
   disk.lose_power();
   CHECK(disk.read() == std::map<std::string, std::string>{{"before", "v"}, {"probe", "x"}});
 }
 
-TEST_CASE("a log whose last write has failed is not synced") {
+TEST_CASE("a log whose sync has failed may be torn when the power fails before the checkpoint") {
+  Disk disk;
+  REQUIRE(disk.set("before", 10, "v", true) == "");
+  const std::filesystem::path failed = disk.newest_log();
+  const uintmax_t synced_bytes = std::filesystem::file_size(failed);
+  REQUIRE(disk.set("unsynced", 10, "v", false) == "");
+  bool forgets = false;
+  SUBCASE("at once") {
+    disk.faults->failing_syncs = 1;
+    REQUIRE(disk.store.sync() != "");
+  }
+  SUBCASE("while the files are opened anew") {
+    std::ifstream(disk.options.path + "/CURRENT") >> disk.faults->ending;
+    disk.faults->failing_syncs = 1;
+    REQUIRE(disk.store.compact() != "");
+    disk.faults->ending = ".wal";
+    disk.faults->failing_syncs = 1;
+    REQUIRE(disk.store.resume(&forgets) != "");
+  }
+  disk.faults->ending = "checkpoint.new";
+  disk.faults->failing_appends = 1000;
+  CHECK(disk.store.resume(&forgets) != "");
+  disk.store.close();
+  if (std::filesystem::exists(failed)) std::filesystem::resize_file(failed, synced_bytes);
+  RocksStore next;
+  CHECK(next.open(disk.options) == "");
+}
+
+TEST_CASE("a log whose last write has failed keeps the earlier ones") {
   Disk disk;
   REQUIRE(disk.set("before", 10, "v", false) == "");
   disk.faults->failing_appends = 1;
   REQUIRE(disk.set("during", 10, "v", false) != "");
-  CHECK(disk.store.sync() != "");
-  CHECK(disk.store.compact() != "");
-  disk.resume_until_it_works();
-  CHECK(disk.read().contains("before"));
+  CHECK(disk.store.sync() == "");
+  disk.lose_power();
+  CHECK(disk.read() == std::map<std::string, std::string>{{"before", "v"}});
 }
 
 TEST_CASE("a log whose sync has failed is not needed once the store goes on") {
@@ -532,7 +559,7 @@ TEST_CASE("a log whose sync has failed is not needed once the store goes on") {
     const std::filesystem::path failed = disk.newest_log();
     disk.faults->failing_syncs = 1;
     REQUIRE(disk.set("during", 10, "v", true) != "");
-    disk.faults->ending = "settling";
+    disk.faults->ending = "checkpoint.new";
     disk.faults->failing_appends = failing_files;
     disk.resume_until_it_works();
     disk.store.close();
@@ -546,25 +573,36 @@ TEST_CASE("after a part of a write into zeros the store goes on, and needs no ro
   disk.faults->taken_percent = 50;
   disk.faults->failing_appends = 1;
   REQUIRE(disk.set("during", 10, "v", true) != "");
-  disk.faults->ending = "settling";
+  disk.faults->ending = "checkpoint.new";
   disk.faults->failing_appends = 1000;
   disk.resume_until_it_works();
   CHECK(disk.read() == std::map<std::string, std::string>{{"before", "v"}, {"probe", "x"}});
 }
 
-TEST_CASE("a log is synced before RocksDB begins the next one by itself") {
+TEST_CASE("entries, and the records that pass with them, outlast checkpoints and snapshots") {
   Disk disk;
-  disk.options.buffer_bytes = size_t{16} << 10;
-  disk.reopen();
-  const std::filesystem::path first = disk.newest_log();
-  REQUIRE(disk.set("large", 10, std::string(1 << 20, 'x'), false) == "");
-  // The journal's thread cannot settle, so it syncs nothing.
-  disk.faults->ending = "settling";
-  disk.faults->failing_appends = 1000;
-  REQUIRE(disk.set("small", 10, "v", false) == "");
-  REQUIRE(disk.newest_log() != first);
-  disk.lose_power();
-  CHECK(disk.read().contains("large"));
+  RocksStore::Batch batch;
+  batch.put("log:state", "bytes");
+  for (const uint64_t index : {1, 2}) {
+    batch.put_entry({7, std::make_shared<LogEntry>(LogEntry{1, index, 3, 4, "f", true, "o", "r"})});
+  }
+  batch.erase_entry({7, 1, 1});
+  REQUIRE(disk.store.write(batch, false) == "");
+  REQUIRE(disk.store.compact() == "");
+  REQUIRE(disk.store.snapshot(disk.folder + "/copy") == "");
+  REQUIRE(disk.store.rewrite([](RocksStore&) { return std::string(); }) == "");
+  for (const char* name : {"/db", "/copy"}) {
+    disk.options.path = disk.folder + name;
+    disk.reopen();
+    std::vector<std::pair<std::string, std::string>> passing;
+    CHECK(disk.store.get_passing(&passing) == "");
+    CHECK(passing == decltype(passing){{"log:state", "bytes"}});
+    const std::vector<GroupEntry> entries = disk.store.entries();
+    REQUIRE((entries.size() == 1 && entries[0].id() == EntryId{7, 1, 2}));
+    const LogEntry& entry = *entries[0].entry;
+    CHECK((entry.stamp == 3 && entry.seal == 4 && entry.is_own));
+    CHECK(entry.frames + entry.outcomes + entry.records == "for");
+  }
 }
 
 TEST_CASE("a file that a crash left half taken over is not overwritten") {
@@ -575,7 +613,7 @@ TEST_CASE("a file that a crash left half taken over is not overwritten") {
     if (each.path().extension() != ".sst") continue;
     const auto size = each.file_size();
     std::filesystem::create_hard_link(each, disk.folder + "/kept");
-    std::filesystem::create_hard_link(each, disk.options.path + "/settling");
+    std::filesystem::create_hard_link(each, disk.options.path + "/checkpoint.new");
     REQUIRE(disk.set("b", 10, std::string(size, 'x'), true) == "");
     REQUIRE(disk.store.compact() == "");
     CHECK(std::filesystem::file_size(disk.folder + "/kept") == size);
@@ -620,7 +658,7 @@ TEST_CASE("a key is read without what was flushed since its record was compacted
   CHECK(read.bytes.find("older") == std::string::npos);
 }
 
-TEST_CASE("a record is not read when the journal replaces it") {
+TEST_CASE("a record is not read when a recent change replaces it") {
   Disk disk;
   RocksStore::Batch batch;
   batch.merge({kSlot, 0, "k"}, std::string(1 << 20, '?'));  // Reading this fails.
@@ -794,15 +832,15 @@ TEST_CASE("a snapshot is as the data was") {
   CHECK(disk.read() == std::map<std::string, std::string>{{"a", "then"}});
 }
 
-TEST_CASE("the journal's pages leave the disk, also those that a snapshot has put into files") {
+TEST_CASE("the log leaves the disk when it is shortened") {
   Disk disk;
   for (int i = 0; i < 4; ++i) {
     REQUIRE(disk.set("a", 10 + i, std::string(1 << 20, 'x'), false) == "");
-    REQUIRE(disk.store.snapshot(disk.folder + "/copy" + std::to_string(i)) == "");
-    CHECK(disk.store.figures().disk_bytes > 1 << 20);
+    CHECK(disk.store.figures().log_bytes > 1 << 20);
     if (i % 2 == 0) disk.reopen();
     REQUIRE(disk.store.shorten_log() == "");
-    CHECK(disk.store.figures().disk_bytes < 100'000);
+    CHECK(disk.store.figures().log_bytes < 100);
+    CHECK(std::filesystem::file_size(disk.newest_log()) == disk.store.figures().log_bytes);
   }
 }
 

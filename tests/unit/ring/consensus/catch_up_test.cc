@@ -71,7 +71,7 @@ struct Keys : LogParts {
   KeyCatchUp catch_up{group, links, repair, 100};
   KeyCatchUp::Facts facts{.may_pull = true};
   DirtyKeys dirty{group, links, store, repair, 200};
-  LogApplier applier{log, store, catch_up, dirty};
+  LogApplier applier{group.id, log, store, catch_up, dirty};
 };
 
 TEST_CASE_FIXTURE(

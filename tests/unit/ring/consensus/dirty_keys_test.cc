@@ -72,7 +72,7 @@ struct Deposed : LogParts {
   AntiEntropy peer{topology, 1, {}, theirs, theirs, repairs};
   KeyCatchUp catch_up{group, links, repair, 100};
   DirtyKeys dirty{group, links, store, repair, 200};
-  LogApplier applier{log, store, catch_up, dirty};
+  LogApplier applier{group.id, log, store, catch_up, dirty};
   std::vector<SharedEntry> committed;
   size_t undone = 0;
 };

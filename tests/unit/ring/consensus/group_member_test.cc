@@ -156,7 +156,7 @@ TEST_CASE_FIXTURE(Restarted,
   disk.synced = disk.end();
   advance();
   CHECK(take(outbox.to_links[kLink]).back().as<Appended>().is_whole);
-  CHECK(read_logs(disk.records()).at(group.id).state.cleaned_term == 2);
+  CHECK(read_logs(disk.stored()).at(group.id).state.cleaned_term == 2);
 }
 
 TEST_CASE_FIXTURE(Restarted, "a lost write is never called void if its keys are the last copies") {

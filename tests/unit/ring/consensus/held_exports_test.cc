@@ -76,10 +76,10 @@ TEST_CASE_FIXTURE(Exporting, "a watermark stays below a write until its receiver
 TEST_CASE_FIXTURE(Exporting, "the disk gets each entry once, and then it takes no more") {
   const uint64_t index = write();
   ModelRecordDisk disk;
-  disk.put_together(logs.take_records());
-  const std::map<GroupId, KeptLog> kept = read_logs(disk.records());
+  disk.put_ahead(logs);
+  const std::map<GroupId, KeptLog> kept = read_logs(disk.stored());
   CHECK((kept.at(1).entries.at(0)->frames == "x" && kept.at(1).entries.at(0)->is_own));
-  CHECK(logs.take_records().empty());
+  CHECK(logs.take_entries().empty());
   CHECK(write() == index + 1);
 }
 

@@ -16,7 +16,7 @@ constexpr GroupId kGroup = 3;
 // A process that begins on what the disk has.
 struct Restarted {
   explicit Restarted(ModelRecordDisk found) : disk(std::move(found)) {
-    kept = read_logs(disk.records())[kGroup];
+    kept = read_logs(disk.stored())[kGroup];
     strays = records.restore(&kept, &log);
   }
   [[nodiscard]] bool has_forgotten() const { return kept.state.election.has_forgotten; }
@@ -90,9 +90,6 @@ TEST_CASE_FIXTURE(Saving, "a disk that may have lost something keeps no promises
   SUBCASE("an entry is missing") {
     records.erase(*log.at(2));
   }
-  SUBCASE("an entry cannot be read") {
-    disk.put(records_of(kGroup, log.at(2)).front().first, "?");
-  }
   const Restarted next(disk);
   CHECK((next.has_forgotten() && next.kept.state.has_lost && !next.kept.state.is_whole));
 }
@@ -100,7 +97,7 @@ TEST_CASE_FIXTURE(Saving, "a disk that may have lost something keeps no promises
 TEST_CASE_FIXTURE(Saving, "an own entry that has left the log is found until it is erased") {
   append_entry(log, 1);
   const SharedEntry own = append_entry(log, 1, "own", /*is_own=*/true);
-  disk.put_together(records_of(kGroup, own));
+  disk.put_entry({kGroup, own});
   save();
   CHECK(Restarted(disk).log.last() == 2);
   (void)log.truncate(1);
@@ -112,25 +109,6 @@ TEST_CASE_FIXTURE(Saving, "an own entry that has left the log is found until it 
   CHECK((next.log.last_term() == 2 && next.strays.size() == 1 && !next.has_forgotten()));
   records.erase(*own);
   CHECK(Restarted(disk).strays.empty());
-}
-
-TEST_CASE_FIXTURE(Saving, "a large entry is stored in pieces of its own bytes, which go with it") {
-  LogEntry large{.term = 1, .index = 1, .outcomes = "outcomes"};
-  for (const char piece : {'c', 'b', 'a'}) large.frames.append(SharedBytes::kWorthBytes - 1, piece);
-  large.records.assign(SharedBytes::kWorthBytes + 1, 'r');
-  log.append(std::make_shared<LogEntry>(large));
-  const SharedRecords pieces = records_of(kGroup, log.at(1));
-  REQUIRE(pieces.size() == 6);
-  CHECK((pieces[0].second.size() < 100 &&
-         pieces[1].second.view().data() == log.at(1)->frames.data()));
-  save();
-  Restarted next(disk);
-  REQUIRE(next.log.last() == 1);
-  const LogEntry& found = *next.log.at(1);
-  CHECK((found.frames == large.frames && found.records == large.records &&
-         found.outcomes == "outcomes"));
-  next.records.erase_all();
-  CHECK(next.disk.records().empty());
 }
 
 TEST_CASE_FIXTURE(Saving, "what is applied is saved a little later, and trimmed entries go") {
@@ -146,7 +124,7 @@ TEST_CASE_FIXTURE(Saving, "what is applied is saved a little later, and trimmed 
   CHECK((next.kept.state.applied == 2 && next.log.base() == 1 && next.log.last() == 3));
   CHECK((!next.has_forgotten() && records.next_timeout() == kNever));
   records.erase_all();
-  CHECK(disk.records().empty());
+  CHECK(read_logs(disk.stored()).empty());
 }
 
 TEST_CASE_FIXTURE(Saving, "all is written again when the disk has dropped writes") {

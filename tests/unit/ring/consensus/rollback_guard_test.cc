@@ -32,7 +32,7 @@ struct Pair : LogParts {
   void start(Node& node, bool remembers = true) {
     pass(1000 * kMicrosPerMs);
     node.guard.emplace(links, ++draws);
-    node.guard->use_disk(node.disk, node.disk.records());
+    node.guard->use_disk(node.disk, node.disk.stored().records);
     node.guard->begin(now, remembers);
     node.guard->advance(now, progress);
   }
@@ -76,7 +76,7 @@ TEST_CASE_FIXTURE(Pair, "a peer hears of no position that a crash could lose") {
   write();
   CHECK(own.guard->take_news(1).empty());
   CHECK(!meet());
-  own.disk.puts = own.disk.records();
+  own.disk.puts.resize(own.disk.synced);
   own.disk.synced = UINT64_MAX;
   start(own);
   CHECK(!meet());
@@ -135,7 +135,7 @@ TEST_CASE_FIXTURE(Pair, "a node that has forgotten anyway does not forget again"
 }
 
 TEST_CASE_FIXTURE(Pair, "records that a failing disk has dropped are written again") {
-  const Records before = own.disk.puts;
+  const std::vector<LogPut> before = own.disk.puts;
   write();
   own.disk.puts = before;
   ++own.disk.recovered;
@@ -152,7 +152,7 @@ TEST_CASE_FIXTURE(Pair, "an idle node writes and tells nothing, and its records 
   own.guard->advance(now, progress);
   CHECK(own.disk.puts.size() == puts);
   CHECK(own.guard->take_news(1).empty());
-  CHECK(read_logs(peer.disk.records()).empty());
+  CHECK(read_logs(peer.disk.stored()).empty());
 }
 
 }  // namespace

@@ -9,7 +9,6 @@
 #include <future>
 #include <thread>
 
-#include "engine/disk/store_damage.h"
 #include "tests/support/stored_node.h"
 
 namespace dyno::write_log_test {
@@ -33,7 +32,7 @@ struct Logged : StoredNode {
     writes.stop();
     store.close();
     faults->lose_unsynced();
-    REQUIRE(store.open({.path = folder + "/db", .files = faults}) == "");
+    REQUIRE(store.open(FaultyDisk::options(faults, folder + "/db")) == "");
   }
 
   Config config;
@@ -91,7 +90,7 @@ TEST_CASE_FIXTURE(Logged, "writes go on while the disk takes those of the last s
   SUBCASE("it fails") {
     outcome = faults->failure;
   }
-  faults->presync = [&, end = let_go.get_future().share()] {
+  faults->during_sync = [&, end = let_go.get_future().share()] {
     if (has_begun.exchange(true)) return rocksdb::IOStatus::OK();
     end.wait();
     return outcome;
@@ -128,32 +127,60 @@ TEST_CASE_FIXTURE(Logged, "large values keep their order with the writes around 
   node.run({"MSET", "{a}large", large, "{a}small", "2", "shrunk", large});
   node.run({"SET", "medium", medium});
   node("SET shrunk 3");
-  writes.put_together({{"log:1", SharedBytes(large)}, {"log:2", SharedBytes("4")}});
+  writes.put_entry({7, std::make_shared<LogEntry>(LogEntry{.index = 1, .records = large})});
   writes.stop();
   for (const bool is_reopened : {false, true}) {
     if (is_reopened) lose_power();
     CHECK(
         (stored("replaced") == large && stored("{a}large") == large && stored("medium") == medium));
     CHECK((stored("earlier") == "1" && stored("{a}small") == "2" && stored("shrunk") == "3"));
-    CHECK((record("log:1") == large && record("log:2") == "4"));
+    CHECK(store.entries().at(0).entry->records == large);
   }
 }
 
-TEST_CASE_FIXTURE(Logged, "a large value is written once, and stays in no buffer") {
-  constexpr size_t kBytes = size_t{7} << 20;
+TEST_CASE_FIXTURE(Logged,
+                  "the writes of an entry are in the log once, on a leader and a follower") {
+  const Group group{.id = 7, .ranges = {kAllTokens}};
+  SharedLogs logs(1, /*is_durable=*/true);
+  writes.put_ahead(logs);
+  const SharedTenure tenure = Tenure::begin(group, 1, 1, logs);
+  size_t bytes = 0;
+  for (const size_t size : {size_t{10'000}, size_t{20'000}, SharedBytes::kWorthBytes}) {
+    node.replica.set_log(nullptr);
+    node.run({"SET", "led" + std::to_string(size), std::string(size, 'v')});
+    node.run({"SET", "followed" + std::to_string(size), std::string(size, 'v')});
+    const std::vector<ReplicaNode::Written> frames = std::exchange(node.written, {});
+    const std::string_view led = frames.at(0).frame;
+    (void)tenure->write({.frames = led}, [&] { writes.append({&led, 1}); });
+    const GroupEntry entry{8, std::make_shared<LogEntry>(LogEntry{1, size, 0, 0, frames[1].frame})};
+    const std::string_view followed = entry.entry->frames;
+    writes.put_entry(entry);
+    const EntrySource source({entry.id()}, followed);
+    writes.append({&followed, 1});
+    bytes += 2 * size;
+  }
+  writes.stop();
+  CHECK(store.figures().log_bytes < bytes + 2000);
+  lose_power();
+  CHECK((stored("led20000").size() == 20'000 && stored("followed10000").size() == 10'000));
+}
+
+TEST_CASE_FIXTURE(Logged, "a value that fills the buffer leaves it without a further write") {
+  constexpr size_t kBytes = size_t{25} << 20;
   node.run({"SET", "large", std::string(kBytes, 'v')});
   REQUIRE(writes.drain(kPatienceMs));
-  CHECK(bytes_of_logs(folder + "/db") < kBytes / 4);
-  CHECK(store.figures().memory_bytes < kBytes);
+  for (int ms = 0; ms < kPatienceMs && store.figures().memory_bytes >= kBytes; ++ms)
+    std::this_thread::sleep_for(std::chrono::milliseconds(1));
+  CHECK((store.figures().memory_bytes < kBytes && store.figures().log_bytes < 1000));
   lose_power();
   CHECK(stored("large").size() == kBytes);
 }
 
-TEST_CASE_FIXTURE(Logged, "a large value whose file fails is written when the disk recovers") {
+TEST_CASE_FIXTURE(Logged, "a large value that the log refuses is written when the disk recovers") {
   const std::string large(size_t{7} << 20, 'v');
   node("SET earlier 1");
   REQUIRE(writes.drain(kPatienceMs));
-  faults->ending = "settling";
+  faults->taken_percent = 50;
   faults->failing_appends = 1;
   node.run({"SET", "large", large});
   failed.get_future().wait();

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The files that the journal of a store makes, and how they are read back after failures.
+// The files that the checkpoints of a store make, and how they are read back after failures.
 #include <doctest/doctest.h>
 #include <rocksdb/file_system.h>
 #include <unistd.h>
@@ -10,13 +10,14 @@
 
 #include "engine/disk/rocks_store.h"
 
-namespace dyno::rocks_journal_test {
+namespace dyno::rocks_checkpoints_test {
 namespace {
 
 using rocksdb::IOStatus;
 
 std::string new_folder() {
-  return std::filesystem::temp_directory_path() / ("dyno-journal-" + std::to_string(::getpid()));
+  return std::filesystem::temp_directory_path() /
+         ("dyno-checkpoints-" + std::to_string(::getpid()));
 }
 
 // Fails one read of a data file.
@@ -90,7 +91,7 @@ TEST_CASE("a failed attempt to set a store aside loses neither its end nor its s
   std::filesystem::remove_all(path);
 }
 
-TEST_CASE("a page that cannot be read is not taken for a gap") {
+TEST_CASE("a checkpoint that cannot be read is not taken for damage") {
   const std::string folder = new_folder();
   const auto disk = std::make_shared<FlakyDisk>();
   RocksStore::Options options;
@@ -103,13 +104,13 @@ TEST_CASE("a page that cannot be read is not taken for a gap") {
     REQUIRE(store.write(batch, /*sync=*/true) == "");
   };
   REQUIRE(store.open(options) == "");
-  put("settled");
+  put("in a checkpoint");
   REQUIRE(store.compact() == "");
-  put("in a file of one family");
+  put("in that of a snapshot");
   REQUIRE(store.snapshot(folder + "/snapshot") == "");
   store.close();
   REQUIRE(store.open(options) == "");
-  put("in the log, for the other");
+  put("in the log");
   for (int reads = 0; disk->reads_left < 0; ++reads) {
     store.close();
     disk->reads_left = reads;
@@ -121,4 +122,4 @@ TEST_CASE("a page that cannot be read is not taken for a gap") {
 }
 
 }  // namespace
-}  // namespace dyno::rocks_journal_test
+}  // namespace dyno::rocks_checkpoints_test
