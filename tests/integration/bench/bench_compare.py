@@ -62,6 +62,12 @@ def levels_share_the_peer():
     same(len({tuple(each["redis"] for each in figures) for figures in rows.values()}), 1)
 
 
+def the_log_has_its_figures():
+    rows = table("^log, node, (latency|SET of 100 bytes)", "--soak", "0.2s")
+    same(rows["log, node, SET of 100 bytes"][0]["what"], "CPU/request")
+    same([each["what"] for each in rows["log, node, latency"]], FIGURES[2:])
+
+
 @heavy
 def every_command_runs():
     goals = cpu_goals(table("^(ring|extra) .* DC_ONE"))
@@ -145,6 +151,7 @@ def main():
     count = bench_tool.counting("bench_compare")
     for case in (
         levels_share_the_peer,
+        the_log_has_its_figures,
         every_command_runs,
         four_nodes_to_a_rack,
         features_through_cluster_clients,
