@@ -17,6 +17,7 @@
 #include <cstdint>
 #include <map>
 #include <optional>
+#include <utility>
 #include <vector>
 
 #include "protocol/log_messages.h"
@@ -49,6 +50,8 @@ class KeyCatchUp {
   void lack(const SlotSet* slots, uint64_t index, bool has_lost);
   // What was written before this group began is in these.
   void succeed(std::vector<Group> former);
+  // The same, if an earlier process has pulled that.
+  void remember_former(std::vector<Group> former) { former_ = std::move(former); }
   // The former groups have ended.
   void forget_former();
 

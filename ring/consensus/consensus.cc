@@ -137,12 +137,17 @@ void Consensus::find_groups(Now now, const std::vector<Group>& before, bool is_n
     const bool has_served =
         members_.contains(group.id) &&
         (before.empty() || std::ranges::count(before, group.id, &Group::id) != 0);
+    const auto kept = kept_.find(group.id);
+    // It stays whole, or a restart of all members would leave none to replace dirty keys.
+    const bool is_resumed = kept != kept_.end() && kept->second.state.seal == 0;
     add_member(now, group, is_new);
     KeyCatchUp& catch_up = members_.at(group.id)->catch_up();
     std::vector<Group> former = former_;
     std::erase_if(former, [&](const Group& each) { return !intersect(each.ranges, group.ranges); });
     if (former.empty()) {
       catch_up.forget_former();
+    } else if (is_resumed && catch_up.is_whole()) {
+      catch_up.remember_former(std::move(former));
     } else if (!has_served || !catch_up.is_whole()) {
       catch_up.succeed(std::move(former));
     }

@@ -119,6 +119,8 @@ foreach name, args : {
   'kept_writes': ['--seeds', '427'],
   # A node that was given up had written at a weaker level, and brought back an item of a led list.
   'led_returns': ['--seeds', '1295'],
+  # All members of a new group restarted, counted as lacking its keys, and a write took effect twice.
+  'restarted_switch': ['--seeds', '414'],
 }
   test('simulator_' + name, simulator, args: args, suite: ['unit', 'ring'], timeout: hung_s)
 endforeach
