@@ -164,7 +164,7 @@ class CatalogTest(unittest.TestCase):
         path = os.path.join(folder, "users.acl")
         with open(path, "w", encoding="ascii") as file:
             file.write("user old on nopass +ping\n")
-        with Ring(nodes=2, options=SCOPE + ["--client-acl-file=" + path]) as ring:
+        with Ring(nodes=2, options=SCOPE + [PATIENT, "--client-acl-file=" + path]) as ring:
             client = self.enterContext(ring.client(ring.nodes[0]))
             others = [self.enterContext(ring.client(node)) for node in ring.nodes[1:]]
 
