@@ -285,6 +285,7 @@ unit_names = [
   'src/storage/disk_watch',
   'src/storage/lasting_memory',
   'src/storage/memory_budget',
+  'src/storage/old_entries',
   'src/storage/read_failures',
   'src/storage/read_queue',
   'src/storage/sparing',
@@ -411,7 +412,7 @@ endif
 foreach path : unit_names
   name = path.split('/')[-1]
   if get_option('dev')
-    needs_loop = path.startswith('src/network/') or path.startswith('src/storage/writ')
+    needs_loop = path.startswith('src/network/') or path.startswith('src/storage/writ') or name == 'old_entries'
     kind = needs_loop ? loop_program : unit_program
     program = executable(name + '_test', path + '_test.cc', kwargs: kind)
   endif

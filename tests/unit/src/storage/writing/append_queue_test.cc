@@ -49,8 +49,7 @@ TEST_CASE("it is worth a write when half full, and has room again once it is tak
 TEST_CASE("a disk does not seem to hang while it writes a large value") {
   constexpr int64_t kSecondUs = 1'000'000;
   AppendQueue queue(kBytesMax);
-  const auto large = std::make_shared<LargeAppend>();
-  large->frames.resize(40'000'000, 'v');
+  const auto large = std::make_shared<const std::string>(40'000'000, 'v');
   queue.append({.large = large});
   FrameQueue taken;
   queue.take(&taken);
