@@ -20,7 +20,7 @@
 namespace dyno {
 
 struct StoredNode {
-  StoredNode() { REQUIRE(store.open(FaultyDisk::options(faults, folder + "/db")) == ""); }
+  StoredNode() { open(); }
   ~StoredNode() {
     store.close();
     std::filesystem::remove_all(folder);
@@ -28,6 +28,11 @@ struct StoredNode {
   StoredNode(const StoredNode&) = delete;
   StoredNode& operator=(const StoredNode&) = delete;
 
+  void open() {
+    RocksStore::Options options = FaultyDisk::options(faults, folder + "/db");
+    options.hash_rule = node.client.keyspace().hash_rule();
+    REQUIRE(store.open(options) == "");
+  }
   [[nodiscard]] SlotIndex slot_of_key(std::string_view name) {
     return node.client.keyspace().hash(name).slot();
   }

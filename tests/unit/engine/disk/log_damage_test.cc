@@ -12,7 +12,7 @@
 #include <iterator>
 #include <string>
 
-#include "engine/disk/rocks_store.h"
+#include "tests/support/rocks_own_log.h"
 
 namespace dyno::log_damage_test {
 namespace {
@@ -20,16 +20,8 @@ namespace {
 // The bytes of a log of `count` records, each of about `size` bytes.
 struct WrittenLog {
   WrittenLog(int count, size_t size) {
-    RocksStore store;
-    RocksStore::Options options;
-    options.path = folder + "/db";
-    REQUIRE(store.open(options).empty());
-    for (int i = 0; i < count; ++i) {
-      RocksStore::Batch batch;
-      batch.put("name" + std::to_string(i), std::string(size, static_cast<char>('a' + i % 26)));
-      REQUIRE(store.write(batch, false).empty());
-    }
-    for (const auto& each : std::filesystem::directory_iterator(options.path)) {
+    write_with_rocksdb(folder + "/db", count, size);
+    for (const auto& each : std::filesystem::directory_iterator(folder + "/db")) {
       if (each.path().extension() != ".log") continue;
       std::ifstream file(each.path(), std::ios::binary);
       bytes.assign(std::istreambuf_iterator<char>(file), {});

@@ -32,7 +32,7 @@ struct Logged : StoredNode {
     writes.stop();
     store.close();
     faults->lose_unsynced();
-    REQUIRE(store.open(FaultyDisk::options(faults, folder + "/db")) == "");
+    open();
   }
 
   Config config;
