@@ -212,7 +212,7 @@ std::string RocksStore::open_files(bool salvages) {
   if (!options_.is_scratch) {
     options.listeners.push_back(files->failure = std::make_shared<RocksFailure>());
     std::string why = while_locked(*keeps_data, options_.path, [&] {
-      const std::string failure = add_families(options, options_.path, &families);
+      std::string failure = add_families(options, options_.path, &families);
       if (!failure.empty()) return failure;
       return salvages ? cut_damaged_logs(options_) : prepare_logs(options_.path);
     });
