@@ -28,7 +28,7 @@ class FlakyDisk final : public rocksdb::FileSystemWrapper {
   IOStatus NewRandomAccessFile(const std::string& path, const rocksdb::FileOptions& options,
                                std::unique_ptr<rocksdb::FSRandomAccessFile>* file,
                                rocksdb::IODebugContext* context) override {
-    const IOStatus status = target()->NewRandomAccessFile(path, options, file, context);
+    IOStatus status = target()->NewRandomAccessFile(path, options, file, context);
     if (status.ok()) *file = std::make_unique<File>(std::move(*file), reads_left);
     return status;
   }
