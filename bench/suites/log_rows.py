@@ -13,14 +13,14 @@ import argparse
 import contextlib
 import pathlib
 import statistics
-from collections.abc import Callable, Iterator
+from collections.abc import Callable
 from functools import partial
 from typing import Any
 
 from contestant import Contestant
 from cpu_meter import CpuMeter
 from feature_rows import SETUPS, start_setup
-from peer_servers import await_replicas, group
+from peer_servers import start_replicated
 from ring_cost import CPU, FORMS, P99, P999, Figures, RingCost
 from ring_rows import RACKS
 
@@ -66,10 +66,11 @@ class LogRows:
         name = f"log, {shape}, {title}"
         if not self.comparison.wanted(name):
             return
+        replicas = RACKS - 1 if shape == "racks" else 0
         pairs = []
         try:
             for _ in range(rounds or self.arguments.ring_rounds):
-                with self.peer(RACKS - 1 if shape == "racks" else 0) as peer:
+                with start_replicated(self.arguments, replicas, "--appendonly", "yes") as peer:
                     theirs = measure(peer)
                 setup = SETUPS["durable " + shape]
                 with start_setup(self.arguments, self.root, setup, list(flags)) as dyno:
@@ -84,15 +85,6 @@ class LogRows:
                 ratio = statistics.median(ours[what] / theirs[what] for theirs, ours in pairs)
                 shown = map(SHOWN[what].format, sides)
                 self.comparison.report(name, what, *shown, ratio, None, False)
-
-    @contextlib.contextmanager
-    def peer(self, replicas: int) -> Iterator[Contestant]:
-        with group(self.arguments) as add:
-            peer = add("--appendonly", "yes")
-            for _ in range(replicas):
-                peer = add("--appendonly", "yes", "--replicaof", "127.0.0.1", str(peer.ports[0]))
-            await_replicas(peer, replicas)
-            yield peer
 
     def sets(self, size: int, keys: int) -> list[str]:
         flags = ["--ratio", "1:0", "-d", str(size), "-r", str(keys)]

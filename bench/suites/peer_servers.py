@@ -58,12 +58,14 @@ def await_replicas(peer: Contestant, count: int) -> None:
 
 
 @contextlib.contextmanager
-def start_replicated(arguments: argparse.Namespace, replicas: int) -> Iterator[Contestant]:
-    """A primary, which has the first port, and its replicas."""
+def start_replicated(
+    arguments: argparse.Namespace, replicas: int, *flags: str
+) -> Iterator[Contestant]:
+    """A primary, which has the first port, and its replicas. Each is started with the flags."""
     with group(arguments) as add:
-        peer = add()
+        peer = add(*flags)
         for _ in range(replicas):
-            peer = add("--replicaof", "127.0.0.1", str(peer.ports[0]))
+            peer = add(*flags, "--replicaof", "127.0.0.1", str(peer.ports[0]))
         await_replicas(peer, replicas)
         yield peer
 
