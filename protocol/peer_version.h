@@ -10,8 +10,10 @@ namespace dyno {
 
 // Dyno 0.3.0.
 inline constexpr uint16_t kPeerVersion2 = 2;
+// Dyno 0.4.0, which has further data types.
+inline constexpr uint16_t kPeerVersion3 = 3;
 inline constexpr uint16_t kPeerVersionOldest = kPeerVersion2;
-inline constexpr uint16_t kPeerVersion = kPeerVersion2;
+inline constexpr uint16_t kPeerVersion = kPeerVersion3;
 
 // What a process says of itself when it greets.
 struct PeerTraits {
