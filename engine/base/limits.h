@@ -59,6 +59,13 @@ struct ModuleLimits {
   Setting bloom_error_bits = std::bit_cast<int64_t>(0.01);  // Those of a double.
   Setting bloom_capacity = 100;
   Setting bloom_expansion = 2;
+
+  // The same for a cuckoo filter.
+  Setting cuckoo_capacity = 1024;
+  Setting cuckoo_bucket_size = 2;
+  Setting cuckoo_iterations = 20;
+  Setting cuckoo_expansion = 1;
+  Setting cuckoo_layers = 32;  // A filter with so many takes no more items.
 };
 
 struct Limits {
