@@ -80,6 +80,7 @@ struct Limits {
   // Positive: elements of a list's node; negative: -1 to -5 for 4, 8, 16, 32, 64 KiB.
   Setting list_packed_size = -2;
   Setting hyperloglog_sparse_bytes = 3000;
+  Setting makes_sparse_bitmaps = 0;  // 1: commands that write bits make them in place of strings.
 
   // Databases that clients may name.
   Setting databases = 16;

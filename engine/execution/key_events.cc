@@ -103,9 +103,9 @@ constexpr bool by_name(const Row& a, const Row& b) {
 }
 static_assert(std::is_sorted(std::begin(kRows), std::end(kRows), by_name));
 
-constexpr std::string_view kLetters = "g$lshzxetdnKEm";
-// Redis' arrays and rate limiters: no key here has such events.
-constexpr std::string_view kOfAbsentTypes = "ar";
+constexpr std::string_view kLetters = "g$lshzxetdabnKEm";
+// Redis' rate limiters: no key here has such events.
+constexpr std::string_view kOfAbsentTypes = "r";
 constexpr uint32_t kAll = kNewEvent - 1;  // "A" stands for all before it.
 
 }  // namespace

@@ -31,10 +31,12 @@ enum KeyEventClass : uint32_t {
   kEvictedEvent = 1u << 7,
   kStreamEvent = 1u << 8,
   kModuleEvent = 1u << 9,  // Of types that Redis has in modules.
-  kNewEvent = 1u << 10,
-  kByKey = 1u << 11,
-  kByEvent = 1u << 12,
-  kMissEvent = 1u << 13,
+  kArrayEvent = 1u << 10,
+  kBitmapEvent = 1u << 11,  // Of sparse bitmaps.
+  kNewEvent = 1u << 12,
+  kByKey = 1u << 13,
+  kByEvent = 1u << 14,
+  kMissEvent = 1u << 15,
 };
 
 // The classes that the setting's letters name, and the letters of classes as Redis writes them.

@@ -153,8 +153,8 @@ std::optional<ConfigRefusal> check_renamed_commands(const std::string&, std::str
 std::optional<ConfigRefusal> check_event_letters(const std::string&, std::string& text) {
   const std::optional<uint32_t> classes = read_event_letters(text);
   if (!classes) {
-    return refusal("Invalid event class character. Use 'Ag$lshzxeKEtmdn'.",
-                   "some of the letters Ag$lshzxeKEtmdn");
+    return refusal("Invalid event class character. Use 'Ag$lshzxeKEtmdnab'.",
+                   "some of the letters Ag$lshzxeKEtmdnab");
   }
   text = event_letters(*classes);
   return std::nullopt;

@@ -45,7 +45,7 @@ def other_values_are_taken(folder):
                     "acllog-max-len 2147483647\nnotify-keyspace-events Kar$\n" + VALKEYS_USER)
     same(call(port, "SELECT", 29), b"OK")
     same([setting(port, name) for name in ("maxmemory-policy", "hz", "notify-keyspace-events")],
-         ["allkeys-lrm", "1", "$K"])
+         ["allkeys-lrm", "1", "$aK"])
 
 
 def valkeys_file_of_users_is_read(folder):

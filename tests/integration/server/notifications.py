@@ -96,7 +96,7 @@ class NotificationsTest(unittest.TestCase):
             self.assertEqual(
                 client.call("CONFIG", "SET", SETTING, "KEQ"),
                 b"ERR CONFIG SET failed (possibly related to argument 'notify-keyspace-events') - "
-                b"Invalid event class character. Use 'Ag$lshzxeKEtmdn'.",
+                b"Invalid event class character. Use 'Ag$lshzxeKEtmdnab'.",
             )
 
     def test_classes(self):
