@@ -60,6 +60,14 @@ struct ModuleLimits {
   Setting bloom_capacity = 100;
   Setting bloom_expansion = 2;
 
+  // Of a time series whose command names no others.
+  Setting series_retention_ms = 0;
+  Setting series_chunk_bytes = 4096;
+  Setting series_duplicate_policy = 0;  // A timeseries::Policy.
+  Setting series_is_uncompressed = 0;
+  Setting series_ignore_ms = 0;
+  Setting series_ignore_bits = 0;  // Those of a double.
+
   // The same for a cuckoo filter.
   Setting cuckoo_capacity = 1024;
   Setting cuckoo_bucket_size = 2;

@@ -102,6 +102,9 @@ struct CommandSpec {
   bool (*only_reads)(Args args) = nullptr;
   // For a command that runs a script: whether that may lock further slots as it goes.
   bool (*may_lock_more)(const Context& context, const CommandSpec& spec, Args args) = nullptr;
+  // Whether it may go on to keys that the values of its own name. On a ring it then runs as a
+  // script does, through Session::remote_calls.
+  bool (*follows_links)(Args args) = nullptr;
 
   // REQUIRES: has_arity(args).
   [[nodiscard]] bool writes(Args args) const {

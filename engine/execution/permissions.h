@@ -30,6 +30,9 @@ class Permissions {
                                             Args args, When when, int db) const = 0;
   // Whether it may run this and read any key with it, as patterns of SORT do.
   [[nodiscard]] virtual bool reads_all(const CommandSpec& spec, Args args, int db) const = 0;
+  // Whether it may run this and read that key with it.
+  [[nodiscard]] virtual bool reads_key(const CommandSpec& spec, Args args, int db,
+                                       std::string_view key) const = 0;
 
  protected:
   std::atomic<bool> is_unlimited_{false};

@@ -34,6 +34,14 @@ struct WatchedKey {
   std::string key;
 };
 
+// A time series whose compaction rules owe samples to keys of other tokens.
+struct DueCompaction {
+  int db = 0;  // As clients know it.
+  std::string key;
+
+  friend auto operator<=>(const DueCompaction&, const DueCompaction&) = default;
+};
+
 // A command inside MULTI, with its own copy of the arguments.
 struct QueuedCommand {
   const CommandSpec* spec;
@@ -122,6 +130,10 @@ struct Session {
   // Those wait for scripts that may yet come to any key, and have begun before the locks.
   bool takes_turn = false;
   AtomicWrite last_atomic_write;  // On a ring.
+  // A ring chooses where its commands run, so they must keep to the tokens of their keys. Whoever
+  // runs them takes the compactions that they leave undone.
+  bool is_routed = false;
+  std::vector<DueCompaction> due_compactions;
   Attempts attempts;
   // Monotonic. From then on, the node that has forwarded its command may have told the client that
   // the outcome is unknown, and later writes must not come before it.

@@ -8,6 +8,7 @@
 #include <array>
 #include <atomic>
 #include <cstdint>
+#include <memory>
 #include <mutex>
 #include <string_view>
 
@@ -62,8 +63,17 @@ class KeyObservers {
   void tell_event(const KeyEvent& event, uint32_t kind, int db, std::string_view key,
                   Session* by) const;
 
+  // The index of the labels of time series, which lives as long as the keyspace. The first call
+  // makes it.
+  template <class Make>
+  [[nodiscard]] KeyObserver& label_index(const Make& make) {
+    const std::lock_guard lock(mutex_);
+    if (label_index_ == nullptr) label_index_ = make();
+    return *label_index_;
+  }
+
  private:
-  static constexpr size_t kObserversMax = 4;
+  static constexpr size_t kObserversMax = 5;
 
   // Readers take no lock, so an observer keeps its place.
   struct Place {
@@ -76,6 +86,7 @@ class KeyObservers {
   std::atomic<bool> want_changes_{false};
   std::atomic<uint32_t> events_{0};
   std::array<Place, kObserversMax> places_;
+  std::unique_ptr<KeyObserver> label_index_;  // Guarded by mutex_.
   std::mutex mutex_;
 };
 

@@ -86,7 +86,9 @@ void Reach::add_members(uint32_t first, uint64_t end) {
 
 void Reach::add_element(std::string_view name) {
   if (has_parts(entry_->type())) {
-    const std::optional<Boundary> place = paging_of(entry_).place_of_part(name);
+    const PagingOps& paging = paging_of(entry_);
+    if (paging.add_part != nullptr) return paging.add_part(name, this);
+    const std::optional<Boundary> place = paging.place_of_part(name);
     if (place) add(pages_.directory().holding(*place));
     return;
   }

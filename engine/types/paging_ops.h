@@ -37,6 +37,8 @@ struct PagingOps {
   std::optional<Boundary> (*place_of_cursor)(const PartCursor& cursor);
   // Adds what one of the type's commands needs (commands/command_reach.h).
   void (*add_command)(const CommandKey& key, Reach* reach);
+  // In place of place_of_part, if a part may span pages: adds what merging it needs.
+  void (*add_part)(std::string_view name, Reach* reach) = nullptr;
 };
 
 }  // namespace dyno

@@ -47,6 +47,7 @@ class AclSelector {
   [[nodiscard]] std::string apply(std::string_view rule);
   [[nodiscard]] AclDenial check(const CommandSpec& spec, Args args, int db) const;
   [[nodiscard]] bool may_read_all() const;
+  [[nodiscard]] bool may_read(std::string_view key) const { return may_use(key, {.reads = true}); }
   // Every key that begins so.
   [[nodiscard]] bool may_use_all(std::string_view prefix, KeyUse use) const;
   [[nodiscard]] const DatabaseRules& databases() const { return databases_; }

@@ -224,6 +224,15 @@ bool AclUser::reads_all(const CommandSpec& spec, Args args, int db) const {
   return rules()->reads_all(spec, args, db);
 }
 
+bool AclUser::reads_key(const CommandSpec& spec, Args args, int db, std::string_view key) const {
+  const auto is_enough = [&](const AclSelector& selector) {
+    return selector.may_read(key) &&
+           selector.check(spec, args, db).what == AclDenial::What::kNothing;
+  };
+  const auto held = rules();
+  return is_enough(held->root) || std::any_of(held->others.begin(), held->others.end(), is_enough);
+}
+
 std::string AclUser::refusal(const Session& session, const CommandSpec& spec, Args args, When when,
                              int db) const {
   // A script of another node comes as EVAL, whatever it was.

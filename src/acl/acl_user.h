@@ -83,6 +83,8 @@ class AclUser final : public Permissions {
   [[nodiscard]] std::string refusal(const Session& session, const CommandSpec& spec, Args args,
                                     When when, int db) const override;
   [[nodiscard]] bool reads_all(const CommandSpec& spec, Args args, int db) const override;
+  [[nodiscard]] bool reads_key(const CommandSpec& spec, Args args, int db,
+                               std::string_view key) const override;
 
  private:
   const std::string name_;
