@@ -121,6 +121,15 @@ struct LogQuestion {
   void visit(auto& codec) { codec(round); }
 };
 
+// Extension of a kLogStatus: see ring/consensus/dirty_keys.h.
+inline constexpr uint8_t kUndoStatusTag = 129;
+struct UndoStatus {
+  uint64_t suffix_term = 0;  // Of the rejected entries that it could propose again; 0: none.
+  uint64_t doubted = 0;      // Its keys may have writes that were sent before this entry, and lost.
+
+  void visit(auto& codec) { codec(suffix_term, doubted); }
+};
+
 // What a member has of a group.
 struct LogStatus {
   uint64_t round = 0;
@@ -131,6 +140,7 @@ struct LogStatus {
   uint64_t applied = 0;
   uint32_t seal = 0;    // The last that it has applied.
   uint64_t losses = 0;  // Changes when its keys lose something, and with its process.
+  UndoStatus undo = {};
 
   void visit(auto& codec) {
     codec(round, term, has_forgotten, is_whole, has_lost, applied, seal, losses);

@@ -312,6 +312,9 @@ Handled Consensus::handle(Now now, LinkId link, NodeIndex from, const PeerMessag
     WithExtensions<LogStatus> status;
     if (!read_body(message.body, &status)) return Handled::kBroken;
     if (message.id == 0) return look_for_rollback(now, link, from, status.extensions);
+    if (!read_extension(status.extensions, kUndoStatusTag, &status.body.undo)) {
+      return Handled::kBroken;
+    }
     for (const auto& [id, member] : members_)
       member->handle_status(now, from, message.id, status.body);
     return Handled::kDone;
@@ -320,8 +323,11 @@ Handled Consensus::handle(Now now, LinkId link, NodeIndex from, const PeerMessag
   if (member == nullptr) return Handled::kDone;
   if (message.kind == MessageKind::kLogQuestion) {
     return with_body<LogQuestion>(message, [&](const LogQuestion& question) {
-      LogStatus status = member->status();
-      status.round = question.round;
+      WithExtensions<LogStatus> status{member->status(), {}};
+      status.body.round = question.round;
+      std::string extensions;
+      append_extension(kUndoStatusTag, status.body.undo, &extensions);
+      status.extensions = extensions;
       links_.answer(link, MessageKind::kLogStatus, message.id, status);
     });
   }
@@ -513,6 +519,7 @@ bool Consensus::decide(View* view, uint16_t own_rank) {
     if (member->served() != nullptr) (serves ? serving : ending).push_back(member->served());
     leaders->elections += member->elections();
     leaders->undone += member->undone();
+    leaders->proposals += member->proposals();
     leaders->log_bytes += member->bytes();
     leaders->open_transactions += member->open_transactions();
     leaders->has_heirs |= member->has_heir();

@@ -8,6 +8,12 @@
 #include "ring/core/planted_fault.h"
 
 namespace dyno {
+namespace {
+
+// A member that does not get the lead within this time keeps its keys: the leader may be of 0.3.0.
+constexpr int64_t kProposalUs = 10'000 * kMicrosPerMs;
+
+}  // namespace
 
 void DirtyKeys::add(std::string_view frames) {
   const EntryStore::Keys keys = store_.keys_in(frames, group_.ranges);
@@ -18,6 +24,7 @@ void DirtyKeys::add(std::string_view frames) {
   slots_ = std::make_shared<const SlotSet>(slots);
   frames_ += frames;
   ++additions_;
+  must_propose_since_us_ = kNever;
   // A swap is not broken off, but followed by another.
   if (!is_swapping()) begin(Step::kAsking);
 }
@@ -40,17 +47,24 @@ bool DirtyKeys::is_usable(NodeIndex node) const {
   return !links_.peers[node].is_distrusted && !damaged_.contains(node);
 }
 
-void DirtyKeys::choose(uint64_t base) {
+void DirtyKeys::choose(const Facts& facts) {
   std::map<NodeIndex, uint64_t> useless;
   bool has_hope = false;
   for (const NodeIndex node : group_.members) {
     if (node == links_.self) continue;
     const LogStatus* status = poll_.of(node, group_.id);
+    const bool is_away = !links_.peers[node].is_linked && !links_.peers[node].is_given_up;
+    const bool is_ahead = status != nullptr && status->undo.suffix_term > facts.suffix_term;
+    if (is_away || is_ahead || (status != nullptr && status->is_whole)) {
+      must_propose_since_us_ = kNever;
+    }
     if (status == nullptr) {
       has_hope |= !links_.peers[node].is_given_up;
+    } else if (is_ahead && is_usable(node)) {
+      has_hope = true;
     } else if (!status->is_whole || !is_usable(node)) {
       useless[node] = status->losses;
-    } else if (status->applied < base || repair_.defers(node) || !links_.peers[node].is_up) {
+    } else if (status->applied < facts.base || repair_.defers(node) || !links_.peers[node].is_up) {
       has_hope = true;
     } else {
       EntryStore::Keys keys = store_.keys_in(frames_, group_.ranges);
@@ -83,22 +97,43 @@ void DirtyKeys::await_copy(Now now) {
 }
 
 // The members answer at different times. But one that has been whole in between has further losses.
-void DirtyKeys::check(uint64_t base) {
+void DirtyKeys::check(Now now, const Facts& facts) {
   bool has_all = true;
+  bool may_propose = facts.suffix_term != 0 && !is_planted(PlantedFault::kKeepsLastCopies);
   for (const auto& [node, losses] : asked_) {
     const LogStatus* status = poll_.of(node, group_.id);
     if (!links_.peers[node].is_linked) return begin(Step::kAsking);
     has_all &= status != nullptr;
     if (status == nullptr) continue;
     const bool is_source = status->is_whole && is_usable(node);
-    const bool holds = copy_ == nullptr ? !is_source : is_source && source_applied_ >= base;
-    if (!holds || status->losses != losses) return begin(Step::kAsking);
+    const bool holds = copy_ == nullptr ? !is_source : is_source && source_applied_ >= facts.base;
+    const bool is_ahead = status->undo.suffix_term > facts.suffix_term && is_usable(node);
+    if (!holds || is_ahead || status->losses != losses) return begin(Step::kAsking);
+    may_propose &= !status->is_whole;
   }
   if (!has_all) return;
-  begin_swap();
+  must_propose_since_us_ = std::min(must_propose_since_us_, now.mono_us);
+  if (!may_propose || now.mono_us - must_propose_since_us_ > kProposalUs) return begin_swap();
+  begin(Step::kAsking);
+  poll_.begin_round_soon(now);
+}
+
+void DirtyKeys::note_proposed() {
+  DYNO_CHECK(must_propose());
+  begin(Step::kAsking);
+  clear();
+}
+
+void DirtyKeys::clear() {
+  slots_ = nullptr;
+  std::string().swap(frames_);
+  damaged_.clear();
+  has_forgotten_ = false;
+  must_propose_since_us_ = kNever;
 }
 
 void DirtyKeys::begin_swap() {
+  must_propose_since_us_ = kNever;
   covered_bytes_ = frames_.size();
   step_ = Step::kForgetting;
   swap_us_ = 0;
@@ -111,6 +146,7 @@ bool DirtyKeys::swap(Now now) {
     const std::string_view frames = std::string_view(frames_).substr(0, covered_bytes_);
     if (!store_.undo_flushes(frames, group_.ranges)) return false;
     if (copy_ == nullptr) return true;
+    has_forgotten_ = true;
     if (!store_.forget_keys(frames, group_.ranges)) return false;
     step_ = Step::kMerging;
     copied_at_ = std::min(copied_at_, source_applied_);
@@ -123,15 +159,15 @@ bool DirtyKeys::swap(Now now) {
   return merged == states.size();
 }
 
-DirtyKeys::Outcome DirtyKeys::advance(Now now, uint64_t base) {
+DirtyKeys::Outcome DirtyKeys::advance(Now now, const Facts& facts) {
   DYNO_CHECK(!empty());
   if (step_ == Step::kAsking && is_planted(PlantedFault::kForgetsBeforeCopy)) {
     copy_ = std::make_shared<KeyCopy>();
     begin_swap();
   }
-  if (step_ == Step::kAsking) choose(base);
+  if (step_ == Step::kAsking) choose(facts);
   if (step_ == Step::kCopying) await_copy(now);
-  if (step_ == Step::kChecking) check(base);
+  if (step_ == Step::kChecking) check(now, facts);
   if (!is_swapping()) {
     if (poll_.take_turn(now)) poll_.ask(group_);
     return Outcome::kWaits;
@@ -142,9 +178,7 @@ DirtyKeys::Outcome DirtyKeys::advance(Now now, uint64_t base) {
   repair_.damage().undone.merge(*slots_);
   begin(Step::kAsking);
   if (covered_bytes_ < frames_.size()) return Outcome::kWaits;
-  slots_ = nullptr;
-  std::string().swap(frames_);
-  damaged_.clear();
+  clear();
   return outcome;
 }
 

@@ -14,8 +14,11 @@
 //
 // A leader serves only while another member is whole (followers.h), so there is such a member
 // unless it has lost its data. If all members answer twice that they are not whole, the dirty keys
-// may be the last copies, and are *kept*. So no client hears that a write has had no effect before
-// its keys are replaced (Tenure::is_undone).
+// may be the last copies. The keys of the last leader that has served are then still those of a
+// log: the committed one, followed by its rejected entries, its *suffix*. That member takes the
+// lead, and proposes the suffix again. Only if no member can are the dirty keys *kept* as they are.
+// So no client hears that a write has had no effect before its keys are replaced
+// (Tenure::is_undone).
 #pragma once
 
 #include <cstdint>
@@ -35,6 +38,10 @@ namespace dyno {
 class DirtyKeys {
  public:
   enum class Outcome : uint8_t { kWaits, kReplaced, kKept };
+  struct Facts {
+    uint64_t base = 0;         // Of the log.
+    uint64_t suffix_term = 0;  // 0: the member has no suffix.
+  };
 
   DirtyKeys(const Group& group, const LogLinks& links, EntryStore& store, AntiEntropy& repair,
             uint64_t draw)
@@ -55,10 +62,17 @@ class DirtyKeys {
     (void)poll_.handle(from, group, status);
   }
   // Goes on as far as it can. After another outcome than kWaits there are none. A flush is taken
-  // back in either case, and leaves no key. `base` is that of the log. REQUIRES: !empty().
-  [[nodiscard]] Outcome advance(Now now, uint64_t base);
+  // back in either case, and leaves no key. REQUIRES: !empty().
+  [[nodiscard]] Outcome advance(Now now, const Facts& facts);
+  // No member is whole, and this one has the latest suffix.
+  [[nodiscard]] bool must_propose() const { return must_propose_since_us_ != kNever; }
+  // The log has their writes again. REQUIRES: must_propose().
+  void note_proposed();
   // Nothing must be applied meanwhile.
   [[nodiscard]] bool is_swapping() const { return step_ >= Step::kForgetting; }
+  // A swap has taken committed writes from the keys, or is to begin in a later turn.
+  [[nodiscard]] bool has_forgotten() const { return has_forgotten_; }
+  [[nodiscard]] bool may_forget() const { return copy_ != nullptr && step_ >= Step::kChecking; }
   // The keys that have been replaced since the last call have the entries up to this one.
   [[nodiscard]] uint64_t take_copied_at() { return std::exchange(copied_at_, UINT64_MAX); }
   [[nodiscard]] int64_t next_timeout() const;
@@ -68,9 +82,10 @@ class DirtyKeys {
 
   void begin(Step step);
   [[nodiscard]] bool is_usable(NodeIndex node) const;
-  void choose(uint64_t base);
+  void choose(const Facts& facts);
   void await_copy(Now now);
-  void check(uint64_t base);
+  void check(Now now, const Facts& facts);
+  void clear();
   void begin_swap();
   [[nodiscard]] bool swap(Now now);
 
@@ -91,7 +106,9 @@ class DirtyKeys {
   uint64_t copied_at_ = UINT64_MAX;
   size_t covered_bytes_ = 0;  // Of the frames: the copy has their keys.
   size_t merged_bytes_ = 0;   // Of the copy.
+  bool has_forgotten_ = false;
   int64_t swap_us_ = 0;
+  int64_t must_propose_since_us_ = kNever;
 };
 
 }  // namespace dyno

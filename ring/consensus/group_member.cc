@@ -60,6 +60,7 @@ Election::Kept GroupMember::restore(KeptLog* kept, bool is_new) {
   commit_ = state.applied;
   applier_.begin_at(state.applied, state.seal);
   if (!state.is_whole) catch_up_.lack(nullptr, state.applied, state.has_lost);
+  if (!state.keeps_suffix) applier_.break_suffix();
   restore_tenures();
   if (!withheld.empty() && !is_planted(PlantedFault::kRestartKeepsDrafts)) {
     applier_.reject(withheld, /*is_stored=*/true);
@@ -192,6 +193,10 @@ void GroupMember::handle_vote(Now now, NodeIndex from, const Vote& vote) {
 }
 
 void GroupMember::handle_status(Now now, NodeIndex from, GroupId group, const LogStatus& status) {
+  // It may pull that member's keys, with writes that no log has.
+  if (group == group_.id && !is_whole()) {
+    applier_.doubt_before(std::min(status.undo.doubted, log_.last() + 1));
+  }
   dirty_.handle_status(from, group, status);
   if (catch_up_.handle_status(from, group, status) && group == group_.id) {
     election_.handle_status(now, from, status);
@@ -240,6 +245,7 @@ void GroupMember::take_part(Now now) {
   tenure_ = Tenure::begin(group_, election_.term(), log_.last() + 1, context_.shared);
   tenures_.push_back(tenure_);
   sealed_ = 0;
+  inherited_through_ = tenure_->first();
   has_inherited_ = false;
   ++elections_;
   // It commits the entries of earlier terms. Its stamp keeps the watermarks of this node back from
@@ -248,7 +254,9 @@ void GroupMember::take_part(Now now) {
 }
 
 void GroupMember::end_tenure() {
-  if (tenure_ != nullptr) append_own(std::exchange(tenure_, nullptr)->end());
+  if (tenure_ == nullptr) return;
+  if (!context_.shared.drafts().of(group_.id).empty()) torn_term_ = tenure_->term();
+  append_own(std::exchange(tenure_, nullptr)->end());
 }
 
 void GroupMember::append_own(std::vector<SharedEntry> entries) {
@@ -271,6 +279,7 @@ void GroupMember::collect(const SharedTenure& tenure) {
     // To undo a late write would drop its key, of which this may be the last copy.
     tenure->term() <= salvaged_term_ ? applier_.salvage(std::move(entry))
                                      : applier_.reject(std::move(entry));
+    if (tenure->term() == torn_term_) applier_.break_suffix();
   }
   if (!contains(tenures_, tenure)) tenures_.push_back(tenure);
 }
@@ -341,19 +350,30 @@ const Followers::Follower* GroupMember::find_heir(Now now) const {
   return heir;
 }
 
+const Followers::Follower* GroupMember::find_proposer() const {
+  const auto found = std::ranges::find_if(followers_->all(), [](const Followers::Follower& each) {
+    return !each.is_whole && each.rank == LogLinks::kMustLead;
+  });
+  return found == followers_->all().end() || is_whole() ? nullptr : &*found;
+}
+
 uint16_t GroupMember::rank_as_heir() const {
   const auto is_up = [this](NodeIndex node) {
     return node == links_.self || links_.peers[node].is_up;
   };
   const bool has_majority = std::cmp_greater_equal(std::ranges::count_if(group_.members, is_up),
                                                    group_.quorum(links_.topology));
-  return has_majority ? links_.peers[links_.self].rank : LogLinks::kNoRank;
+  if (!has_majority) return LogLinks::kNoRank;
+  return dirty_.must_propose() ? LogLinks::kMustLead : links_.peers[links_.self].rank;
 }
 
 void GroupMember::hand_over(Now now, const Facts& facts) {
   const Followers::Follower* heir = find_heir(now);
   has_heir_ = heir != nullptr;
   const uint16_t rank = is_whole() ? links_.peers[links_.self].rank : LogLinks::kNoRank;
+  if (const Followers::Follower* proposer = find_proposer(); proposer != nullptr && !handover_) {
+    handover_ = {proposer->node, now.mono_us + kHandoverUs};
+  }
   if (!handover_) {
     if (heir == nullptr || heir->rank >= rank || facts.has_ended) return;
     const bool is_for_cut = LogLinks::is_better_connected(heir->rank, rank);
@@ -381,7 +401,7 @@ void GroupMember::hand_over(Now now, const Facts& facts) {
 }
 
 void GroupMember::resolve(Now now) {
-  if (!followers_ || commit_ < tenure_->first()) return;
+  if (!followers_ || (!resolver_ && !is_established())) return;
   if (!resolver_) resolver_.emplace(tenure_, log_, open_, context_.shared, context_.store);
   resolver_->advance(now, commit_, applier_.applied(), &messages_);
 }
@@ -398,6 +418,10 @@ bool GroupMember::has_witness() const {
          log_.bytes_between(witnessed, commit_) <= context_.kept_bytes_max;
 }
 
+bool GroupMember::is_established() const {
+  return is_whole() && applier_.applied() >= inherited_through_ && has_witness();
+}
+
 void GroupMember::lead(Now now, const Facts& facts) {
   if (now.mono_us - kUnheardUs > followers_->heard_us()) {
     election_.step_down(now);
@@ -405,8 +429,7 @@ void GroupMember::lead(Now now, const Facts& facts) {
   }
   if (!catch_up_.lacks_committed()) term_with_keys_ = tenure_->term();
   // Locks that were granted in an earlier tenure have not kept out the other leaders.
-  const bool is_ready = is_whole() && applier_.applied() >= tenure_->first() && has_witness() &&
-                        facts.is_filled && !facts.has_ended &&
+  const bool is_ready = is_established() && facts.is_filled && !facts.has_ended &&
                         (served_ == nullptr || served_ == tenure_);
   settled_[group_.place_of(links_.self)] = is_whole() ? applier_.applied() : 0;
   for (const Followers::Follower& each : followers_->all()) {
@@ -421,7 +444,7 @@ void GroupMember::lead(Now now, const Facts& facts) {
   tenure_->set_uncommitted_bytes(log_.bytes_between(commit_, log_.last()));
   const int64_t clock_ms = std::max(now.unix_ms, stamp_ms(context_.clock.clock()));
   const bool is_bereft = catch_up_.lacks_committed() && term_with_keys_ != tenure_->term();
-  if (is_bereft) applier_.expect_salvage(tenure_->first());
+  if (is_bereft) applier_.doubt_before(tenure_->first());
   followers_->send({now.mono_us, clock_ms}, commit_, settled_, applier_.seal(), is_bereft);
   hand_over(now, facts);
   serving_ = is_ready && followers_ && !handover_ ? tenure_ : nullptr;
@@ -440,7 +463,7 @@ void GroupMember::advance(Now now, const Facts& facts, std::vector<SharedEntry>*
   if (!facts.is_announced && facts.is_idle && serving_ == nullptr) served_ = nullptr;
   election_.handle_timeout(now, may_serve);
   take_part(now);
-  if (followers_ && facts.seal > sealed_ && has_no_transactions()) {
+  if (followers_ && facts.seal > sealed_ && is_established() && has_no_transactions()) {
     write_empty({.seal = sealed_ = facts.seal});
   }
   // Its drafts are about to be undone, and a late command would build on what is left of their
@@ -486,12 +509,34 @@ bool GroupMember::may_undo() const {
 
 void GroupMember::undo(Now now, std::vector<SharedEntry>* committed) {
   if (!may_undo()) return;
+  if (dirty_.must_propose()) propose_suffix();
   for (const SharedEntry& entry : applier_.undo(now, committed)) {
     records_.erase(*entry);
     undone_ += entry->frames.empty() ? 0 : 1;
   }
   if (applier_.take_kept()) doubt_ended_tenures();
   cleanup_.close();
+}
+
+void GroupMember::propose_suffix() {
+  // With its first entry committed, no other log can bring the former entries back.
+  if (!followers_ || applier_.applied() < tenure_->first() || served_ != nullptr) return;
+  const std::vector<SharedEntry> suffix = applier_.suffix();
+  if (suffix.empty()) return;
+  doubt_ended_tenures();
+  for (const SharedEntry& entry : suffix) {
+    const std::vector<Token> tokens = context_.store.tokens_in(entry->frames);
+    (void)tenure_->write({.tokens = tokens,
+                          .stamp = entry->stamp,
+                          .frames = entry->frames,
+                          .outcomes = entry->outcomes,
+                          .records = entry->records},
+                         [] {});
+  }
+  append_own(tenure_->take_entries());
+  inherited_through_ = log_.last();
+  applier_.note_proposed();
+  ++proposals_;
 }
 
 void GroupMember::note_cleaned() {
@@ -522,7 +567,8 @@ void GroupMember::save(Now now) {
                  .seal = applier_.seal(),
                  .is_whole = catch_up_.is_whole(),
                  .has_lost = catch_up_.has_lost(),
-                 .cleaned_term = cleaned_term_},
+                 .cleaned_term = cleaned_term_,
+                 .keeps_suffix = applier_.keeps_suffix()},
                 trimmed(), first_needed(), applier_.has_rejected() || cleaned_term_ != ended_term_);
 }
 
@@ -572,11 +618,12 @@ uint64_t GroupMember::settled_by_all() const {
 // A witness that had to skip entries would no longer be whole.
 uint64_t GroupMember::settled_by_witness() const {
   if (followers_) return followers_->witnessed();
-  if (is_whole() && is_clean()) return UINT64_MAX - 1;
+  // A whole member is the leader's witness itself.
+  const NodeIndex doubted = is_whole() && is_clean() ? links_.self : leader_;
   uint64_t most = 0;
   for (size_t i = 0; i < settled_.size(); ++i) {
     const NodeIndex node = group_.members[i];
-    if (node != links_.self && node != leader_) most = std::max(most, settled_[i]);
+    if (node != links_.self && node != doubted) most = std::max(most, settled_[i]);
   }
   return most;
 }
@@ -608,8 +655,8 @@ int64_t GroupMember::next_timeout() const {
 // --- What others see ----------------------------------------------------------------------------
 
 void GroupMember::summarize(SharedLogs::Summary* summary) const {
-  summary->unshipped =
-      std::min({summary->unshipped, owed_.oldest_after(applier_.applied()), open_.oldest_stamp()});
+  summary->unshipped = std::min({summary->unshipped, owed_.oldest_after(applier_.applied()),
+                                 open_.oldest_stamp(), applier_.rejected_stamp()});
   for (size_t i = 0; i < settled_.size(); ++i) {
     const Stamp oldest = owed_.oldest_after(settled_[i]);
     const NodeIndex node = group_.members[i];
@@ -643,7 +690,8 @@ LogStatus GroupMember::status() const {
           .has_lost = catch_up_.has_lost(),
           .applied = applier_.applied(),
           .seal = applier_.seal(),
-          .losses = catch_up_.losses() + dirty_.additions()};
+          .losses = catch_up_.losses() + dirty_.additions(),
+          .undo = applier_.undo_status()};
 }
 
 Lead GroupMember::lead() const {

@@ -127,6 +127,7 @@ class GroupMember {
   [[nodiscard]] bool has_heir() const { return has_heir_; }
   [[nodiscard]] uint64_t elections() const { return elections_; }
   [[nodiscard]] uint64_t undone() const { return undone_; }
+  [[nodiscard]] uint64_t proposals() const { return proposals_; }  // Of a suffix.
   [[nodiscard]] size_t open_transactions() const { return open_.all().size(); }
   [[nodiscard]] uint64_t bytes() const { return log_.bytes_between(0, log_.last()); }
   [[nodiscard]] std::string describe() const;
@@ -159,15 +160,21 @@ class GroupMember {
   void doubt_ended_tenures();
   [[nodiscard]] bool may_undo() const;
   void undo(Now now, std::vector<SharedEntry>* committed);
+  // Appends the writes of its rejected entries to the log again.
+  void propose_suffix();
   void note_cleaned();
   void resolve(Now now);
   // No transaction is open in its log, or on its way there. REQUIRES: it leads.
   [[nodiscard]] bool has_no_transactions() const;
   [[nodiscard]] bool has_witness() const;
+  // Until then it decides nothing, since an earlier leader's suffix may yet follow the log.
+  // REQUIRES: it leads.
+  [[nodiscard]] bool is_established() const;
   void lead(Now now, const Facts& facts);
   [[nodiscard]] const Followers::Follower* find_heir(Now now) const;
   // What it tells the leader. It has none while it could not get a majority of votes.
   [[nodiscard]] uint16_t rank_as_heir() const;
+  [[nodiscard]] const Followers::Follower* find_proposer() const;
   void hand_over(Now now, const Facts& facts);
   void keep_read_lease(Now now, const Facts& facts);
   void save(Now now);
@@ -202,7 +209,9 @@ class GroupMember {
   SharedTenure tenure_;  // The last one, until the log takes no more of its entries.
   SharedTenure serving_;
   SharedTenure served_;
-  uint32_t sealed_ = 0;  // In that tenure.
+  uint32_t sealed_ = 0;             // In that tenure.
+  uint64_t inherited_through_ = 0;  // Its first entry, or the last that it has proposed again.
+  uint64_t torn_term_ = 0;          // The last of a tenure that has ended with drafts.
   bool has_inherited_ = false;
   uint64_t salvaged_term_ = 0;   // Tenures up to this one have had their entries salvaged.
   uint64_t term_with_keys_ = 0;  // The last in which it, or one of its voters, has lost none.
@@ -219,6 +228,7 @@ class GroupMember {
   bool has_moved_ = false;
   uint64_t elections_ = 0;
   uint64_t undone_ = 0;
+  uint64_t proposals_ = 0;
 };
 
 }  // namespace dyno

@@ -41,6 +41,7 @@ struct Leaders {
   SharedTenures ending;
   uint64_t elections = 0;  // That this process has won.
   uint64_t undone = 0;     // Its entries that were not committed.
+  uint64_t proposals = 0;  // How often it has proposed such entries again.
   uint64_t log_bytes = 0;
   uint64_t open_transactions = 0;  // In its logs.
   bool has_read_leases = false;    // Its followers may get them.

@@ -71,19 +71,25 @@ std::vector<SharedEntry> LogApplier::apply(Now now, uint64_t commit) {
 
 void LogApplier::reject(SharedEntry entry) {
   DYNO_CHECK(entry->is_own);
-  reject(entry->frames, /*is_stored=*/true);
+  soil(entry->frames);
+  if (entry->stamp != 0) rejected_stamp_ = std::min(rejected_stamp_, entry->stamp);
   rejected_.push_back({std::move(entry)});
   due_us_ = 0;
 }
 
 void LogApplier::reject(std::string_view frames, bool is_stored) {
+  soil(frames);
+  if (!dirty_.empty()) break_suffix();
+  if (is_stored || is_planted(PlantedFault::kKeepsRejected)) return;
+  rejected_.push_back({std::make_shared<LogEntry>(LogEntry{.frames = std::string(frames)})});
+}
+
+void LogApplier::soil(std::string_view frames) {
   if (is_planted(PlantedFault::kKeepsRejected)) return;
   dirty_.add(frames);
   if (store_.has_flush(frames) || is_planted(PlantedFault::kForgetsBeforeCopy)) {
     catch_up_.lack(nullptr, applied_, /*has_lost=*/true);
   }
-  if (is_stored) return;
-  rejected_.push_back({std::make_shared<LogEntry>(LogEntry{.frames = std::string(frames)})});
 }
 
 void LogApplier::salvage(SharedEntry entry) {
@@ -100,9 +106,36 @@ std::vector<SharedEntry> LogApplier::rejected() const {
   return entries;
 }
 
+std::vector<SharedEntry> LogApplier::suffix() const {
+  if (dirty_.empty() || !has_suffix_ || will_replay() || dirty_.has_forgotten() ||
+      !catch_up_.is_whole())
+    return {};
+  std::vector<SharedEntry> entries;
+  for (const auto& [entry, is_salvaged] : rejected_) {
+    if (is_salvaged) return {};
+    // Another member's log may have brought it back.
+    if (!entry->has_writes() || log_.term_at(entry->index) == entry->term) continue;
+    if (!entries.empty() && entry->term != entries.front()->term) return {};
+    for (uint64_t index = log_.last(); entries.empty() && log_.term_at(index) != entry->term;
+         --index) {
+      if (index <= log_.base() || log_.at(index)->has_writes() || log_.at(index)->seal != 0)
+        return {};
+    }
+    entries.push_back(entry);
+  }
+  // Deltas commute, but the records of a transaction do not.
+  std::ranges::sort(entries, {}, [](const SharedEntry& entry) { return entry->index; });
+  return entries;
+}
+
+uint64_t LogApplier::suffix_term() const {
+  const std::vector<SharedEntry> entries = suffix();
+  return entries.empty() ? 0 : entries.front()->term;
+}
+
 bool LogApplier::clean_keys(Now now) {
   const std::shared_ptr<const SlotSet> slots = dirty_.slots();
-  const DirtyKeys::Outcome outcome = dirty_.advance(now, log_.base());
+  const DirtyKeys::Outcome outcome = dirty_.advance(now, {log_.base(), suffix_term()});
   if (outcome == DirtyKeys::Outcome::kWaits) return false;
   begin_at(applied_, seal_);
   replayed_ = std::min(replayed_, dirty_.take_copied_at());
@@ -144,6 +177,10 @@ std::vector<SharedEntry> LogApplier::undo(Now now, std::vector<SharedEntry>* com
     }
     begin_at(applied_, seal_);
     if (entry->index != 0) undone.push_back(std::move(entry));
+  }
+  if (rejected_.empty()) {
+    rejected_stamp_ = UINT64_MAX;
+    has_suffix_ = true;
   }
   return undone;
 }

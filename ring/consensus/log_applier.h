@@ -30,8 +30,9 @@ class LogApplier {
   [[nodiscard]] std::shared_ptr<const Outcomes> outcomes() const {
     return outcomes_.share(applied_);
   }
-  // Other members are told to salvage what this leader's log lacks.
-  void expect_salvage(uint64_t first) { outcomes_.doubt_before(first); }
+  // The keys may get writes that the log lacks, and that were sent before this entry.
+  void doubt_before(uint64_t index) { outcomes_.doubt_before(index); }
+  [[nodiscard]] UndoStatus undo_status() const { return {suffix_term(), outcomes_.doubted()}; }
   // The keys have the log up to there, or will get it from other nodes. They may lack the own
   // entries that it has now.
   void begin_at(uint64_t applied, uint32_t seal);
@@ -56,6 +57,21 @@ class LogApplier {
   [[nodiscard]] bool will_replay() const { return dirty_.is_swapping() || replayed_ != kNoReplay; }
   // Those that undo() has yet to return.
   [[nodiscard]] std::vector<SharedEntry> rejected() const;
+  // The rejected entries with writes, if the keys are exactly what the log would give with those at
+  // its end. That takes a log without any write since they have left it.
+  [[nodiscard]] std::vector<SharedEntry> suffix() const;
+  // Those have been appended to the log again. undo() returns the former ones.
+  void note_proposed() { dirty_.note_proposed(); }
+  // A restart from here on would find keys with just the log's writes, and those of rejected entries.
+  [[nodiscard]] bool keeps_suffix() const {
+    return has_suffix_ && !will_replay() && !dirty_.has_forgotten() && !dirty_.may_forget();
+  }
+  // A rejected entry may rest on writes that the keys no longer have.
+  void break_suffix() { has_suffix_ = false; }
+  // The oldest of the rejected entries; UINT64_MAX: none.
+  [[nodiscard]] Stamp rejected_stamp() const {
+    return has_rejected() ? rejected_stamp_ : UINT64_MAX;
+  }
   // Returns the entries that are undone, or salvaged. Those of its own that are salvaged count as
   // committed.
   [[nodiscard]] std::vector<SharedEntry> undo(Now now, std::vector<SharedEntry>* committed);
@@ -83,6 +99,8 @@ class LogApplier {
   [[nodiscard]] bool is_paused() const {
     return dirty_.empty() ? has_rejected() : dirty_.is_swapping();
   }
+  void soil(std::string_view frames);
+  [[nodiscard]] uint64_t suffix_term() const;
   [[nodiscard]] bool replay(Now now);
   [[nodiscard]] bool clean_keys(Now now);
 
@@ -98,6 +116,8 @@ class LogApplier {
   uint32_t seal_ = 0;
   uint64_t doubted_ = 0;  // Own entries up to here are merged like others.
   std::deque<Rejected> rejected_;
+  Stamp rejected_stamp_ = UINT64_MAX;
+  bool has_suffix_ = true;  // Nothing but those entries has made the keys dirty.
   bool has_kept_ = false;
   RecentOutcomes outcomes_;
   int64_t due_us_ = kNever;

@@ -16,11 +16,17 @@ constexpr uint64_t kAppliedBytesMax = uint64_t{4} << 20;
 constexpr int64_t kSaveAppliedUs = 100 * kMicrosPerMs;
 
 constexpr uint8_t kCleanedTermTag = 128;
+constexpr uint8_t kKeepsSuffixTag = 129;
 
 struct CleanedTerm {
   uint64_t term = 0;
 
   void visit(auto& codec) { codec(term); }
+};
+struct KeepsSuffix {
+  bool holds = false;
+
+  void visit(auto& codec) { codec(holds); }
 };
 struct StateName {
   GroupId group = 0;
@@ -28,7 +34,7 @@ struct StateName {
   void visit(auto& codec) { codec(group); }
 };
 
-std::string record_name(auto name) {
+std::string record_name(StateName name) {
   return std::string(kLogRecordPrefix) + body_of(name);
 }
 
@@ -40,8 +46,11 @@ std::map<GroupId, KeptLog> read_logs(const StoredLogs& stored) {
     StateName group;
     WithExtensions<KeptState> state;
     CleanedTerm cleaned;
+    KeepsSuffix suffix;
     if (read_body(std::string_view(name).substr(kLogRecordPrefix.size()), &group) &&
-        read_body(bytes, &state) && read_extension(state.extensions, kCleanedTermTag, &cleaned)) {
+        read_body(bytes, &state) && read_extension(state.extensions, kCleanedTermTag, &cleaned) &&
+        read_extension(state.extensions, kKeepsSuffixTag, &suffix)) {
+      state.body.keeps_suffix = suffix.holds;
       state.body.cleaned_term = cleaned.term;
       logs[group.group].state = std::move(state.body);
     }
@@ -126,6 +135,8 @@ void LogRecords::save(Now now, KeptState state, uint64_t trimmed, uint64_t neede
   std::string bytes = body_of(saved_);
   CleanedTerm cleaned{saved_.cleaned_term};
   append_extension(kCleanedTermTag, cleaned, &bytes);
+  KeepsSuffix suffix{saved_.keeps_suffix};
+  append_extension(kKeepsSuffixTag, suffix, &bytes);
   disk_->put(record_name(StateName{group_}), bytes);
   if (has_voted) vote_position_ = disk_->end();
   if (has_cleaned) cleaned_position_ = disk_->end();

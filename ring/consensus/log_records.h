@@ -3,7 +3,7 @@
 // A group's log on the disk of a durable node. Its entries are in the node's write-ahead log, until
 // they are trimmed or long applied. Its state is a record beside those of the keys:
 //
-//   "log:" group:u64    KeptState, and its cleaned_term as an extension
+//   "log:" group:u64    KeptState, with its last two fields as extensions
 //
 // Both are written in order with the keys. The leader's own entries are written ahead of the
 // changes that they have made to its keys (shared_logs.h), so a restart knows which keys it may
@@ -59,6 +59,7 @@ struct KeptState {
   bool has_lost = true;
   // The keys have nothing that this member has written up to this term, and not committed.
   uint64_t cleaned_term = 0;
+  bool keeps_suffix = true;  // See LogApplier.
 
   void visit(auto& codec) {
     codec(election, survival, applied, last, history, seal, is_whole, has_lost);

@@ -51,6 +51,7 @@ class RecentOutcomes {
   void add(const LogEntry& entry);
   // Writes that were sent before this entry may have taken effect, although the log lacks them.
   void doubt_before(uint64_t index) { doubted_ = std::max(doubted_, index); }
+  [[nodiscard]] uint64_t doubted() const { return doubted_; }
   // REQUIRES: the member has applied the log up to `applied`.
   [[nodiscard]] std::shared_ptr<const Outcomes> share(uint64_t applied) const;
 

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Ends the transactions that a group's log has open, if their coordinators do not. One for each
-// tenure, from when its first entry is committed.
+// tenure, from when the leader is whole, has a witness, and has applied its first entry.
 //
 //   written, of an earlier tenure   ends at once: nobody can prepare it any more
 //   prepared                        keeps its keys locked, and asks the decider

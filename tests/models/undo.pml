@@ -9,13 +9,18 @@
  * members, an entry is committed once a follower has it together with an entry of the leader's term.
  * A key is the set of committed writes that it has. Any step may be put off for ever, which is a cut.
  *
- * Planted mistakes: SERVES_ALONE, TRIMS_PAST_WITNESS, TRIMS_WHEN_DEPOSED, COPIES_FROM_ANY and
- * NO_REPLAY. FORGETS_AT_ONCE is the undo that deletes a key in order to pull it again, and needs no
- * witness. It is judged only by what clients read.
+ * With LOSS, one member loses its key once. If none is whole then, the last one that has served
+ * proposes its write again.
+ *
+ * Planted mistakes: ANY_PROPOSES, SERVES_ALONE, TRIMS_PAST_WITNESS, TRIMS_WHEN_DEPOSED, COPIES_FROM_ANY
+ * and NO_REPLAY. FORGETS_AT_ONCE is the undo that deletes a key in order to pull it again, and needs
+ * no witness. It is judged only by what clients read.
  */
 #define MEMBERS 3
 #define TERMS 4
+#ifndef WRITES
 #define WRITES 2
+#endif
 #define NONE 255
 
 byte term, writes;
@@ -26,11 +31,25 @@ byte key[MEMBERS] = 1;       /* Bit 0 is a write that all logs have trimmed. */
 bool is_dirty[MEMBERS], lacks[MEMBERS];
 byte witness[MEMBERS] = NONE, witnessed[MEMBERS];  /* A follower is told the second. */
 byte copy[MEMBERS] = NONE, copied_at[MEMBERS];
+#ifdef LOSS
+bool has_lost;
+byte served;                 /* The last term with a request. No member knows it. */
+byte wrote_in[MEMBERS], wrote_after[MEMBERS];  /* Of the write that is its own, or rejected. */
+
+#define SUFFIX(m) (is_dirty[m] && !lacks[m] && wrote_after[m] == stored[m] -> wrote_in[m] : 0)
+#ifdef ANY_PROPOSES
+#define IS_LATEST(m) (SUFFIX(m) != 0)
+#else
+#define IS_LATEST(m) \
+  (SUFFIX(m) != 0 && SUFFIX(m) >= SUFFIX(0) && SUFFIX(m) >= SUFFIX(1) && SUFFIX(m) >= SUFFIX(2))
+#endif
+#endif
 
 #define THROUGH(n) ((2 << (n)) - 1)
 #define BETWEEN(a, b) (THROUGH(b) & ~THROUGH(a))
 #define IS_WHOLE(m) (!is_dirty[m] && !lacks[m])
 #define IS_CLEAN(m) (IS_WHOLE(m) && !has_own[m])
+#define IS_NONE_WHOLE (!IS_WHOLE(0) && !IS_WHOLE(1) && !IS_WHOLE(2))
 #define LENGTH(m) (stored[m] + has_own[m])
 #define IS_UP_TO_DATE(a, b) \
   (last_term[a] > last_term[b] || last_term[a] == last_term[b] && LENGTH(a) >= LENGTH(b))
@@ -46,7 +65,7 @@ byte copy[MEMBERS] = NONE, copied_at[MEMBERS];
 #elif defined(TRIMS_WHEN_DEPOSED)
 #define TRIMS_ALL(m) (leads[m] == 0 && IS_WHOLE(m))
 #else
-#define TRIMS_ALL(m) (leads[m] == 0 && IS_CLEAN(m))
+#define TRIMS_ALL(m) false
 #endif
 #ifdef COPIES_FROM_ANY
 #define IS_SOURCE(m) (!is_dirty[m] && !has_own[m])
@@ -56,6 +75,13 @@ byte copy[MEMBERS] = NONE, copied_at[MEMBERS];
 
 inline step_down(m) {
   leads[m] = 0; is_ready[m] = false; witness[m] = NONE
+}
+
+inline forget_write(m) {
+#ifdef LOSS
+  wrote_in[m] = 0; wrote_after[m] = 0;
+#endif
+  has_own[m] = false; is_dirty[m] = false; copy[m] = NONE; copied_at[m] = 0
 }
 
 inline follow(f, l) {
@@ -96,7 +122,7 @@ active [MEMBERS * (MEMBERS - 1)] proctype pair() {
        follow(other, me);
        if
        :: has_own[me] ->
-            has_own[me] = false; writes++; stored[me]++; key[me] = key[me] | 1 << writes
+            forget_write(me); writes++; stored[me]++; key[me] = key[me] | 1 << writes
        :: else
        fi;
        key[other] = key[other] | BETWEEN(stored[other], stored[me]);
@@ -106,13 +132,20 @@ active [MEMBERS * (MEMBERS - 1)] proctype pair() {
        :: !IS_WHOLE(other) && witness[me] == other -> witness[me] = NONE; witnessed[me] = 0
        :: else
        fi;
-       witnessed[other] = witnessed[me]
+       if
+       :: witness[me] != other -> witnessed[other] = witnessed[me]
+       :: witness[me] == other && IS_WHOLE(me) -> witnessed[other] = stored[me]
+       :: else
+       fi
      }
   :: d_step {  /* A client reads the key, and writes it. */
        is_ready[me] && IS_CLEAN(me) && HAS_WITNESS(me) && stored[me] < WRITES ->
        assert((key[me] & THROUGH(stored[me])) == THROUGH(stored[me]));
        has_own[me] = true;
-#ifndef FORGETS_AT_ONCE
+#if defined(LOSS)
+       wrote_in[me] = leads[me]; wrote_after[me] = stored[me];
+       served = (leads[me] > served -> leads[me] : served)
+#elif !defined(FORGETS_AT_ONCE)
        assert(IS_CLEAN(0) || IS_CLEAN(1) || IS_CLEAN(2))
 #endif
      }
@@ -129,18 +162,34 @@ active [MEMBERS * (MEMBERS - 1)] proctype pair() {
        copy[me] = copy[me] | BETWEEN(copied_at[me], stored[me]);
 #endif
        assert((key[me] & THROUGH(stored[me]) & ~copy[me]) == 0);
-       key[me] = copy[me]; copy[me] = NONE; copied_at[me] = 0; is_dirty[me] = false
+       key[me] = copy[me]; forget_write(me)
      }
   :: d_step {
        lacks[me] && !is_dirty[me] && IS_CLEAN(other) && stored[other] >= stored[me] ->
        key[me] = key[me] | key[other]; lacks[me] = false
      }
-  :: d_step {  /* The last resort, for which cuts alone must give no reason. */
-       leads[me] != 0 && !IS_WHOLE(0) && !IS_WHOLE(1) && !IS_WHOLE(2) ->
-#ifndef FORGETS_AT_ONCE
-       assert(false);
+#ifdef LOSS
+  :: d_step {
+       !has_lost -> has_lost = true; step_down(me); forget_write(me); key[me] = 0; lacks[me] = true
+     }
+  :: d_step {  /* No client has seen a key without this write since it was run. */
+       is_ready[me] && IS_NONE_WHOLE && IS_LATEST(me) ->
+       assert(wrote_in[me] >= served);
+       is_dirty[me] = false; copy[me] = NONE; copied_at[me] = 0;
+       has_own[me] = true; wrote_in[me] = leads[me]
+     }
 #endif
-       key[me] = key[0] | key[1] | key[2]; lacks[me] = false
+  :: d_step {  /* The last resort: the leader pulls from all. Cuts alone must give no reason for it. */
+#ifdef LOSS
+       SUFFIX(0) + SUFFIX(1) + SUFFIX(2) == 0 &&
+#endif
+       is_ready[me] && IS_NONE_WHOLE ->
+       key[me] = key[0] | key[1] | key[2]; lacks[me] = false;
+#if defined(LOSS)
+       assert(!is_dirty[0] && !is_dirty[1] && !is_dirty[2] && key[me] == THROUGH(writes))
+#elif !defined(FORGETS_AT_ONCE)
+       assert(false)
+#endif
      }
   od
 }

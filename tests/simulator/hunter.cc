@@ -66,6 +66,10 @@ void Hunter::look_at(NodeIndex node) {
   if (std::exchange(process.served, serving) != serving && serving->of(token_) != nullptr) {
     notice(Cue::kTakeOver, node);
   }
+  const uint64_t proposals = process.steward->view()->leaders->proposals;
+  if (std::exchange(process.proposals, proposals) < proposals) {
+    world_.probe<"log: a suffix is proposed again">();
+  }
   if (awaited_ == Cue::kElection && consensus.describe().find(": stands") != std::string::npos) {
     notice(Cue::kElection, node);
   }

@@ -149,6 +149,7 @@ class World {
     std::map<uint32_t, LogPosition> kept;  // By incarnation: what the disk has of that process.
     // As the hunter has last seen it.
     bool was_whole = true;
+    uint64_t proposals = 0;
     SharedTenures served;
     uint64_t life = 0;  // Counts starts and crashes; events meant for another life are dropped.
     uint32_t incarnation = 0;

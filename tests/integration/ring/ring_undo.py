@@ -105,6 +105,22 @@ class DeposedLeaders(unittest.TestCase):
     def test_three_in_turn_with_disks(self):
         self.depose_all(DurableLedRing)
 
+    def test_two_are_dirty_when_the_third_loses_its_data(self):
+        """The writes of both have the reply 101, so only the later one may take effect."""
+        ring = self.begin(LedRing)
+        first = ring.nodes[0]
+        second, third = self.depose_first()
+        self.cut_off_in_a_write(second)
+        for node in first, second:
+            ring.links[third, node].release()
+            self.await_member(node, "has dirty keys")
+            self.await_member(third, r"leads .* to (\d+), committed \1")
+        ring.kill(third)
+        ring.release()
+        ring.start(third)
+        self.check_keys()
+        self.assertEqual(ring.call(third, "LRANGE", "list", 100, -1), [second.rack.encode()])
+
     def test_one_keeps_the_last_copies_when_the_others_lose_their_data(self):
         ring = self.begin(LedRing)
         first = ring.nodes[0]
@@ -120,7 +136,7 @@ class DeposedLeaders(unittest.TestCase):
             ring.start(node)
         until(lambda: not isinstance(ring.call(first, "LRANGE", "list", 0, 99), Error), "a read")
         self.assertEqual(ring.call(first, "LRANGE", "list", 0, 99), ITEMS)
-        self.assertGreaterEqual(int(ring.call(first, "GET", "k")), 100)
+        self.assertEqual(ring.call(first, "GET", "k"), b"%d" % ring.call(first, "LLEN", "list"))
         self.await_equal()
 
 

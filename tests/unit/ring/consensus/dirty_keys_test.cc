@@ -141,6 +141,7 @@ TEST_CASE_FIXTURE(Deposed, "a late write gets a copy of its own key, too") {
 
 TEST_CASE_FIXTURE(Deposed,
                   "the last copies are kept, once all have twice said that they have none") {
+  append_entry(log, 2, "c=later@600;");
   for (int i = 0; i < 3; ++i) hear({{1, {}}});
   hear({{2, {}}});
   CHECK(!applier.is_clean());
@@ -153,6 +154,50 @@ TEST_CASE_FIXTURE(Deposed,
     CHECK((applier.is_clean() && keys() == "a=lost b=lost " && committed.size() == 1));
     CHECK(catch_up.has_lost());
   }
+}
+
+TEST_CASE_FIXTURE(Deposed, "if no write has followed, they are to be proposed again") {
+  append_entry(log, 2);
+  CHECK(applier.undo_status().suffix_term == 1);
+  for (int i = 0; i < 2; ++i) hear({{1, {}}, {2, {}}});
+  REQUIRE((dirty.must_propose() && !applier.is_clean() && applier.suffix().size() == 1));
+  SUBCASE("not if a member is whole after all") {
+    hear({{1, kWhole}});
+    CHECK(!dirty.must_propose());
+  }
+  SUBCASE("a later suffix is waited for, however long") {
+    for (int i = 0; i < 100; ++i) hear({{1, {.undo = {.suffix_term = 2}}}, {2, {}}});
+    CHECK((!dirty.must_propose() && !applier.is_clean()));
+  }
+  SUBCASE("they are kept if nobody hands the lead over") {
+    for (int i = 0; i < 100 && !applier.is_clean(); ++i) hear({{1, {}}, {2, {}}});
+    CHECK((applier.is_clean() && catch_up.has_lost()));
+  }
+}
+
+TEST_CASE_FIXTURE(Deposed, "a suffix is in the order of its entries") {
+  for (const uint64_t index : {4, 3}) {
+    applier.reject(std::make_shared<LogEntry>(
+        LogEntry{.term = 1, .index = index, .is_own = true, .records = "of a transaction"}));
+  }
+  const std::vector<SharedEntry> suffix = applier.suffix();
+  REQUIRE(suffix.size() == 3);
+  CHECK((suffix[0]->index == 2 && suffix[1]->index == 3 && suffix[2]->index == 4));
+}
+
+TEST_CASE_FIXTURE(Deposed, "the disk hears that there is no suffix before a key is forgotten") {
+  hear({{1, kWhole}});
+  CHECK(applier.keeps_suffix());
+  REQUIRE(serve_copy(1));
+  turn();
+  CHECK((keys() == "a=lost b=lost " && !applier.keeps_suffix()));
+  hear({{1, kWhole}});
+  CHECK((keys() == "a=kept " && applier.keeps_suffix()));
+}
+
+TEST_CASE_FIXTURE(Deposed, "keys that have more than the rejected entries are no suffix") {
+  applier.reject("c=draft@768;", /*is_stored=*/true);
+  CHECK(applier.suffix().empty());
 }
 
 }  // namespace

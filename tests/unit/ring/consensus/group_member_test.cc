@@ -40,27 +40,27 @@ struct Restarted : LogParts {
     member->summarize(&summary);
     shared.publish(std::move(summary));
   }
+  // Of those for node 1.
+  Message take_last(MessageKind kind) {
+    std::vector<Message> messages = take(outbox.to_nodes[1]);
+    std::erase_if(messages, [kind](const Message& each) { return each.kind != kind; });
+    REQUIRE(!messages.empty());
+    return messages.back();
+  }
   void grant() {
-    const auto ballot = take_one(outbox.to_nodes[1], MessageKind::kBallot).as<Ballot>();
+    const auto ballot = take_last(MessageKind::kBallot).as<Ballot>();
     member->handle_vote(now, 1, {ballot.term, ballot.is_trial, 2, true, false});
     advance();
   }
   // Node 1 answers the last message.
-  void acknowledge(uint64_t stored, bool is_whole = true) {
+  void acknowledge(uint64_t stored, bool is_whole = true, uint16_t rank = LogLinks::kNoRank) {
     pass(Followers::kHeartbeatUs);
     advance();
-    const Message last = take(outbox.to_nodes[1]).back();
+    const Message last = take_last(MessageKind::kAppend);
     const auto append = last.as<Append>();
-    member->handle_appended(now, 1,
-                            {append.term,
-                             append.sent_us,
-                             append.serial,
-                             true,
-                             stored,
-                             {},
-                             stored,
-                             is_whole,
-                             LogLinks::kNoRank});
+    member->handle_appended(
+        now, 1,
+        {append.term, append.sent_us, append.serial, true, stored, {}, stored, is_whole, rank});
     advance();
   }
   void win() {
@@ -159,31 +159,86 @@ TEST_CASE_FIXTURE(Restarted,
   CHECK(read_logs(disk.stored()).at(group.id).state.cleaned_term == 2);
 }
 
-TEST_CASE_FIXTURE(Restarted, "a lost write is never called void if its keys are the last copies") {
-  win();
-  acknowledge(3);
-  const SharedTenure tenure = member->serving();
-  const std::vector tokens{token_of("a", 0)};
-  Receipt receipt;
-  receipt.note_written(*tenure, tenure->write({tokens, 512, "a=2@512;"}, [] {}));
-  Append append{.term = tenure->term() + 1, .commit = 4};
-  append.before = 3;
-  append.before_term = tenure->term();
-  append.last = 4;
-  append.pieces.emplace_back(EntryPiece{append.term}).is_last = true;
-  member->handle_append(now, kLink, 1, append);
-  advance();
-  REQUIRE(tenure->is_lost(4));
-  for (int round = 0; round < 2; ++round) {
-    CHECK(receipt.fate() == Receipt::Fate::kPending);
-    pass(Followers::kHeartbeatUs);
-    advance();
-    const LogStatus lacking{.round = take(outbox.to_nodes[1]).back().as<LogQuestion>().round};
-    for (const NodeIndex node : {1, 2}) member->handle_status(now, node, group.id, lacking);
-    advance();
+// It has served, and node 1 replaces its last entry. No other member is whole.
+struct LastCopy : Restarted {
+  LastCopy() {
+    win();
+    acknowledge(3);
+    const SharedTenure tenure = member->serving();
+    const std::vector tokens{token_of("a", 0)};
+    receipt.note_written(*tenure,
+                         tenure->write({tokens, 512, "a=2@512;", 0, kTicket, "+OK"}, [] {}));
+    append = {.term = tenure->term() + 1, .before = 3, .before_term = tenure->term(), .commit = 4};
+    append.last = 4;
+    append.pieces.emplace_back(EntryPiece{append.term}).is_last = true;
   }
+
+  void depose() {
+    member->handle_append(now, kLink, 1, append);
+    advance();
+    for (int round = 0; round < 2; ++round) {
+      CHECK(receipt.fate() == Receipt::Fate::kPending);
+      pass(Followers::kHeartbeatUs);
+      advance();
+      const LogStatus lacking{.round = take(outbox.to_nodes[1]).back().as<LogQuestion>().round};
+      for (const NodeIndex node : {1, 2}) member->handle_status(now, node, group.id, lacking);
+      advance();
+    }
+  }
+
+  static constexpr uint64_t kTicket = 77;
+  Receipt receipt;
+  Append append;
+};
+
+TEST_CASE_FIXTURE(LastCopy, "a lost write is never called void if its keys are kept") {
+  append.pieces.front().frames = "b=1@768;";
+  depose();
   CHECK(store.registers["a"].value == "2");
   CHECK(receipt.fate() == Receipt::Fate::kUnknown);
+  CHECK(member->status().undo.doubted == 5);
+}
+
+TEST_CASE_FIXTURE(LastCopy, "the last copy of a key goes through the log, with its write's reply" *
+                                Finds{PlantedFault::kKeepsLastCopies}) {
+  depose();
+  CHECK(shared.limit_watermark(1, 1000) < 512);
+  member->handle_append(now, kLink, 1, append);
+  advance();
+  REQUIRE(take(outbox.to_links[kLink]).back().as<Appended>().rank == LogLinks::kMustLead);
+  member->handle_take_over(now, {append.term});
+  outbox.to_nodes.clear();
+  advance();
+  grant();
+  acknowledge(5, /*is_whole=*/false);
+  advance();
+  CHECK((member->status().is_whole && receipt.fate() == Receipt::Fate::kUnknown));
+  acknowledge(5);
+  CHECK((member->serving() == nullptr && fate_of_export() == Receipt::Fate::kPending));
+  acknowledge(6);
+  REQUIRE(member->serving() != nullptr);
+  CHECK(committed.back()->frames == "a=2@512;");
+  CHECK(member->serving()->outcomes().find(kTicket, 3).reply == "+OK");
+}
+
+TEST_CASE_FIXTURE(Restarted,
+                  "a leader that is not whole hands over to the member with the suffix") {
+  member->lose_keys();
+  win();
+  acknowledge(3, /*is_whole=*/false, LogLinks::kMustLead);
+  CHECK(take_last(MessageKind::kTakeOver).as<TakeOver>().term != 0);
+}
+
+TEST_CASE_FIXTURE(Restarted, "no transaction is called absent while a suffix may yet decide it") {
+  win();
+  const auto is_answered = [&](bool has_witness) {
+    acknowledge(3, has_witness);
+    member->handle_question(1, {.asker = 9, .transactions = {{.id = {}, .term = 2}}});
+    advance();
+    return !member->take_messages().answers.empty();
+  };
+  CHECK(!is_answered(false));
+  CHECK(is_answered(true));
 }
 
 TEST_CASE_FIXTURE(Restarted, "a leader serves only beside a whole follower") {
