@@ -3,6 +3,7 @@
 
 #include <unistd.h>
 
+#include <cstdlib>
 #include <filesystem>
 #include <future>
 #include <utility>
@@ -426,6 +427,7 @@ int Server::serve(Daemon& daemon) {
   shutdown_.begin_stopping();
   ScriptRun::end_all();
   for (const auto& thread : threads_.all()) thread->stop();
+  if (!ScriptRun::await_writers()) exit_without_script(daemon);
   drivers.join();
   keyspace_.sweep().await();
   // Completes the writes that replies still wait for.
@@ -434,6 +436,16 @@ int Server::serve(Daemon& daemon) {
   log_.write(LogLevel::kNotice, "bye");
   const bool is_saved = disks_.storage() == nullptr || disks_.storage()->is_sound();
   return exit_code_.load() != 0 || is_saved ? exit_code_.load() : kExitNotSaved;
+}
+
+// A script's writes reach the disk only when it ends, so to end it would store half of them.
+void Server::exit_without_script(Daemon& daemon) {
+  WriteLog* writes = disks_.storage() == nullptr ? nullptr : &disks_.storage()->log();
+  // A recovery of the disk would wait for the script's slots.
+  if (writes != nullptr && !writes->has_failed()) writes->stop();
+  log_.write(LogLevel::kWarning, "a script still runs: the node ends without any of its writes");
+  daemon.remove_pid_file();
+  std::_Exit(writes != nullptr && writes->has_failed() ? kExitNotSaved : exit_code_.load());
 }
 
 std::optional<std::string> Server::open_disks() {

@@ -111,6 +111,7 @@ class Server {
   void accept_client(AcceptedSocket socket);
   // From the start of the threads to their end.
   [[nodiscard]] int serve(Daemon& daemon);
+  [[noreturn]] void exit_without_script(Daemon& daemon);
 
   Config& config_;
   ConfigTable& config_table_;

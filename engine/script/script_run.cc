@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <chrono>
 #include <mutex>
+#include <thread>
 #include <vector>
 
 namespace dyno {
@@ -66,13 +67,11 @@ std::string_view ScriptRun::why_end() const {
   int64_t state = state_.load(std::memory_order_relaxed);
   int64_t phase = state & ((1 << kPhaseBits) - 1);
   if (phase == kKilled) return "ERR Script killed by user with SCRIPT KILL...";
-  int64_t ending_since_ms = runs().ending_since_ms.load(std::memory_order_relaxed);
-  if (ending_since_ms == 0 && ms_max_ == 0) return {};
-  int64_t now_ms = monotonic_ms();
-  if (ending_since_ms != 0 && (phase == kReading || now_ms - ending_since_ms > kGraceMs)) {
+  if (phase != kReading) return {};
+  if (runs().ending_since_ms.load(std::memory_order_relaxed) != 0) {
     return "ERR Script ended, since the server shuts down.";
   }
-  bool is_late = ms_max_ != 0 && phase == kReading && now_ms - (state >> kPhaseBits) > ms_max_;
+  bool is_late = ms_max_ != 0 && monotonic_ms() - (state >> kPhaseBits) > ms_max_;
   return is_late ? "ERR Script ended, since it ran for longer than ring.timeout." : "";
 }
 
@@ -117,7 +116,21 @@ ScriptRun::Kill ScriptRun::kill_long_ones() {
 }
 
 void ScriptRun::end_all() {
-  runs().ending_since_ms.store(monotonic_ms());
+  int64_t never = 0;
+  runs().ending_since_ms.compare_exchange_strong(never, monotonic_ms());
+}
+
+bool ScriptRun::await_writers() {
+  // One that reads may yet begin to write, before it notices that it has to end.
+  const auto is_any_running = [] {
+    const std::lock_guard lock(runs().mutex);
+    return std::ranges::any_of(runs().all, [](ScriptRun* run) { return run->state_ != kIdle; });
+  };
+  while (is_any_running()) {
+    if (monotonic_ms() - runs().ending_since_ms > kGraceMs) return false;
+    std::this_thread::sleep_for(std::chrono::milliseconds(10));
+  }
+  return true;
 }
 
 }  // namespace dyno

@@ -2,7 +2,7 @@
 //
 // The state of a thread's running script, for ending it by SCRIPT KILL, by a time limit or at
 // shutdown. Only scripts that have not written anything are ended, so that nobody sees half of
-// their effects; but at shutdown the process does not wait for the others forever.
+// their effects.
 //
 // Each thread has one object, and begins and ends its runs there. Any thread may call the static
 // functions.
@@ -52,8 +52,10 @@ class ScriptRun {
   enum class Kill : uint8_t { kNothingRuns, kHasWritten, kKilled };
   // Ends the scripts that have run for long.
   [[nodiscard]] static Kill kill_long_ones();
-  // Ends all present and future scripts; those that have written get a few more seconds.
+  // Ends all present and future scripts that have not written.
   static void end_all();
+  // Waits for the others, until a few seconds after the first end_all(). False: one still runs.
+  [[nodiscard]] static bool await_writers();
 
  private:
   enum Phase : int64_t { kIdle, kReading, kWriting, kKilled };

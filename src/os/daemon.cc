@@ -29,7 +29,7 @@ namespace {
 
 }  // namespace
 
-Daemon::~Daemon() {
+void Daemon::remove_pid_file() {
   if (!pid_file_.empty()) ::unlink(pid_file_.c_str());
 }
 

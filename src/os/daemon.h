@@ -12,7 +12,7 @@ namespace dyno {
 class Daemon {
  public:
   Daemon() = default;
-  ~Daemon();  // Removes the pid file.
+  ~Daemon() { remove_pid_file(); }
   Daemon(const Daemon&) = delete;
   Daemon& operator=(const Daemon&) = delete;
 
@@ -23,6 +23,7 @@ class Daemon {
   void announce_ready();
 
   [[nodiscard]] std::optional<std::string> write_pid_file(const std::string& path);
+  void remove_pid_file();
 
  private:
   int to_parent_ = -1;

@@ -40,11 +40,17 @@ void Adoption::stop() {
 
 void Adoption::run() {
   constexpr int kRoomLooks = 10;
+  constexpr int64_t kPatienceUs = 100'000;
   ColdKeys* const cold = replica_.keyspace().cold_keys();
   std::string told;
   for (uint32_t slot = 0; slot < kSlotCount;) {
     if (is_stopped_.load()) return;
+    // A script may hold it until the process ends.
+    auto lock =
+        replica_.keyspace().slot(static_cast<SlotIndex>(slot)).lock.guard_within(kPatienceUs);
+    if (!lock) continue;
     const std::string why = adopt(static_cast<SlotIndex>(slot));
+    lock.unlock();
     if (why.empty()) {
       ++slot;
     } else {
@@ -64,7 +70,6 @@ void Adoption::run() {
 
 std::string Adoption::adopt(SlotIndex slot) {
   Keyspace& keyspace = replica_.keyspace();
-  const std::lock_guard lock(keyspace.slot(slot).lock);
   if (replica_.slot(slot).is_adopted) return "";
   std::vector<NamedKey> keys;
   if (keyspace.has_chilled()) keys = replicated_keys(replica_, slot, -1);

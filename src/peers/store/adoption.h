@@ -34,7 +34,7 @@ class Adoption {
  private:
   void run();
   // Returns why a value of the slot cannot be read.
-  [[nodiscard]] std::string adopt(SlotIndex slot);
+  [[nodiscard]] std::string adopt(SlotIndex slot);  // It is locked.
 
   Replica& replica_;
   Origin& origin_;
