@@ -554,7 +554,11 @@ void Origin::commit() {
   if (std::exchange(p.has_evicted_undoable, false)) keep_evictions(replica_, p.finished, p.now_ms);
   if (!p.sealed.empty()) p.finished.insert(p.finished.begin(), p.sealed.begin(), p.sealed.end());
   const auto store = [this, &p] {
-    if (replica_.log() != nullptr) replica_.log()->append(p.finished);
+    FrameLog* log = replica_.log();
+    if (log == nullptr) return;
+    log->append(p.finished);
+    if (!p.sealed.empty()) log->mark(std::nullopt);
+    for (size_t i = 0; i < p.frame_count; ++i) log->mark(slot_of(p.frames[i].token));
   };
   replica_.sink() == nullptr ? store() : replica_.sink()->commit(store);
   p.clear_frames();

@@ -16,6 +16,7 @@
 #include <cstdint>
 #include <functional>
 #include <memory>
+#include <optional>
 #include <span>
 #include <string_view>
 #include <vector>
@@ -66,6 +67,8 @@ class FrameLog {
   virtual ~FrameLog() = default;
   // Persists the frames of one command: all of them or none. They are valid only during the call.
   virtual void append(std::span<const std::string_view> frames) = 0;
+  // The calling thread's last append() has changed this slot, or any. It is still locked.
+  virtual void mark(std::optional<SlotIndex> /*slot*/) {}
   // Replaces everything persisted for the slot's keys with these frames. The slot is locked.
   virtual void replace_slot(SlotIndex slot, std::string_view frames) = 0;
   // The same for one key; `frame` is empty if nothing is left of it.

@@ -244,7 +244,8 @@ class Client : public LoopMember, public Session {
   // Replies wait until the disk has reached this position (storage/write_log.h); 0: they do not
   // wait.
   uint64_t held_until = 0;
-  bool held = false;  // Is in its thread's list of clients with held replies.
+  uint64_t seen_until = 0;  // The same for other clients' writes, unless the disk fails.
+  bool held = false;        // Is in its thread's list of clients with held replies.
   // On a ring: the replies that other nodes have a part in, in the order of the requests; if
   // `parked`, further requests wait for them. The levels are those of CLIENT CONSISTENCY; without
   // them the configuration's apply.

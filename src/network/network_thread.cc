@@ -46,7 +46,7 @@ NetworkThread::NetworkThread(const NetworkContext& context, const ClientPlacemen
       limits_(context.config, context.client_log),
       throttle_(context.executor.commands(), queue_),
       disk_(context.executor, queue_, [this] { post([this] { on_disk_moved(); }); }),
-      durable_(disk_),
+      durable_(disk_, context.executor.keyspace()),
       blocked_(context.executor, clients_, queue_, durable_, stats_),
       sockets_({context_, loop_, clients_, queue_, limits_, durable_, stats_, now_ms_,
                 [this](Client& client) { end_session(client); },

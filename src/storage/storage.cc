@@ -276,6 +276,7 @@ void Storage::start(Spill& spill) {
   const auto note_state = [this](const std::string& why) {
     context_.refuse_writes(why);
     scrubber_->note_failure(why);
+    context_.disk_moved();
   };
   log_->start({release, note_state, [this](SlotIndex slot) { return warm_up_->has(slot); }});
   replica_->set_log(log_.get());

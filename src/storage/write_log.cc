@@ -99,6 +99,7 @@ void WriteLog::enqueue(const FrameQueue::Append& more) {
       queue_.append(more);
     }
     thread_position = queue_.position();
+    appended_.store(thread_position, std::memory_order_release);
     const bool waits = thread_has_turns && replies_wait() && !was_due && !queue_.has_enough() &&
                        queue_.frames().byte_count() < kTurnFrameBytes;
     awaits_turn_.store(waits, std::memory_order_relaxed);
@@ -123,6 +124,12 @@ void WriteLog::enqueue_frames(std::span<const std::string_view> frames,
 
 void WriteLog::append(std::span<const std::string_view> frames) {
   enqueue_frames(frames, std::nullopt, EntrySource::place_of(frames));
+}
+
+void WriteLog::mark(std::optional<SlotIndex> slot) {
+  if (slot) return marks_[*slot].store(thread_position, std::memory_order_relaxed);
+  const std::lock_guard lock(mutex_);
+  mark_of_all_.store(queue_.position(), std::memory_order_relaxed);
 }
 
 void WriteLog::replace_slot(SlotIndex slot, std::string_view frames) {
@@ -206,11 +213,6 @@ bool WriteLog::replies_wait() const {
 
 uint64_t WriteLog::position_of_thread() {
   return thread_position;
-}
-
-uint64_t WriteLog::appended() const {
-  const std::lock_guard lock(mutex_);
-  return queue_.position();
 }
 
 int64_t WriteLog::waited_us() const {

@@ -5,7 +5,8 @@
 // disk has got. Its parts are in writing/.
 //
 //   queue      frames (delta.h), and between them changes (record.h) for what the node forgets
-//   position   bytes of frames appended so far; a reply waits for its write's position
+//   position   bytes of frames appended so far; a reply waits for its write's position, or for
+//              the marks of the slots that it has read
 //   safe       position up to which storage.fsync's promise holds: at `always` synced to disk, at
 //              `no` handed to the system. At `everysec` replies do not wait, but writers do when
 //              the disk is late: when the oldest unwritten frame has waited for a second.
@@ -22,6 +23,8 @@
 // store makes a checkpoint, and begins a new log.
 #pragma once
 
+#include <algorithm>
+#include <array>
 #include <atomic>
 #include <condition_variable>
 #include <cstdint>
@@ -95,6 +98,7 @@ class WriteLog final : public FrameLog {
 
   // Any thread. Frames that are appended together become durable together.
   void append(std::span<const std::string_view> frames) override;
+  void mark(std::optional<SlotIndex> slot) override;
   void replace_slot(SlotIndex slot, std::string_view frames) override;
   void replace_key(SlotIndex slot, int db, std::string_view name, std::string_view frame) override;
   void forget(SlotIndex slot, int db, std::string_view name, Stamp horizon) override;
@@ -126,7 +130,12 @@ class WriteLog final : public FrameLog {
   [[nodiscard]] bool replies_wait() const;
   // The position after the calling thread's last append().
   [[nodiscard]] static uint64_t position_of_thread();
-  [[nodiscard]] uint64_t appended() const;
+  [[nodiscard]] uint64_t appended() const { return appended_.load(std::memory_order_acquire); }
+  // The position after the last command of this node that has changed the slot. Ask after reading it.
+  [[nodiscard]] uint64_t mark_of(SlotIndex slot) const {
+    return std::max(marks_[slot].load(std::memory_order_relaxed),
+                    mark_of_all_.load(std::memory_order_relaxed));
+  }
   [[nodiscard]] uint64_t safe() const { return safe_.load(std::memory_order_acquire); }
   // Position up to which a restart finds everything that storage.fsync promises, even after the
   // disk has failed. At `everysec` it is behind safe() by a second or more.
@@ -224,6 +233,9 @@ class WriteLog final : public FrameLog {
   const Log& log_;
   Hooks hooks_;
   std::thread thread_;
+  std::atomic<uint64_t> appended_{0};                      // Changed under mutex_.
+  std::array<std::atomic<uint64_t>, kSlotCount> marks_{};  // Each under its slot's lock.
+  std::atomic<uint64_t> mark_of_all_{0};
   std::atomic<uint64_t> safe_{0};
   std::atomic<uint64_t> kept_{0};
   std::atomic<uint64_t> batches_{0};

@@ -172,7 +172,7 @@ struct LoopRig {
                    ++disk_wakes;
                    disk_wakes.notify_all();
                  }};
-  DurableReplies durable{disk};
+  DurableReplies durable{disk, executor.keyspace()};
   BlockedClients blocked{executor, clients, queue, durable, stats};
   ClientSockets sockets{{process.context, loop, clients, queue, limits, durable, stats, now_ms,
                          [this](Client& closed) {

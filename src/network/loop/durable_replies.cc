@@ -12,6 +12,30 @@ void DurableReplies::skip_written() {
   if (is_on()) position_ = WriteLog::position_of_thread();
 }
 
+void DurableReplies::note_seen(Client& client, Args args, const KeyHash* hashed) {
+  // Its own write is behind all that it has seen.
+  if (WriteLog::position_of_thread() != position_ || log_->appended() <= log_->safe()) return;
+  const CommandSpec* spec = client.last_command;
+  if (spec == nullptr || !spec->has_arity(args) || !log_->replies_wait()) return;
+  const bool uses_keys = (spec->flags & (kReadonly | kWrite | kRunsScript)) != 0;
+  if (!uses_keys && spec->name != "EXEC") return;
+  const bool may_read_any = (spec->flags & (kLocksAll | kLocksItself | kRunsScript)) != 0 ||
+                            (spec->locks_all != nullptr && spec->locks_all(args));
+  keys_.clear();
+  if (may_read_any || !CommandTable::key_indexes(*spec, args, &keys_) || keys_.empty()) {
+    return note_seen_all(client);
+  }
+  for (const int at : keys_) {
+    const KeyHash hash =
+        at == 1 && hashed != nullptr ? *hashed : keyspace_.hash(args[static_cast<size_t>(at)]);
+    client.seen_until = std::max(client.seen_until, log_->mark_of(hash.slot()));
+  }
+}
+
+void DurableReplies::note_seen_all(Client& client) const {
+  if (log_->replies_wait()) client.seen_until = log_->appended();
+}
+
 void DurableReplies::note_written(Client& client) {
   const uint64_t position = WriteLog::position_of_thread();
   if (position == position_) return;
@@ -25,7 +49,9 @@ void DurableReplies::hold_for_others(Client& client) const {
 }
 
 bool DurableReplies::is_safe(const Client& client) const {
-  return !is_on() || client.held_until <= log_->safe();
+  if (!is_on()) return true;
+  const uint64_t safe = log_->safe();
+  return client.held_until <= safe && (client.seen_until <= safe || log_->has_failed());
 }
 
 bool DurableReplies::holds(Client& client) {

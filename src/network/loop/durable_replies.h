@@ -17,7 +17,7 @@ class WriteLog;
 
 class DurableReplies {
  public:
-  explicit DurableReplies(DiskWaits& disk) : disk_(disk) {}
+  DurableReplies(DiskWaits& disk, const Keyspace& keyspace) : disk_(disk), keyspace_(keyspace) {}
 
   // Null unless data outlives the process.
   void follow(const WriteLog* log) { log_ = log; }
@@ -25,6 +25,12 @@ class DurableReplies {
 
   // No client waits for what the calling thread has written so far.
   void skip_written();
+  // After the client's last_command has run with these arguments, and before note_written(): its
+  // reply waits for the writes that it may show. `hashed` is that of args[1], or null. REQUIRES:
+  // is_on().
+  void note_seen(Client& client, Args args, const KeyHash* hashed);
+  // The same for a command that may have read any key.
+  void note_seen_all(Client& client) const;
   // After a command of the client: if it wrote, its reply waits. REQUIRES: is_on().
   void note_written(Client& client);
   // The thread's position in the log, as of the last call of either.
@@ -44,9 +50,11 @@ class DurableReplies {
 
  private:
   DiskWaits& disk_;
+  const Keyspace& keyspace_;
   const WriteLog* log_ = nullptr;
   uint64_t position_ = 0;
   std::vector<Client*> held_;
+  std::vector<int> keys_;  // For note_seen().
 };
 
 }  // namespace dyno

@@ -173,6 +173,10 @@ void RequestRunner::run_request(ParsedRequest request) {
   execute(request, args);
   if (!client.awaits_disk) [[likely]]
     client.parsed -= request.size;
+  // On a ring, the log of a group holds such replies back.
+  if (parts_.durable.is_on() && !is_of_ring() && !client.awaits_disk) {
+    parts_.durable.note_seen(client, args, request.prefetched ? &request.prefetch.hash : nullptr);
+  }
   end_request(client, request.size);
 }
 
@@ -329,8 +333,9 @@ void RequestRunner::take_back(Client& client, const LongCommand& command) {
   client.held_args.shrink_to_fit();
   forget_parsed(client);
   client.waits_for_write = false;
-  // The command ran on another thread. A read waits for nobody's writes: the disk may be full.
+  // The command ran on another thread.
   if (command.is_logged) parts_.durable.hold_for_others(client);
+  if (parts_.durable.is_on() && !is_of_ring()) parts_.durable.note_seen_all(client);
   parts_.durable.skip_written();
   if (!client.is_gone) parts_.sockets.enter_loop(client);
   end_request(client, command.size);
