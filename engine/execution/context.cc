@@ -119,6 +119,7 @@ void Key::expire() {
   }
   record(EffectKind::kExpired);
   drop();
+  if (slot_.side != nullptr) slot_.side->changed(db_, name_);
   stats().expired_keys.add();
   context_.keyspace.touch(slot_, db_, name_);
   tell(events::kExpired);

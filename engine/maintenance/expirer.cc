@@ -11,6 +11,7 @@
 #include "engine/base/stats.h"
 #include "engine/base/system_clock.h"
 #include "engine/keyspace/reclaimer.h"
+#include "engine/keyspace/slot_side.h"
 #include "engine/maintenance/evictor.h"
 #include "engine/types/hash/hash.h"
 
@@ -171,7 +172,9 @@ bool Expirer::sweep(Share& share, SlotIndex index, int64_t now_ms, int64_t end_u
     bool done = sweep.position > UINT32_MAX && sweep.unfinished.empty();
     if (done) finish(sweep, index, now_ms);
     if (executor_.recorder() != nullptr) executor_.recorder()->commit();
+    const bool has_waiters = slot.side != nullptr && slot.side->has_changed();
     slot.lock.unlock();
+    if (has_waiters) executor_.run_under_locks({index}, /*all=*/false, now_ms, [] {});
     if (done) return true;
     if (monotonic_us() >= end_us) return false;
   }
@@ -262,6 +265,7 @@ void Expirer::remove(Slot& slot, Entry* entry, int64_t now_ms) {
   uint64_t* word = slot.table.find(position, {entry->key(), entry->db()});
   Entry* taken = keyspace.take(slot, position, word);
   keyspace.touch(slot, taken->db(), taken->key());
+  if (slot.side != nullptr) slot.side->changed(taken->db(), taken->key());
   executor_.tell(events::kExpired, taken->db(), taken->key());
   keyspace.reclaimer().give(taken);
   stats().expired_keys.add();

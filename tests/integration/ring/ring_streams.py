@@ -127,6 +127,13 @@ class OneStream:
             self.assertEqual([numbers_of(reader.read_reply()) for reader, _ in readers], [[1], [1]])
         waits.require_under(0.3, "waking the readers")
 
+    def test_a_waiting_consumer_is_told_when_its_stream_expires(self):
+        first, last = self.clients[0], self.clients[-1]
+        last.must("XGROUP", "CREATE", "brief", "g", "$", "MKSTREAM")
+        last.send("XREADGROUP", "GROUP", "g", "ann", "BLOCK", 0, "STREAMS", "brief", ">")
+        until(lambda: first.must("PEXPIRE", "brief", 200) == 1, "the stream has arrived")
+        self.assertRegex(last.read(), b"^NOGROUP")
+
     def test_a_wait_ends_with_its_time_or_its_client(self):
         self.create_groups()
         for keys in (STREAMS[:1], STREAMS):
