@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "src/transfer/transfers.h"
 
+#include "src/transfer/known_rdb.h"
 #include "src/transfer/node_requests.h"
 
 namespace dyno {
@@ -34,6 +35,9 @@ void Transfers::stop() {
   saver_.stop();
   downloads_.stop();
   sources_.stop();
+  // If the file has been taken away, to put it back is a restore.
+  if (context_.ring != nullptr || !context_.is_durable()) return;
+  if (const std::string why = KnownRdb(context_.config).note(); !why.empty()) context_.warn(why);
 }
 
 std::string Transfers::refusal_to_save() const {

@@ -6,7 +6,9 @@ procedures of Redis."""
 import contextlib
 import glob
 import os
+import pathlib
 import resource
+import select
 import shutil
 import threading
 
@@ -16,6 +18,7 @@ from moved_data import Dyno, PlainDyno, Redis, all_data, await_true, data_of_fil
 from rdb_files import FileTest, rdb, read, string_key
 from resp_client import Client, Closed, Error, encode
 from server_process import free_port
+from slow_disk import slow_syncs
 from tally import heavy
 
 CACHE = "--save", "", "--appendonly", "no"
@@ -76,6 +79,33 @@ class DefaultTest(KeepTest):
             with contextlib.suppress(Closed, OSError):
                 self.assertRegex(client.read(), b"^MISCONF")
             self.assertEqual(keys_of(node.start()), [b"first"])
+
+    def test_no_reader_sees_what_a_crash_would_take_back(self):
+        reads = [("GET", "n")], [("MGET", "m", "n")], [("SETNX", "n", 5)], [("KEYS", "*")]
+        reads += [("MULTI",), ("GET", "n"), ("EXEC",)], [("EVAL", "return redis.call('GET','n')", 0)]
+        with slow_syncs(1) as stall, PlainDyno("--storage-fsync=always") as node:
+            node.must("SET", "other", 1)
+            with contextlib.ExitStack() as stack:
+                writer, *readers = [stack.enter_context(node.client()) for _ in range(7)]
+                pathlib.Path(stall).touch()
+                writer.send("INCR", "n")
+                await_true("it has run", lambda: b"cmdstat_incr" in node.must("INFO", "all"))
+                for reader, commands in zip(readers, reads):
+                    reader.send_raw(b"".join(map(encode, commands)))
+                self.assertEqual(node.must("GET", "other"), b"1")
+                self.assertEqual(select.select([each.sock for each in readers], [], [], 0.3)[0], [])
+                os.remove(stall)
+                self.assertEqual((writer.read(), readers[0].read()), (1, b"1"))
+
+    def test_a_script_that_outlasts_a_shutdown_stores_nothing(self):
+        script = "redis.call('SET', KEYS[1], 1) redis.call('PUBLISH', 'begun', '') while true do end"
+        with PlainDyno() as node, node.client() as client, node.client() as listener:
+            client.must("SET", "before", 1)
+            listener.must("SUBSCRIBE", "begun")
+            client.send("EVAL", script, 1, "half")
+            listener.read()
+            self.assertEqual(node.stop(), 0)
+            self.assertEqual(keys_of(node.start()), [b"before"])
 
     def test_a_directory_that_cannot_be_had_stops_the_start_with_both_remedies(self):
         remedies = ".*--dir DIRECTORY.*--storage-mode off"
@@ -204,6 +234,16 @@ class ProcedureTest(KeepTest):
                     self.assertEqual(keys_of(restart(node, *flags)), [b"later", b"saved"])
                 with PlainDyno(folder=glob.glob(node.path("before-restore-*"))[0]) as former:
                     self.assertEqual(keys_of(former), [b"mistake"])
+
+    def test_a_file_that_was_moved_away_and_back_is_restored(self):
+        with PlainDyno() as node:
+            node.must("SET", "saved", 1)
+            node.must("SAVE")
+            os.rename(node.path("dump.rdb"), node.path("aside"))
+            node.must("FLUSHALL")
+            self.assertEqual(node.stop(), 0)
+            os.replace(node.path("aside"), node.path("dump.rdb"))
+            self.assertEqual(keys_of(node.start()), [b"saved"])
 
     def test_nothing_else_is_taken_for_a_restore(self):
         with PlainDyno(folder=self.folder) as node:
