@@ -9,7 +9,7 @@
 
 namespace dyno {
 
-// The latest whose commands for the types that Dyno has are all here. 8.6 adds HOTKEYS.
+// A version whose commands for the types that Dyno has are all here.
 inline constexpr std::string_view kDefaultRedisVersion = "8.4.0";
 
 // "8.4.0" is 0x08'04'00. Nothing unless the text has three numbers of a byte each.

@@ -142,7 +142,8 @@ class RestoreProgram {
                              .name = key,
                              .type = static_cast<uint8_t>(value.object.front()),
                              .body = value.object.substr(1),
-                             .deadline_ms = value.deadline_ms};
+                             .deadline_ms = value.deadline_ms,
+                             .is_never_evicted = value.is_blessed()};
       return importer_->add(record) ? "" : importer_->failure().why;
     });
     if (error.empty() && !(importer_->settle() && importer_->finish())) {

@@ -112,8 +112,9 @@ Server::Server(Config& config, ConfigTable& config_table, Limits& limits, RingMe
           IndexKeeper::Parts{config, log_, executor_, disks_, ring_})),
       host_(commands_, log_, reporter_, *index_keeper_),
       threads_({config, log_, executor_, acl_, clients_, client_log_, pause_, channels_,
-                reporter_.monitors(), reporter_.stats(), reporter_.slow_log(), tracking_,
-                housekeeping_, replica_mode_, fence_, index_keeper_.get()}),
+                reporter_.monitors(), reporter_.stats(), reporter_.slow_log(),
+                reporter_.large_commands(), tracking_, housekeeping_, replica_mode_, fence_,
+                index_keeper_.get()}),
       listener_(config, log_, certificates_,
                 [this](AcceptedSocket socket) { accept_client(std::move(socket)); }),
       systemd_([this](const std::string& why) {
@@ -174,6 +175,7 @@ void Server::bind_commands() {
   families.bind(ConnectionFamily{config_, log_, acl_, client_log_, channels_, reporter_.monitors(),
                                  tracking_, sentinel_, ring_});
   families.bind(DebugFamily{config_});
+  families.bind(HotKeysFamily{reporter_.key_loads()});
   families.bind(InfoFamily{*info_});
   families.bind(LatencyFamily{reporter_.latency_events(), reporter_.stats()});
   families.bind(MemberFamily{ring_});
@@ -186,7 +188,8 @@ void Server::bind_commands() {
   families.bind(SearchFamily{*index_keeper_, ring_});
   families.bind(SentinelFamily{config_, sentinel_});
   families.bind(ServerFamily{log_, disks_, *transfers_, ring_, shutdown_, *replication_});
-  families.bind(SlowLogFamily{reporter_.slow_log(), reporter_.slow_runs()});
+  families.bind(
+      SlowLogFamily{reporter_.slow_log(), reporter_.slow_runs(), reporter_.large_commands()});
   families.bind(StorageFamily{disks_, *transfers_, ring_, *persistence_});
   families.bind(TrackingFamily{tracking_, ring_});
   families.bind(TransferFamily{config_, config_table_, disks_, ring_, *transfers_, *backups_,

@@ -120,6 +120,11 @@ struct Limits {
   // Slow log: microseconds from which a command is logged (-1: none), and the entries kept.
   Setting slowlog_slower_us = 10000;
   Setting slowlog_entries = 128;
+  // The same for the logs of large requests and replies, by bytes.
+  Setting large_request_bytes = 1 << 20;
+  Setting large_request_entries = 128;
+  Setting large_reply_bytes = 1 << 20;
+  Setting large_reply_entries = 128;
   Setting latency_threshold_ms = 0;
 
   ModuleLimits modules;

@@ -50,6 +50,7 @@ struct alignas(64) ThreadStats {
   Counter keyspace_misses;
   Counter expired_keys;
   Counter expired_fields;
+  Counter expired_members;
   Counter evicted_keys;
   Counter changes;  // Writes since start, as INFO's rdb_changes_since_last_save counts them.
   Counter errors;

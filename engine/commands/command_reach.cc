@@ -7,6 +7,7 @@
 #include <unordered_map>
 #include <vector>
 
+#include "engine/keyspace/value.h"
 #include "engine/paging/draws.h"
 #include "engine/types/data_type.h"
 #include "engine/types/hash/commands/field_options.h"
@@ -131,7 +132,8 @@ void scanned(const CommandKey& key, Reach* reach) {
   ElementScan scan;
   const std::optional<uint64_t> cursor = parse_cursor(key.args[2]);
   scan.cursor = cursor ? ElementCursor::position_of(*cursor) : ElementScan::kEnd;
-  const bool is_valid = scan.read_options(key.args, /*allows_no_values=*/true).empty();
+  const bool is_valid =
+      scan.read_options(key.args, key.spec.name == "ZSCAN" ? "NOSCORES" : "NOVALUES").empty();
   if (!is_valid || scan.cursor >= ElementScan::kEnd) return;
   scan.set_window(reach->size());
   reach->add_positions(static_cast<uint32_t>(scan.cursor), *scan.window_end);
@@ -144,8 +146,8 @@ void drawn(const CommandKey& key, Reach* reach) {
   const Draws::Wanted wanted{static_cast<uint64_t>(std::abs(count)), count < 0};
   // Beyond a third, many draws would repeat others.
   const bool are_many = wanted.count > std::clamp<uint64_t>(reach->size() / 3, 1, kPickedMax);
-  // Another rack may give a deadline to a field of a paged hash.
-  if (are_many || next_field_deadline(reach->entry()) != kNoDeadline) return reach->add_all();
+  // Another rack may give a deadline to an element of a paged value.
+  if (are_many || next_element_deadline(reach->entry()) != kNoDeadline) return reach->add_all();
   Draws::add(*key.context, wanted, reach);
 }
 
@@ -351,6 +353,7 @@ const std::unordered_map<std::string_view, Rule> kRules = {
     {"EXPIRE", nothing}, {"EXPIREAT", nothing}, {"PEXPIRE", nothing}, {"PEXPIREAT", nothing},
     {"PERSIST", nothing}, {"WATCH", nothing}, {"MEMORY|USAGE", nothing},
     {"OBJECT|ENCODING", nothing}, {"OBJECT|REFCOUNT", nothing},
+    {"BLESS|SET", nothing}, {"BLESS|CLEAR", nothing}, {"EXEC", nothing},
     {"RENAME", renamed}, {"RENAMENX", renamed}, {"MOVE", renamed},
     {"COPY", replaced<2>}, {"RESTORE", replaced<1>}, {"SORT", first_read},
 
@@ -366,6 +369,7 @@ const std::unordered_map<std::string_view, Rule> kRules = {
     {"SCARD", nothing}, {"SSCAN", scanned}, {"SPOP", drawn}, {"SRANDMEMBER", drawn},
     {"SISMEMBER", element<2>}, {"SMISMEMBER", elements<1>},
     {"SADD", growing<elements<1>>}, {"SREM", elements<1>}, {"SMOVE", moved_member},
+    {"SADDEX", growing<fields_with_options<FieldOptions::Command::kAdd>>},
     {"SINTER", looked_up<1, true>}, {"SINTERCARD", looked_up<2, true>},
     {"SINTERSTORE", looked_up<2, true>}, {"SUNIONSTORE", replaced<1>},
     {"SDIFF", looked_up<1, false>}, {"SDIFFSTORE", looked_up<2, false>},

@@ -6,10 +6,12 @@
 
 #include "engine/execution/command.h"
 #include "engine/execution/context.h"
+#include "engine/keyspace/blessed_keys.h"
 #include "engine/types/data_type.h"
 #include "engine/types/dump.h"
-#include "engine/types/hash/hash.h"
+#include "engine/types/hash/timed_elements.h"
 #include "protocol/number.h"
+#include "protocol/peer_version.h"
 #include "protocol/words.h"
 
 namespace dyno {
@@ -37,6 +39,7 @@ struct RestoreOptions {
   bool absolute = false;
   int64_t idle_s = -1;
   int64_t counter = -1;
+  std::optional<bool> is_blessed;  // For imports and rings: a payload does not tell.
 };
 
 bool read_options(Context& c, RestoreOptions* options) {
@@ -49,6 +52,8 @@ bool read_options(Context& c, RestoreOptions* options) {
       options->replaces = true;
     } else if (is_word(word, "ABSTTL")) {
       options->absolute = true;
+    } else if (is_word(word, "BLESSED") || is_word(word, "UNBLESSED")) {
+      options->is_blessed = is_word(word, "BLESSED");
     } else if (is_idle || is_counter) {
       auto value = parse_int64(c.args[++i]);
       if (!value) {
@@ -76,7 +81,7 @@ void restore(Context& c) {
   RestoreOptions options;
   if (!read_options(c, &options)) return;
   Key key(c, c.args[1], Key::Use::kWrite);
-  if (key.is(Type::kHash)) Hash(key).drop_due();
+  if (key.exists() && has_timed_elements(key.type())) TimedElements(key).drop_due();
   if (key.exists() && !options.replaces) {
     return c.error("BUSYKEY Target key name already exists.");
   }
@@ -90,6 +95,9 @@ void restore(Context& c) {
   auto value = load_rdb_value(*object, static_cast<uint64_t>(int64_t{c.limits.bulk_bytes_max}));
   if (!value) return c.error("ERR Bad data format");
   if (!may_create(c, value->type)) return;
+  const bool is_timed_set = value->type == Type::kSet && !value->deadlines_ms.empty();
+  if (is_timed_set && !may_store(c, kPeerVersion3, kTimedMembers)) return;
+  if (options.is_blessed == true && !may_store(c, kPeerVersion3, kBlessings)) return;
 
   int64_t deadline_ms = *ttl_ms;
   if (deadline_ms != 0 && !options.absolute &&
@@ -102,6 +110,7 @@ void restore(Context& c) {
   if (lives) build_value(key, *value);
   lives = key.exists();
   if (lives && deadline_ms != 0) key.set_deadline(deadline_ms);
+  if (lives && options.is_blessed) key.set_blessed(*options.is_blessed);
   if (existed || lives) key.changed();
   if (lives) restore_access(key, options.idle_s, options.counter);
   c.reply.ok();

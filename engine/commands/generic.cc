@@ -14,9 +14,11 @@
 #include "engine/execution/context.h"
 #include "engine/execution/executor.h"
 #include "engine/keyspace/access_clock.h"
+#include "engine/keyspace/blessed_keys.h"
 #include "engine/keyspace/value.h"
 #include "engine/paging/pager.h"
 #include "protocol/number.h"
+#include "protocol/peer_version.h"
 #include "protocol/words.h"
 
 namespace dyno {
@@ -37,12 +39,13 @@ bool word_expires(const Key& key) {
   return (EntryTable::flags(*key.word()) & kWordHasDeadline) != 0;
 }
 
-// Fields of a hash may have deadlines that its entry does not show. So the flag is copied, and the
-// next sweep of the slot finds out when a field is due.
+// Elements may have deadlines that the entry does not show. So the flag is copied, and the next
+// sweep of the slot finds out when one is due.
 void keep_deadline_flag(Key& key, bool expires) {
   Keyspace& keyspace = key.context().keyspace;
   if (!expires || key.entry()->has_deadline()) {
-    if (expires && key.is(Type::kHash)) keyspace.note_deadline(key.slot(), key.context().now_ms);
+    if (expires && has_timed_elements(key.type()))
+      keyspace.note_deadline(key.slot(), key.context().now_ms);
     return;
   }
   keyspace.set_deadline_flag(key.slot(), key.word(), true);
@@ -63,6 +66,7 @@ void move_value(Key& from, Key& to) {
   from.find();
   if (from.records()) from.context().effects->will_overwrite(from.db(), from.name());
   bool expires = word_expires(from);
+  const bool is_blessed = from.is_blessed();
   // Taking a cold key out of its table would forget its pages.
   const bool is_paged = from.is_cold();
   Keyspace& keyspace = from.context().keyspace;
@@ -81,6 +85,7 @@ void move_value(Key& from, Key& to) {
   if (is_paged) keyspace.pager()->rename(to);
   keep_deadline_flag(to, expires);
   record_whole(to);
+  to.set_blessed(is_blessed);
   from.record(EffectKind::kErase);
 }
 
@@ -188,6 +193,7 @@ void copy(Context& c) {
   to.put(copied);
   keep_deadline_flag(to, expires);
   record_whole(to);
+  to.set_blessed(from.is_blessed());
   to.changed();
   c.reply.integer(1);
 }
@@ -196,15 +202,40 @@ void move(Context& c) {
   if (c.keyspace.is_redis_cluster()) return c.error("ERR MOVE is not allowed in cluster mode");
   auto db = read_db(c, c.args[2]);
   if (!db) return;
+  const bool replaces = c.args.size() > 3;
+  if (replaces && (c.args.size() > 4 || !is_word(c.args[3], "REPLACE")))
+    return c.error(errors::kSyntax);
   if (*db == c.db) return c.error(errors::kSameObject);
   Key from(c, c.args[1], Key::Use::kWrite);
   if (!from.exists()) return c.reply.integer(0);
   Key to(c, c.args[1], Key::Use::kReplace, *db);
-  if (to.exists()) return c.reply.integer(0);
+  if (to.exists() && !replaces) return c.reply.integer(0);
   move_value(from, to);
   from.changed(events::kMoveFrom);
   to.changed(events::kMoveTo);
   c.reply.integer(1);
+}
+
+// --- BLESS. BLESS SCAN is in scan.cc.
+
+template <bool kBlesses>
+void bless(Context& c) {
+  if (!is_word(c.args[3], kNoEvict)) return c.error(errors::kSyntax);
+  Key key(c, c.args[2], Key::Use::kWrite);
+  if (!key.exists()) return c.error(errors::kNoSuchKey);
+  if (key.is_blessed() == kBlesses) return c.reply.integer(0);
+  if (kBlesses && !may_store(c, kPeerVersion3, kBlessings)) return;
+  key.set_blessed(kBlesses);
+  key.changed({kBlesses ? "bless" : "unbless", kGenericEvent});
+  c.reply.integer(1);
+}
+
+void bless_get(Context& c) {
+  Key key(c, c.args[2], Key::Use::kPeek);
+  key.count_lookup();
+  if (!key.exists()) return c.error(errors::kNoSuchKey);
+  c.reply.array(key.is_blessed() ? 1 : 0);
+  if (key.is_blessed()) c.reply.bulk(kNoEvict);
 }
 
 // --- OBJECT.
@@ -276,8 +307,17 @@ const CommandSpec kRows[] = {
      "O(N) with N the elements of the value, O(1) for a string",
      "Copies a key's value and TTL to another key.",
      "source destination [DB destination-db] [REPLACE]", copy},
-    {"MOVE", 3, kWrite | kFast, kFirstKey, kGroup, "1.0.0", "O(1)",
-     "Moves a key to another database, only if that has no such key.", "key db", move},
+    {"MOVE", -3, kWrite | kFast, kFirstKey, kGroup, "1.0.0", "O(1)",
+     "Moves a key to another database, by default only if that has no such key.",
+     "key db [REPLACE]", move},
+    {"BLESS", -2, 0, {}, kGroup, "8.12.0", "Depends on the subcommand",
+     "Protects keys from eviction.", "", nullptr},
+    {"BLESS|SET", 4, kWrite | kDenyOom | kFast, {2, 2, 1}, kGroup, "8.12.0", "O(1)",
+     "Protects a key from eviction, until it is removed.", "key NO-EVICT", bless<true>},
+    {"BLESS|CLEAR", 4, kWrite | kFast, {2, 2, 1}, kGroup, "8.12.0", "O(1)",
+     "Lets a key be evicted again.", "key NO-EVICT", bless<false>},
+    {"BLESS|GET", 3, kReadonly | kFast | kKeepsCold, {2, 2, 1}, kGroup, "8.12.0", "O(1)",
+     "Tells whether a key is protected from eviction.", "key", bless_get},
     {"OBJECT", -2, 0, {}, kGroup, "2.2.3", "Depends on the subcommand",
      "Looks at how a key is stored.", "", nullptr},
     {"OBJECT|ENCODING", 3, kReadonly, kSecondArgument, kGroup, "2.2.3", "O(1)",

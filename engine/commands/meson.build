@@ -1,8 +1,10 @@
 engine_command_sources = files(
+  'cluster_cursor.cc',
   'cold_gate.cc',
   'collection_limit.cc',
   'command_reach.cc',
   'dump_commands.cc',
+  'exec_conditions.cc',
   'expiry.cc',
   'function_commands.cc',
   'function_dump.cc',

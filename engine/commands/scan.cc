@@ -15,11 +15,13 @@
 #include <vector>
 
 #include "engine/base/stats.h"
+#include "engine/commands/cluster_cursor.h"
 #include "engine/commands/swap_keeper.h"
 #include "engine/execution/blocking.h"
 #include "engine/execution/command.h"
 #include "engine/execution/context.h"
 #include "engine/execution/executor.h"
+#include "engine/keyspace/blessed_keys.h"
 #include "engine/keyspace/reclaimer.h"
 #include "engine/keyspace/shown_keys.h"
 #include "engine/keyspace/slot_draw.h"
@@ -120,6 +122,9 @@ struct ScanOptions {
   KeyFilter filter;
   bool nothing = false;  // The requested type does not exist.
   bool shows_hidden = false;
+  bool only_blessed = false;
+  uint64_t last_slot = kSlotCount - 1;
+  std::optional<SlotIndex> only_slot = {};  // Of CLUSTERSCAN.
 };
 
 std::optional<Type> read_type(std::string_view name) {
@@ -149,6 +154,11 @@ bool read_scan_options(Context& c, ScanOptions* options) {
       options->nothing = !options->filter.type;
     } else if (is_word(c.args[i], "SLOTS") && is_word(value, "ALL")) {
       options->shows_hidden = true;
+    } else if (is_word(c.args[i], "SLOT") && c.spec->name == "CLUSTERSCAN") {
+      if (options->only_slot) return c.error("ERR SLOT option can only be specified once"), false;
+      const uint64_t slot = parse_uint64(value).value_or(kSlotCount);
+      if (slot >= kSlotCount) return c.error("ERR Invalid or out of range slot"), false;
+      options->only_slot = static_cast<SlotIndex>(slot);
     } else {
       return c.error(errors::kSyntax), false;
     }
@@ -156,12 +166,18 @@ bool read_scan_options(Context& c, ScanOptions* options) {
   return true;
 }
 
+bool has_blessed_keys(Context& c, SlotIndex index) {
+  if (c.keyspace.blessed().count() == 0) return false;
+  const auto lock = c.lock_slot(index);
+  return c.keyspace.blessed().has_any_in(index);
+}
+
 // One call of SCAN: writes the keys it finds to `keys` and returns the next cursor.
 uint64_t scan_some(Context& c, const ScanOptions& options, uint64_t cursor, Reply* keys,
                    size_t* found) {
   uint64_t slot = cursor / kTableEnd;
   auto position = static_cast<uint32_t>(cursor);
-  uint64_t last_slot = kSlotCount - 1;
+  uint64_t last_slot = options.last_slot;
   if (options.filter.pattern) {
     if (auto only = slot_of_pattern(c, *options.filter.pattern)) {
       if (slot < *only) slot = *only, position = 0;
@@ -176,15 +192,22 @@ uint64_t scan_some(Context& c, const ScanOptions& options, uint64_t cursor, Repl
   int64_t other_keys = std::max(kOtherKeys, options.count);
   while (slot <= last_slot && (whole || visited < options.count) && empty_slots > 0 &&
          other_keys > 0) {
+    const auto index = static_cast<SlotIndex>(slot);
+    if (options.only_blessed && !has_blessed_keys(c, index)) {
+      ++slot;
+      position = 0;
+      continue;
+    }
     int64_t before = visited;
     auto wanted = static_cast<uint32_t>(
         std::clamp<int64_t>(whole ? kPieceKeys : options.count - visited, 1, kPieceKeys));
     const bool waits = slot * kTableEnd + position == cursor;
     const std::optional<uint64_t> next = visit_piece(
-        c, options.filter.shown, static_cast<SlotIndex>(slot), position, wanted, waits,
+        c, options.filter.shown, index, position, wanted, waits,
         [&](const Entry* entry) {
           entry->db() == options.filter.db ? ++visited : --other_keys;
           if (!options.filter.shows(entry)) return;
+          if (options.only_blessed && !c.keyspace.blessed().has(index, c.db, entry->key())) return;
           keys->bulk(entry->key());
           ++*found;
         },
@@ -201,20 +224,79 @@ uint64_t scan_some(Context& c, const ScanOptions& options, uint64_t cursor, Repl
   return slot > last_slot ? 0 : slot * kTableEnd + position;
 }
 
+// Replies with some keys, and with text_of(the next cursor).
+template <class TextOf>
+void reply_page(Context& c, const ScanOptions& options, uint64_t cursor, TextOf&& text_of) {
+  ByteBuffer bytes;
+  Reply keys(&bytes, c.reply.version());
+  size_t found = 0;
+  uint64_t next = options.nothing ? 0 : scan_some(c, options, cursor, &keys, &found);
+  if (c.session.awaits_disk) return;
+  c.reply.array(2);
+  c.reply.bulk(text_of(next));
+  c.reply.array(found);
+  c.reply.raw(bytes.view());
+}
+
+std::string cursor_digits(uint64_t cursor) {
+  return std::to_string(cursor);
+}
+
 void scan(Context& c) {
   auto cursor = parse_cursor(c.args[1]);
   if (!cursor) return c.error(errors::kInvalidCursor);
   ScanOptions options{.filter = KeyFilter(c)};
+  if (read_scan_options(c, &options)) reply_page(c, options, *cursor, cursor_digits);
+}
+
+void bless_scan(Context& c) {
+  constexpr int64_t kBlessedCountDefault = 1024;
+  const auto cursor = parse_cursor(c.args[2]);
+  if (!cursor) return c.error(errors::kInvalidCursor);
+  const bool has_count = c.args.size() == 6 && is_word(c.args[4], "COUNT");
+  if (!is_word(c.args[3], kNoEvict) || (c.args.size() != 4 && !has_count))
+    return c.error(errors::kSyntax);
+  ScanOptions options{.count = kBlessedCountDefault, .filter = KeyFilter(c), .only_blessed = true};
+  if (has_count && !read_integer(c, c.args[5], &options.count)) return;
+  if (options.count < 1)
+    return c.error("ERR value is out of range, value must between 1 and 9223372036854775807");
+  reply_page(c, options, *cursor, cursor_digits);
+}
+
+// The first call only returns a cursor. Each further one scans the slots from its cursor's on, as
+// far as this node shows them.
+void cluster_scan(Context& c) {
+  if (!c.keyspace.is_redis_cluster())
+    return c.error("ERR This instance has cluster support disabled");
+  const std::optional<ClusterCursor> from = ClusterCursor::read(c.args[1], c.keyspace);
+  if (!from && c.args[1] != "0") return c.error("ERR Invalid cursor");
+  ScanOptions options{.filter = KeyFilter(c)};
   if (!read_scan_options(c, &options)) return;
-  ByteBuffer bytes;
-  Reply keys(&bytes, c.reply.version());
-  size_t found = 0;
-  uint64_t next = options.nothing ? 0 : scan_some(c, options, *cursor, &keys, &found);
-  if (c.session.awaits_disk) return;
-  c.reply.array(2);
-  c.reply.bulk_int(static_cast<int64_t>(next));
-  c.reply.array(found);
-  c.reply.raw(bytes.view());
+  std::optional<SlotIndex>& only = options.only_slot;
+  if (from && only && from->slot != *only)
+    return c.error("ERR Cursor slot mismatch with SLOT argument");
+  const auto tagged =
+      options.filter.pattern ? slot_of_pattern(c, *options.filter.pattern) : std::nullopt;
+  const bool has_none = options.nothing || (tagged && only && tagged != only);
+  if (tagged) only = tagged;
+  if (has_none || !from || from->slot != only.value_or(from->slot)) {
+    options.nothing = true;
+    return reply_page(c, options, 0, [&](uint64_t) {
+      return has_none ? "0" : ClusterCursor{only.value_or(0)}.text(c.keyspace);
+    });
+  }
+  const ShownKeys& shown = options.filter.shown;
+  if (shown.skip(from->slot)) return c.error("TRYAGAIN the slot of the cursor is at another node");
+  uint64_t& last = options.last_slot;
+  for (last = from->slot;
+       !only && last + 1 < kSlotCount && !shown.skip(static_cast<SlotIndex>(last + 1));)
+    ++last;
+  reply_page(c, options, from->slot * kTableEnd + from->position, [&](uint64_t next) {
+    if (next == 0 && (only || last + 1 == kSlotCount)) return std::string("0");
+    if (next == 0) next = (last + 1) * kTableEnd;
+    return ClusterCursor{static_cast<SlotIndex>(next / kTableEnd), static_cast<uint32_t>(next)}
+        .text(c.keyspace);
+  });
 }
 
 // --- KEYS, RANDOMKEY, DBSIZE.
@@ -466,6 +548,14 @@ const CommandSpec kRows[] = {
      "O(COUNT) a call, O(N) for all with N the number of keys",
      "Returns some of the keys and the cursor that goes on from there.",
      "cursor [MATCH pattern] [COUNT count] [TYPE type]", scan},
+    {"BLESS|SCAN", -4, kReadonly | kLocksItself, {}, kGroup, "8.12.0",
+     "O(COUNT) a call, O(N) for all with N the keys in the slots of protected keys",
+     "Returns some of the keys that are protected from eviction, and a cursor.",
+     "cursor NO-EVICT [COUNT count]", bless_scan},
+    {"CLUSTERSCAN", -2, kReadonly | kLocksItself, {}, kGroup, "9.1.0",
+     "O(COUNT) a call, O(N) for all with N the number of keys",
+     "Returns some keys of a ring that acts as a Redis Cluster, and a cursor. A command of Valkey.",
+     "cursor [MATCH pattern] [COUNT count] [TYPE type] [SLOT slot]", cluster_scan},
     {"KEYS", 2, kReadonly | kDangerous | kLocksItself, {}, kGroup, "1.0.0",
      "O(N) with N the number of keys", "Returns all keys whose names match a pattern.", "pattern",
      keys},

@@ -334,6 +334,7 @@ void sort_with(Context& c, bool may_store) {
     options.by.clear();
   }
   size_t size = key.exists() ? value_ops(key.entry()).length(key.entry()) : 0;
+  if (key.is(Type::kSet)) size = Set(key).members().count();
   auto from =
       static_cast<size_t>(std::clamp<int64_t>(options.skipped, 0, static_cast<int64_t>(size)));
   size_t wanted = size - from;

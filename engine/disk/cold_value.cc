@@ -61,8 +61,10 @@ bool restore_object(Key& key, std::string_view bytes) {
   int64_t deadline_ms = key.deadline();
   uint32_t clock = key.entry()->clock();
   context.keyspace.warm(key.slot(), key.word());
+  const bool is_blessed = key.is_blessed();
   key.drop();
   build_value(key, *value);
+  key.set_blessed(is_blessed);
   if (deadline_ms >= 0) key.set_deadline(deadline_ms);
   key.entry()->set_clock(clock);
   return true;
@@ -71,7 +73,7 @@ bool restore_object(Key& key, std::string_view bytes) {
 }  // namespace
 
 DiskForm disk_form(const Entry* entry, size_t* memory_bytes, Scrutiny scrutiny) {
-  if (next_field_deadline(entry) != kNoDeadline) return DiskForm::kNone;
+  if (next_element_deadline(entry) != kNoDeadline) return DiskForm::kNone;
   const ValueOps& ops = value_ops(entry);
   if (entry->encoding() != Encoding::kLarge) {
     const size_t bytes = ops.value_bytes(entry);

@@ -28,17 +28,10 @@ constexpr AbsentFeature kAbsentFeatures[] = {
     {"t-digests", "TDIGEST."},
     {"time series", "TS."},
     {"top-k sketches", "TOPK."},
-    {"TTLs of set members",
-     "SADDEX SEXPIRE SEXPIREAT SEXPIRETIME SPERSIST SPEXPIRE SPEXPIREAT SPEXPIRETIME SPTTL STTL"},
     {"vector sets",
      "VADD VCARD VDIM VEMB VGETATTR VINFO VISMEMBER VLINKS VRANDMEMBER VRANGE VREM VSETATTR VSIM"},
     {kAbsentPartOfSearch, "FT."},
     {"it; see backup.path", "BACKUP"},
-    {"it; keys cannot be protected from eviction", "BLESS"},
-    {"it; use SCAN", "CLUSTERSCAN"},
-    {"it; use SLOWLOG", "COMMANDLOG"},
-    {"it; use HSET", "HIMPORT"},
-    {"it; the console shows hot keys", "HOTKEYS"},
 };
 
 }  // namespace

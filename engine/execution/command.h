@@ -179,6 +179,7 @@ extern const std::span<const CommandSpec> kStringCommands;
 extern const std::span<const CommandSpec> kBitmapCommands;
 extern const std::span<const CommandSpec> kHashCommands;
 extern const std::span<const CommandSpec> kHashExpiryCommands;
+extern const std::span<const CommandSpec> kHashImportCommands;
 extern const std::span<const CommandSpec> kListCommands;
 extern const std::span<const CommandSpec> kSetCommands;
 extern const std::span<const CommandSpec> kZSetCommands;

@@ -13,6 +13,7 @@
 #include "engine/execution/effect_tap.h"
 #include "engine/execution/executor.h"
 #include "engine/keyspace/access_clock.h"
+#include "engine/keyspace/blessed_keys.h"
 #include "engine/keyspace/read_sample.h"
 #include "engine/keyspace/reclaimer.h"
 #include "engine/keyspace/value.h"
@@ -61,6 +62,13 @@ std::optional<int> read_int(Context& context, std::string_view text) {
     return static_cast<int>(*number);
   }
   return std::nullopt;
+}
+
+bool may_store(Context& context, uint16_t version, std::string_view things) {
+  if (!context.records()) return true;
+  const std::string refusal = context.effects->version_refusal(version, things);
+  if (!refusal.empty()) context.error(refusal);
+  return refusal.empty();
 }
 
 Key::Key(Context& context, std::string_view name, Use use) : Key(context, name, use, context.db) {}
@@ -161,6 +169,10 @@ void Key::put(Entry* fresh) {
   } else {
     set_initial_clock(fresh, context_.limits, context_.now_ms);
     word_ = context_.keyspace.insert(slot_, position_, fresh);
+    if (inherits_blessing_) [[unlikely]] {
+      inherits_blessing_ = false;
+      context_.keyspace.blessed().add(context_.hash(name_).slot(), db_, name_);
+    }
     tell(events::kNew);
   }
 }
@@ -188,7 +200,16 @@ void Key::erase_empty() {
 
 void Key::begin_anew() {
   record(EffectKind::kErase);
+  inherits_blessing_ = is_blessed();
   if (exists()) drop();
+}
+
+void Key::set_blessed(bool is_blessed) {
+  if (is_blessed == this->is_blessed()) return;
+  BlessedKeys& blessed = context_.keyspace.blessed();
+  const SlotIndex slot = context_.hash(name_).slot();
+  is_blessed ? blessed.add(slot, db_, name_) : blessed.erase(slot, db_, name_);
+  record(EffectKind::kBlessing, {}, {}, 0, is_blessed ? 1 : 0);
 }
 
 void Key::set_deadline(int64_t at_ms) {
@@ -203,8 +224,7 @@ void Key::set_deadline(int64_t at_ms) {
     entry()->set_deadline(at_ms);
     context_.keyspace.note_deadline(slot_, at_ms);
     context_.keyspace.set_deadline_flag(slot_, word_, true);
-  } else if (entry()->type() != Type::kHash) {
-    // A hash keeps the flag, since its fields may have deadlines; a sweep clears it if none has.
+  } else if (next_element_deadline(entry()) < 0) {
     context_.keyspace.set_deadline_flag(slot_, word_, false);
   }
   record(EffectKind::kDeadline, {}, {}, at_ms);

@@ -84,6 +84,10 @@ struct Context {
 // when it does not fit.
 [[nodiscard]] std::optional<int> read_int(Context& context, std::string_view text);
 
+// Whether every node of the ring speaks this version of the peer protocol, which the `things` that
+// the command would store need. Answers with an error if not.
+[[nodiscard]] bool may_store(Context& context, uint16_t version, std::string_view things);
+
 // One key of the running command, found in its slot. The slot is locked. A key past its deadline is
 // removed on sight. A Key stays valid while its own mutators change the table; any other change of
 // the slot's table makes it stale until find() is called. Two Key objects for different keys may
@@ -150,6 +154,11 @@ class Key {
     return exists() && entry()->has_deadline() ? entry()->deadline() : -1;
   }
 
+  // Whether it is exempt from eviction (blessed_keys.h). A value that follows begin_anew() keeps that.
+  [[nodiscard]] bool is_blessed() const { return context_.keyspace.is_blessed(db_, name_); }
+  // The key exists. Does nothing if it is so already.
+  void set_blessed(bool is_blessed);
+
   // Reports that the key changed: wakes its watchers and waiters, counts a change, and publishes
   // the event, by default the command's own (key_events.h). Every command calls it once for each
   // key it changed, after the change.
@@ -192,6 +201,7 @@ class Key {
   Slot& slot_;
   uint64_t* word_ = nullptr;
   bool is_hidden_ = false;  // See Context::leaves_expired().
+  bool inherits_blessing_ = false;
 };
 
 }  // namespace dyno

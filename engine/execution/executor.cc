@@ -239,6 +239,7 @@ void Executor::call(Context& context) {
     keyspace_.tracker()->note_command(context.session, spec, context.args, /*is_inner=*/false);
   const ChangeBatch changes(keyspace_.tracker());
   uint64_t started = cycles();
+  const size_t reply_begun = context.reply.begin();
   context.db = keyspace_.physical_db(context.session.db);
   if (has_one_key(spec, context.args) && !context.session.takes_turn) [[likely]] {
     context.hashed = context.hash(context.args[1]);
@@ -267,7 +268,8 @@ void Executor::call(Context& context) {
       slot.lock.unlock();
       run_locked(context);
     }
-  } else if (spec.keys.first == 0 && spec.find_keys == nullptr && !(spec.flags & kLocksAll)) {
+  } else if (spec.keys.first == 0 && !(spec.flags & kLocksAll) &&
+             (spec.find_keys == nullptr || (spec.flags & kControlsMulti))) {
     // Those that walk over the slots cannot give up halfway.
     const bool walks = (spec.flags & kLocksItself) != 0 && (spec.flags & (kReadonly | kWrite)) != 0;
     if (!walks || !refuse_busy(context, keyspace_.busy_slots().of_any())) {
@@ -281,7 +283,8 @@ void Executor::call(Context& context) {
     return;
   if (context.failed) stats().errors.add();
   if (observer_ != nullptr) {
-    observer_->on_done(context.session, spec, context.args, cycles() - started, context.failed);
+    observer_->on_done(context.session, spec, context.args, cycles() - started,
+                       context.reply.begin() - reply_begun, context.failed);
   }
 }
 
@@ -386,6 +389,8 @@ bool Executor::queue_lacks_values(Context& exec, const LockSet& locks) {
   if (cold_gate_ == nullptr) [[likely]]
     return false;
   bool lacks = cold_gate_->holds_waiters(exec, locks.slots);
+  if (exec.args.size() > 1)
+    lacks |= cold_gate_->holds_command(exec, exec.db, /*awaits_pages=*/true);
   const std::vector<QueuedCommand>& queue = exec.session.queue;
   // Which database these select is known only when they run, so the others may read any database.
   bool changes_db = std::any_of(queue.begin(), queue.end(), [](const QueuedCommand& queued) {
@@ -409,9 +414,10 @@ bool Executor::queue_lacks_values(Context& exec, const LockSet& locks) {
   return lacks;
 }
 
-bool Executor::run_queue(Context& exec) {
+bool Executor::run_queue(Context& exec, bool (*may_run)(Context&)) {
   Session& session = exec.session;
   LockSet locks;
+  if (may_run != nullptr) gather_slots(exec, *exec.spec, exec.args, &locks);
   for (const QueuedCommand& queued : session.queue) {
     gather_slots(exec, *queued.spec, queued.args, &locks);
     if (queued.spec->flags & kLocksItself) locks.all = true;
@@ -427,9 +433,11 @@ bool Executor::run_queue(Context& exec) {
   }
   bool aborted = session.watch != nullptr && session.watch->touched.load();
   aborted |= watched_key_expired(exec);
+  // Looking at a key may remove it, if it has expired.
+  if (may_run != nullptr && exec.records()) exec.effects->begin_command(exec.now_ms);
   if (aborted) {
     exec.reply.null_array();
-  } else {
+  } else if (may_run == nullptr || may_run(exec)) {
     exec.reply.array(session.queue.size());
     for (const QueuedCommand& queued : session.queue) {
       ++exec.ordinal;
@@ -467,6 +475,7 @@ void Executor::run_inside(const Context& outer, const CommandSpec& spec, Args ar
   if (context.session.tracks_keys) [[unlikely]]
     keyspace_.tracker()->note_command(context.session, spec, args, /*is_inner=*/true);
   uint64_t started = cycles();
+  const size_t reply_begun = reply.begin();
   // Comes first: a value that is read is checked against the state that earlier commands have left.
   if (context.records()) context.effects->begin_command(context.now_ms);
   if (cold_gate_ == nullptr || cold_gate_->read_now(context)) spec.body(context);
@@ -474,7 +483,8 @@ void Executor::run_inside(const Context& outer, const CommandSpec& spec, Args ar
   if (context.failed) stats().errors.add();
   if (observer_ == nullptr) return;
   announce(context);
-  observer_->on_done(context.session, spec, args, cycles() - started, context.failed);
+  observer_->on_done(context.session, spec, args, cycles() - started, reply.begin() - reply_begun,
+                     context.failed);
 }
 
 bool Executor::lacks_values_inside(const Context& outer, const CommandSpec& spec, Args args,

@@ -43,7 +43,7 @@ class CommandObserver {
   virtual void on_command(Session& session, const CommandSpec& spec, Args args, bool in_script) = 0;
   // After a command has run. `cycles` of the processor's clock.
   virtual void on_done(const Session& session, const CommandSpec& spec, Args args, uint64_t cycles,
-                       bool failed) = 0;
+                       size_t reply_bytes, bool failed) = 0;
   // A command was refused before it ran.
   virtual void on_rejected(const CommandSpec& spec) = 0;
   // A request has named no command.
@@ -114,7 +114,8 @@ class Executor {
                                      const MayRun& may_run, const std::function<void()>& body);
 
   // Runs the queue of a transaction; called by EXEC's body. False when it must wait for the disk.
-  [[nodiscard]] bool run_queue(Context& exec);
+  // `may_run` is asked first, with the keys that EXEC names locked too. It replies if it says no.
+  [[nodiscard]] bool run_queue(Context& exec, bool (*may_run)(Context&) = nullptr);
   // Runs a command of the transaction or script that `outer` runs, under the locks of `outer`. If
   // `is_told`, observers know of it already.
   void run_inside(const Context& outer, const CommandSpec& spec, Args args, Reply& reply,

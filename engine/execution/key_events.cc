@@ -19,7 +19,6 @@ constexpr auto kAlsoDel = KeyEvent::Gone::kAlsoDel;
 constexpr KeyEvent kSet{"set", kStringEvent, KeyEvent::Gone::kSame};
 constexpr KeyEvent kIncrement{"incrby", kStringEvent};
 constexpr KeyEvent kFieldSet{"hset", kHashEvent};
-constexpr KeyEvent kFieldExpire{"hexpire", kHashEvent, kAlsoDel};
 constexpr KeyEvent kSketchAdd{"pfadd", kStringEvent};
 constexpr KeyEvent kRestore{"restore", kGenericEvent};
 constexpr KeyEvent kPlacesStore{"georadiusstore", kZSetEvent};
@@ -42,14 +41,9 @@ constexpr Row kRows[] = {  // Sorted by name.
     {"GETDEL", events::kDel},
     {"GETSET", kSet},
     {"HDEL", {"hdel", kHashEvent, kAlsoDel}},
-    {"HEXPIRE", kFieldExpire},
-    {"HEXPIREAT", kFieldExpire},
     {"HINCRBY", {"hincrby", kHashEvent}},
     {"HINCRBYFLOAT", {"hincrbyfloat", kHashEvent}},
     {"HMSET", kFieldSet},
-    {"HPERSIST", {"hpersist", kHashEvent}},
-    {"HPEXPIRE", kFieldExpire},
-    {"HPEXPIREAT", kFieldExpire},
     {"HSET", kFieldSet},
     {"HSETNX", kFieldSet},
     {"INCR", kIncrement},

@@ -71,6 +71,7 @@ inline constexpr KeyEvent kRightPop{"rpop", kListEvent, KeyEvent::Gone::kAlsoDel
 inline constexpr KeyEvent kSetAdd{"sadd", kSetEvent};
 inline constexpr KeyEvent kSetRemove{"srem", kSetEvent, KeyEvent::Gone::kAlsoDel};
 inline constexpr KeyEvent kFieldsExpired{"hexpired", kHashEvent, KeyEvent::Gone::kAlsoDel};
+inline constexpr KeyEvent kMembersExpired{"sexpired", kSetEvent, KeyEvent::Gone::kAlsoDel};
 inline constexpr KeyEvent kScoreAdd{"zadd", kZSetEvent};
 inline constexpr KeyEvent kScoreIncrement{"zincr", kZSetEvent};
 inline constexpr KeyEvent kPopMin{"zpopmin", kZSetEvent, KeyEvent::Gone::kAlsoDel};

@@ -23,6 +23,7 @@ struct CommandSpec;
 struct KeyWalk;
 struct Waiter;
 class Draws;
+class Fieldsets;
 class Permissions;
 class ReadPermit;
 class RemoteCalls;
@@ -106,6 +107,8 @@ struct Session {
   std::vector<WatchedKey> watched;
   size_t watched_bytes = 0;  // Memory of the watches, here and in the slots.
   std::shared_ptr<WatchState> watch;
+
+  std::shared_ptr<Fieldsets> fieldsets;  // Of HIMPORT; null until it prepares one.
 
   // Set while a blocking command waits; the connection runs nothing else until it is served.
   std::shared_ptr<Waiter> waiter;

@@ -36,6 +36,7 @@ enum class EffectKind : uint8_t {
   kEvicted,   // Removed to stay below maxmemory.
   kFlush,     // The database, or with db = -1 every one, is emptied. No key.
   kDeadline,  // position: ms of Unix time when the key expires, or -1: it does not.
+  kBlessing,  // After: count is 1 if the key is now exempt from eviction, else 0.
 
   // --- Strings. Recorded after the change; they create the key if it is missing.
 
@@ -64,8 +65,10 @@ enum class EffectKind : uint8_t {
 
   // --- Sets. element = member.
 
-  kMember,       // After. Also for an existing member, with is_new false.
-  kMemberErase,  // Before.
+  kMember,          // After. Also for an existing member (not is_new); removes its deadline.
+  kMemberErase,     // Before.
+  kMemberExpired,   // Before: the member's deadline has passed.
+  kMemberDeadline,  // After: position as for kDeadline.
 
   // --- Sorted sets. element = member.
 
@@ -136,6 +139,11 @@ class EffectRecorder {
   [[nodiscard]] virtual bool refuses_swap() const { return false; }
   // The error for a command that would create a key that has parts; empty if it may.
   [[nodiscard]] virtual std::string type_refusal(Type /*type*/) const { return {}; }
+  // The same for a command that would store `things` that need this version of the peer protocol.
+  [[nodiscard]] virtual std::string version_refusal(uint16_t /*version*/,
+                                                    std::string_view /*things*/) const {
+    return {};
+  }
   // The number of this node's rack if other racks may write the same keys, else 0.
   [[nodiscard]] virtual uint8_t ring_rack() const { return 0; }
 };

@@ -45,6 +45,11 @@ inline constexpr int kTypeEnd = 20;
   return type >= Type::kStream;
 }
 
+// Whether its elements may have deadlines of their own.
+[[nodiscard]] constexpr bool has_timed_elements(Type type) {
+  return type == Type::kHash || type == Type::kSet;
+}
+
 // What TYPE answers. REQUIRES: a type has that number.
 [[nodiscard]] std::string_view type_name(Type type);
 

@@ -9,6 +9,7 @@
 
 #include "engine/base/fixed_draws.h"
 #include "engine/base/stats.h"
+#include "engine/keyspace/blessed_keys.h"
 #include "engine/keyspace/cold_keys.h"
 #include "engine/keyspace/key_tracker.h"
 #include "engine/keyspace/reclaimer.h"
@@ -71,7 +72,8 @@ Keyspace::Keyspace(const HashRule& hash_rule)
     : hash_rule_(hash_rule),
       deadlines_(std::make_unique<SlotDeadlines>()),
       cold_counts_(std::make_unique<std::atomic<uint32_t>[]>(kSlotCount)),
-      reclaimer_(std::make_unique<Reclaimer>()) {
+      reclaimer_(std::make_unique<Reclaimer>()),
+      blessed_(std::make_unique<BlessedKeys>()) {
   // Other threads may be reading it if this is not the process' first keyspace.
   if (process_hash_seed != hash_rule.seed) process_hash_seed = hash_rule.seed;
 }
@@ -240,6 +242,7 @@ bool Keyspace::defer_flush(int db) {
     taken->entries += slot.table.size();
     taken->tables[index].steal(slot.table);
     slot.deadline_count = 0;
+    blessed_->clear(index);
     deadlines_->clear(index);
     cold_counts_[index].store(0, std::memory_order_relaxed);
     if (++taken->slots == kSlotCount) reclaimer_->give(std::move(taken->tables), taken->entries);
@@ -302,7 +305,7 @@ uint64_t* Keyspace::insert(Slot& slot, uint32_t position, Entry* entry) {
     stats().deadlines.add(db);
     note_deadline(slot, entry->deadline());
   }
-  note_field_deadline(slot, word);
+  note_element_deadline(slot, word);
   return word;
 }
 
@@ -319,12 +322,16 @@ bool Keyspace::may_expire_by(KeyHash hash, int physical_db, std::string_view nam
   return soonest_ms >= 0 && soonest_ms <= unix_ms;
 }
 
-// Has a hash swept that arrives with deadlines of fields, for example by COPY.
-void Keyspace::note_field_deadline(Slot& slot, uint64_t* word) {
+bool Keyspace::is_blessed(int physical_db, std::string_view name) const {
+  return blessed_->count() != 0 && blessed_->has(hash(name).slot(), physical_db, name);
+}
+
+// Has a key swept that arrives with deadlines of elements, for example by COPY.
+void Keyspace::note_element_deadline(Slot& slot, uint64_t* word) {
   const Entry* entry = EntryTable::node(*word);
-  if (entry->type() != Type::kHash) [[likely]]
+  if (!has_timed_elements(entry->type())) [[likely]]
     return;
-  const int64_t soonest_ms = kHashOps.next_deadline(entry);
+  const int64_t soonest_ms = next_element_deadline(entry);
   if (soonest_ms < 0) return;
   set_deadline_flag(slot, word, true);
   note_deadline(slot, soonest_ms);
@@ -351,6 +358,8 @@ Entry* Keyspace::take(Slot& slot, uint32_t position, uint64_t* word) {
   if (EntryTable::flags(*word) & kWordHasDeadline) --slot.deadline_count;
   if (entry->has_deadline()) stats().deadlines.add(db, -1);
   stats().keys.add(db, -1);
+  if (blessed_->count() != 0) [[unlikely]]
+    blessed_->erase(index_of(slot), db, entry->key());
   slot.table.erase(position, word);
   return entry;
 }
@@ -441,7 +450,7 @@ void Keyspace::replace(Slot& slot, uint64_t* word, Entry* fresh) {
   EntryTable::set_node(word, fresh);
   set_deadline_flag(slot, word, fresh->has_deadline());
   if (fresh->has_deadline()) note_deadline(slot, fresh->deadline());
-  note_field_deadline(slot, word);
+  note_element_deadline(slot, word);
   reclaimer_->give(old);
 }
 

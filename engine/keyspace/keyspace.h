@@ -34,6 +34,7 @@
 
 namespace dyno {
 
+class BlessedKeys;
 class ColdKeys;
 class KeyTracker;
 class PagedValues;
@@ -64,7 +65,7 @@ struct EntryTraits {
 using EntryTable = Table<EntryTraits>;
 
 // Flags of an entry's word, so that sweeps need not touch the entry.
-inline constexpr uint64_t kWordHasDeadline = 1;  // The key, or some field of its hash, will expire.
+inline constexpr uint64_t kWordHasDeadline = 1;  // The key, or one of its elements, will expire.
 inline constexpr uint64_t kWordCold = 2;         // Its value is on disk, or paged.
 
 struct Slot {
@@ -261,11 +262,14 @@ class Keyspace {
   }
 
   [[nodiscard]] Reclaimer& reclaimer() { return *reclaimer_; }
+  [[nodiscard]] BlessedKeys& blessed() const { return *blessed_; }
+  // The key's slot is locked.
+  [[nodiscard]] bool is_blessed(int physical_db, std::string_view name) const;
 
  private:
   template <class SlotAt>
   Locking lock_in_order(size_t count, const SlotAt& slot_at, bool gives_up);
-  void note_field_deadline(Slot& slot, uint64_t* word);
+  void note_element_deadline(Slot& slot, uint64_t* word);
   void count_cold(const Slot& slot, int delta);
   // The cold entry at `word` is removed, or gets a new value.
   void end_cold(const Slot& slot, uint64_t* word);
@@ -287,6 +291,7 @@ class Keyspace {
   std::atomic<int64_t> expiry_limit_ms_{INT64_MAX};
   std::unique_ptr<BusySlots> busy_slots_ = std::make_unique<BusySlots>();
   std::unique_ptr<Reclaimer> reclaimer_;
+  std::unique_ptr<BlessedKeys> blessed_;
   Pager* pager_ = nullptr;
   PagedValues* paged_ = nullptr;
   ColdKeys* cold_ = nullptr;

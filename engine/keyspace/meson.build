@@ -1,5 +1,6 @@
 engine_sources += files(
   'access_clock.cc',
+  'blessed_keys.cc',
   'entry.cc',
   'key_observer.cc',
   'keyspace.cc',

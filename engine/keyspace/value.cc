@@ -20,6 +20,11 @@ const ValueOps& value_ops(Type type) {
   }
 }
 
+int64_t next_element_deadline(const Entry* entry) {
+  if (!has_timed_elements(entry->type()) || entry->encoding() == Encoding::kCold) return -1;
+  return value_ops(entry).next_deadline(entry);
+}
+
 void destroy_entry(Entry* entry) {
   if (entry->encoding() == Encoding::kLarge) value_ops(entry).destroy(entry);
   memory::release(entry);

@@ -66,6 +66,10 @@ extern const ValueOps kHashOps;
   return value_ops(entry->type());
 }
 
+// The soonest deadline of a hash's fields or a set's members; -1 if there is none, or for any other
+// type.
+[[nodiscard]] int64_t next_element_deadline(const Entry* entry);
+
 // Frees an entry that is in no table.
 void destroy_entry(Entry* entry);
 

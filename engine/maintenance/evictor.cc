@@ -216,7 +216,9 @@ int64_t Evictor::score(const Entry* entry, int64_t now_ms) const {
   // Old keys that have to stay would otherwise be found again and again, instead of others.
   if (moves_ && !may_move(entry)) return -1;
   if (is_volatile(policy()) && !entry->has_deadline()) return -1;
-  if (leaves_volatile_ && entry->has_deadline() && is_volatile(executor_.limits().policy())) {
+  if (!moves_ && executor_.keyspace().is_blessed(entry->db(), entry->key())) return -1;
+  if (leaves_volatile_ && entry->has_deadline() && is_volatile(executor_.limits().policy()) &&
+      !executor_.keyspace().is_blessed(entry->db(), entry->key())) {
     return -1;
   }
   switch (policy()) {

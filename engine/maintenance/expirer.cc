@@ -12,8 +12,9 @@
 #include "engine/base/system_clock.h"
 #include "engine/keyspace/reclaimer.h"
 #include "engine/keyspace/slot_side.h"
+#include "engine/keyspace/value.h"
 #include "engine/maintenance/evictor.h"
-#include "engine/types/hash/hash.h"
+#include "engine/types/hash/timed_elements.h"
 
 namespace dyno {
 namespace {
@@ -215,17 +216,17 @@ void Expirer::sweep_piece(Sweep& sweep, Slot& slot, int64_t now_ms) {
       continue;
     }
     if (entry->has_deadline()) sweep.due.add(entry->deadline());
-    if (entry->type() != Type::kHash) continue;
-    int64_t next = next_field_deadline(entry);
+    if (!has_timed_elements(entry->type())) continue;
+    int64_t next = next_element_deadline(entry);
     if (next == kNoDeadline || next > now_ms) {
-      // No deadline is left, so expire_hash() clears the flag that makes sweeps visit the hash.
-      if (next == kNoDeadline && !entry->has_deadline()) next = expire_hash(entry, now_ms);
+      // No deadline is left, so expire_elements() clears the flag that makes sweeps visit the key.
+      if (next == kNoDeadline && !entry->has_deadline()) next = expire_elements(entry, now_ms);
     } else {
       // The entry may move.
       Sweep::Unfinished hash{EntryTraits::position(entry), entry->db(), std::string(entry->key())};
       if (const int64_t at_us = monotonic_us(); hashes_end_us == 0 || at_us < hashes_end_us) {
         if (hashes_end_us == 0) hashes_end_us = at_us + kHashesUs;
-        next = expire_hash(entry, now_ms);
+        next = expire_elements(entry, now_ms);
         ++sweep.removed;
       }
       if (next != kNoDeadline && next <= sweep.began_ms && sweep.returns < kReturnsMax) {
@@ -271,7 +272,7 @@ void Expirer::remove(Slot& slot, Entry* entry, int64_t now_ms) {
   stats().expired_keys.add();
 }
 
-int64_t Expirer::expire_hash(Entry* entry, int64_t now_ms) {
+int64_t Expirer::expire_elements(Entry* entry, int64_t now_ms) {
   Session session;
   ByteBuffer unread;
   Reply reply(&unread);
@@ -282,7 +283,7 @@ int64_t Expirer::expire_hash(Entry* entry, int64_t now_ms) {
   if (context.records()) context.effects->begin_command(now_ms);
   std::string name(entry->key());
   Key key(context, name, Key::Use::kPeek);
-  return key.exists() ? expire_fields(key, now_ms) : kNoDeadline;
+  return key.exists() ? TimedElements(key).expire(now_ms) : kNoDeadline;
 }
 
 }  // namespace dyno

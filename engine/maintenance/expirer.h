@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Removes keys and hash fields that no command touches after their deadline. Commands never see
-// expired keys and fields anyway; this only frees their memory.
+// Removes keys, fields and members that no command touches after their deadline. Commands never see
+// them anyway; this only frees their memory.
 //
 // A slot is swept when its first deadline has passed, and again when enough further keys are due to
 // be worth the walk (a twentieth of its keys with a deadline, at the default effort) or the first
@@ -39,8 +39,8 @@ class Expirer {
   void sweep_piece(Sweep& sweep, Slot& slot, int64_t now_ms);
   void finish(Sweep& sweep, SlotIndex index, int64_t now_ms);
   void remove(Slot& slot, Entry* entry, int64_t now_ms);
-  // Removes due fields of a hash; returns when to look again, or -1.
-  int64_t expire_hash(Entry* entry, int64_t now_ms);
+  // Removes due elements of a hash or set; returns when to look again, or -1.
+  int64_t expire_elements(Entry* entry, int64_t now_ms);
 
   Executor& executor_;
   // Per slot: it is not swept before this time in ms, whatever falls due.

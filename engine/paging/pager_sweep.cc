@@ -120,7 +120,7 @@ void Pager::Sweep::run(int64_t bytes) {
 Pager::Sweep::Step Pager::Sweep::step(Entry* paged, Value& value) {
   PageDirectory& directory = value.directory();
   // Sweeps for expired fields must find them all, and records have no deadlines.
-  const bool must_stay = value.whole_reads > 0 || next_field_deadline(paged) != kNoDeadline;
+  const bool must_stay = value.whole_reads > 0 || next_element_deadline(paged) != kNoDeadline;
   if (must_stay || value_ops(paged).length(paged) == 0) return Step::kEnded;
   Place place = directory.at_or_after(value.hand);
   for (int passed = 0; passed < kStepPages; ++passed) {

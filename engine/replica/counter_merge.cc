@@ -74,7 +74,7 @@ bool KeyMerge::add_to_counter(SharedCounter& counter, std::span<const CounterFac
 void KeyMerge::merge_counter(std::span<const CounterFact> facts) {
   const Type type = facts.front().type;
   const std::string_view element = facts.front().fact->element;
-  if (type == Type::kHash) expire_field(element);
+  if (type == Type::kHash) expire_field(type, element);
   const bool is_mine = state_->type == type;
   for (const auto& [_, fact] : facts) {
     if (!is_mine && fact->kind == FactKind::kTotal) lose(*fact, state_->type_stamp);
@@ -91,17 +91,17 @@ void KeyMerge::merge_counter(std::span<const CounterFact> facts) {
   if (is_written || !counter.has_unobserved(state_.cut(element, counter))) {
     state_.await_collection();
   }
-  if (is_written && type == Type::kHash) end_field_deadline(element, counter.base().stamp);
+  if (is_written && type == Type::kHash) end_field_deadline(type, element, counter.base().stamp);
   if (is_mine) refresh(type, element, counter);
 }
 
 void KeyMerge::refresh(Type type, std::string_view element, const SharedCounter& counter) {
   if (state_->type != type) return;
-  if (type == Type::kHash) mark_lapsed_deadline(element);
+  if (type == Type::kHash) mark_lapsed_deadline(type, element);
   const SharedCounter::Cut cut = state_.cut(element, counter);
   if (!counter.is_alive(cut)) {
     if (!has_live(type, element)) return;
-    if (type == Type::kHash) shelve_field_deadline(element);
+    if (type == Type::kHash) shelve_field_deadline(type, element);
     return remove_live(type, element);
   }
   if (type == Type::kZSet) return refresh_score(element, counter.score(cut));
@@ -118,9 +118,9 @@ void KeyMerge::refresh_field(std::string_view field, const std::string& text, St
       key().is(Type::kHash) ? hash.fields().find(field, HashFields::kBeforeAll) : FieldPlace{};
   packed::Item::Buffer buffer;
   if (place && text == place.value().view(&buffer)) return;
-  const bool is_timed = place && state_.field_deadline_stamp(field) != 0;
+  const bool is_timed = place && state_.field_deadline_stamp(Type::kHash, field) != 0;
   is_timed ? hash.add(field, text, int64_t{0}) : static_cast<void>(hash.set(field, text));
-  if (!place) unshelve_field_deadline(field, base);
+  if (!place) unshelve_field_deadline(Type::kHash, field, base);
   changed_ = true;
 }
 

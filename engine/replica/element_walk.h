@@ -26,13 +26,15 @@ void for_each_element(Key& key, Visit&& visit) {
         return true;
       });
       return;
-    case Type::kSet:
-      Set(key).members().for_each([&](const packed::Item& item) {
+    case Type::kSet: {
+      const SetMembers members = Set(key).stored();
+      members.for_each([&](const packed::Item& item) {
         packed::Item::Buffer buffer;
-        visit(item.view(&buffer), false);
+        visit(item.view(&buffer), members.is_timed() && members.deadline(item.text) != kNoDeadline);
         return true;
       });
       return;
+    }
     case Type::kZSet:
       ZSetView(key).for_all([&](std::string_view member, double) {
         visit(member, false);

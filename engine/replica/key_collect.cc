@@ -39,10 +39,12 @@ uint32_t collected_at_once(size_t count) {
 }
 
 // The removal of a field, just later than anything that its deadline may hide.
-Fact removal_after(std::string_view field, const KeyRecord::FieldDeadline& deadline) {
+Fact removal_after(Type type, std::string_view field, const KeyRecord::FieldDeadline& deadline) {
   Stamp stamp = deadline.stamp + 1;
   if (stamp_rack(stamp) == 0) ++stamp;
-  return {.kind = FactKind::kFieldGone, .stamp = stamp, .element = field};
+  return {.kind = type == Type::kSet ? FactKind::kMemberGone : FactKind::kFieldGone,
+          .stamp = stamp,
+          .element = field};
 }
 
 // The stamp below which a key's expiry is made final.
@@ -179,16 +181,16 @@ void KeyState::settle_expiry(const Tell& tell) {
   set_clear(upto);
 }
 
-void KeyState::settle_field_expiry(std::string_view field, const Tell& tell) {
-  const KeyRecord::FieldDeadline deadline = *shelved_deadline(field);
-  const Fact removal = removal_after(field, deadline);
+void KeyState::settle_field_expiry(Type type, std::string_view field, const Tell& tell) {
+  const KeyRecord::FieldDeadline deadline = *shelved_deadline(type, field);
+  const Fact removal = removal_after(type, field, deadline);
   tell(removal);
-  if (SharedCounter* counter = record_->counter(Type::kHash, field)) {
+  if (SharedCounter* counter = record_->counter(type, field)) {
     observe_older(field, *counter, first_stamp_of(deadline.at_ms), tell);
     change_counter(field, *counter, [&] { (void)counter->set_base({.stamp = removal.stamp}); });
     await_collection();
   } else {
-    bury(Type::kHash, field, removal.stamp);
+    bury(type, field, removal.stamp);
   }
 }
 
@@ -221,20 +223,24 @@ void KeyState::collect_deadline(Stamp horizon, Collected* collected) {
 bool KeyState::collect_field_deadlines(Stamp horizon, Collected* collected) {
   if (record_->shelved_deadlines == nullptr) return true;
   std::vector<std::string> fields;
-  const auto visit = [&](std::string_view field, const KeyRecord::FieldDeadline& deadline) {
+  const auto visit = [&](std::string_view name, const KeyRecord::FieldDeadline& deadline) {
+    const Type type = ShelfName::type_of(name);
+    const std::string_view field = ShelfName::element_of(name);
     if (deadline.stamp > horizon) return;
     if (deadline.lapsed && first_stamp_of(deadline.at_ms) > horizon) return;
-    const SharedCounter* counter = deadline.lapsed ? record_->counter(Type::kHash, field) : nullptr;
+    const SharedCounter* counter = deadline.lapsed ? record_->counter(type, field) : nullptr;
     if (counter != nullptr && counter->base().stamp <= deadline.stamp) {
-      settle_field_expiry(field, adding_to(collected->told));
+      settle_field_expiry(type, field, adding_to(collected->told));
     } else if (deadline.at_ms >= 0) {
-      collected->gone_fields.add(record_->db, name_, removal_after(field, deadline));
+      collected->gone_fields.add(record_->db, name_, removal_after(type, field, deadline));
     }
-    fields.emplace_back(field);
+    fields.emplace_back(name);
   };
   const uint32_t wanted = collected_at_once(record_->shelved_deadlines->size());
   const bool is_all = record_->shelved_deadlines->visit_next(wanted, visit);
-  for (const std::string& field : fields) drop_shelved_deadline(field);
+  for (const std::string& name : fields) {
+    drop_shelved_deadline(ShelfName::type_of(name), ShelfName::element_of(name));
+  }
   return is_all;
 }
 
@@ -313,7 +319,7 @@ void KeyState::collect(Stamp horizon, Stamp early, Stamp now, Collected* collect
     }
   } else if (!waits && record.type == Type::kString && record.base != 0 &&
              record.latest <= horizon && record.deadline_ms < 0 && record.sketch == nullptr &&
-             record.counters == nullptr) {
+             record.counters == nullptr && !record.is_blessed) {
     // No older write is on its way, so the string may count as set by a plain SET.
     record.clear = record.type_stamp = record.latest = record.base;
   }

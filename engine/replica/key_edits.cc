@@ -18,6 +18,7 @@ KeyEdits::KeyEdits(Replica& of, const KeyState& state, size_t string_bytes)
       type_stamp(state.record().type_stamp),
       deadline_stamp(state.record().deadline_stamp),
       deadline_ms(state.record().deadline_ms),
+      is_blessed(state.record().is_blessed),
       base(state.record().base),
       latest(state.record().latest),
       size(string_bytes) {}
@@ -66,9 +67,9 @@ void KeyMerge::retract_element(Type type, std::string_view element) {
     }
     if (is_live) remove_live(type, element);
   }
-  if (type == Type::kHash) {
-    state_.set_field_deadline(hash, 0);
-    state_.drop_shelved_deadline(element);
+  if (has_timed_elements(type)) {
+    if (state_->type == type) state_.set_field_deadline(hash, 0);
+    state_.drop_shelved_deadline(type, element);
   }
   state_.unbury(type, element);
 }
@@ -108,7 +109,8 @@ void KeyMerge::retract(const KeyEdits& edits) {
   }
   if (state_->deadline_stamp != edits.deadline_stamp || state_->deadline_ms != edits.deadline_ms) {
     const bool holds = edits.deadline_stamp >= state_.floor();
-    state_.set_deadline(holds ? edits.deadline_stamp : 0, holds ? edits.deadline_ms : -1);
+    state_.set_deadline(holds ? edits.deadline_stamp : 0, holds ? edits.deadline_ms : -1,
+                        holds && edits.is_blessed);
   }
   changed_ = true;
 }

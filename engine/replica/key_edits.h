@@ -45,6 +45,7 @@ struct KeyEdits {
   const Stamp type_stamp;
   const Stamp deadline_stamp;
   const int64_t deadline_ms;
+  const bool is_blessed;
   // These four are for a string.
   const Stamp base;
   const Stamp latest;

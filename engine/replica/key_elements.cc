@@ -12,6 +12,7 @@
 #include "engine/replica/key_state.h"
 #include "engine/replica/record/element_stamps.h"
 #include "engine/replica/record/gone_items.h"
+#include "protocol/peer_version.h"
 
 namespace dyno {
 
@@ -70,6 +71,7 @@ void KeyState::set_field_deadline(ElementHash element_hash, Stamp stamp) {
     return;
   }
   add(field_deadline_term(element_hash, stamp));
+  if (record_->type == Type::kSet) replica_.note_peer_version(kPeerVersion3);
   if (record_->field_deadlines == nullptr) {
     record_->field_deadlines = std::make_unique<StampMap>();
   }
@@ -78,27 +80,29 @@ void KeyState::set_field_deadline(ElementHash element_hash, Stamp stamp) {
 }
 
 // The digest excludes what the deadline hides of a counter, so the counter's terms are renewed.
-void KeyState::shelve_deadline(std::string_view field, const KeyRecord::FieldDeadline& deadline) {
+void KeyState::shelve_deadline(Type type, std::string_view field,
+                               const KeyRecord::FieldDeadline& deadline) {
   KeyRecord& record = *record_;
-  const bool may_hide = deadline.lapsed || shelved_expiry(field);
-  const SharedCounter* counter = may_hide ? record.counter(Type::kHash, field) : nullptr;
+  if (type == Type::kSet) replica_.note_peer_version(kPeerVersion3);
+  const bool may_hide = deadline.lapsed || shelved_expiry(type, field);
+  const SharedCounter* counter = may_hide ? record.counter(type, field) : nullptr;
   if (counter != nullptr) add_counter_terms(field, *counter, -1);
   if (record.shelved_deadlines == nullptr) {
     record.shelved_deadlines = std::make_unique<ShelvedDeadlines>();
   }
-  if (record.shelved_deadlines->put(field, deadline)) count_tombstones(1);
+  if (record.shelved_deadlines->put(ShelfName(type, field), deadline)) count_tombstones(1);
   if (counter != nullptr) add_counter_terms(field, *counter, 1);
   note(deadline.stamp);
   await_collection();
 }
 
-void KeyState::drop_shelved_deadline(std::string_view field) {
+void KeyState::drop_shelved_deadline(Type type, std::string_view field) {
   KeyRecord& record = *record_;
-  const auto old = shelved_deadline(field);
+  const auto old = shelved_deadline(type, field);
   if (!old) return;
-  const SharedCounter* counter = old->lapsed ? record.counter(Type::kHash, field) : nullptr;
+  const SharedCounter* counter = old->lapsed ? record.counter(type, field) : nullptr;
   if (counter != nullptr) add_counter_terms(field, *counter, -1);
-  record.shelved_deadlines->erase(field);
+  record.shelved_deadlines->erase(ShelfName(type, field));
   if (record.shelved_deadlines->empty()) record.shelved_deadlines.reset();
   count_tombstones(-1);
   if (counter != nullptr) add_counter_terms(field, *counter, 1);
@@ -110,7 +114,7 @@ SharedCounter::Cut KeyState::cut(std::string_view element, const SharedCounter& 
   Stamp expiry = record_->lapsed ? first_stamp_of(record_->deadline_ms) : 0;
   SharedCounter::Cut cut{std::max(floor(), expiry), expiry};
   if (counter.type() != Type::kHash) return cut;
-  const auto own = shelved_expiry(element);
+  const auto own = shelved_expiry(Type::kHash, element);
   if (!own || !own->lapsed || own->stamp < floor() || own->stamp < counter.base().stamp) {
     return cut;
   }

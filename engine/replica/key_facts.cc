@@ -143,6 +143,7 @@ void KeyFacts::header() {
   if (state_->deadline_stamp != 0) {
     Fact fact{.kind = FactKind::kDeadline, .stamp = state_->deadline_stamp};
     fact.number = state_->deadline_ms;
+    fact.is_blessed = state_->is_blessed;
     add(fact);
   }
 }
@@ -165,7 +166,7 @@ bool KeyFacts::elements(size_t bytes_max, StatePlace* place, std::string* name) 
       return Hash(key()).fields().scan(from, kStretch, [&](const FieldView& view) { field(view); });
     }
     if (key().is(Type::kSet)) {
-      return Set(key()).members().scan(
+      return Set(key()).stored().scan(
           from, kStretch, [&](const packed::Item& each) { member(each.view(&buffer)); });
     }
     const ZSetView zset(key());
@@ -277,6 +278,8 @@ void KeyFacts::field(const FieldView& view) {
 
 void KeyFacts::member(std::string_view name) {
   value(FactKind::kMember, name, {}, 0);
+  if (state_->field_deadlines == nullptr || !key().is(Type::kSet)) return;
+  field_deadline(name, Set(key()).stored().deadline(name).value_or(kNoDeadline));
 }
 
 void KeyFacts::scored(std::string_view name, double score) {
@@ -311,7 +314,7 @@ void KeyFacts::live_element(std::string_view name) {
     if (place) value(FactKind::kField, name, place.value().view(&buffer), 0);
     if (place) field_deadline(name, place.deadline_ms);
   } else if (key().is(Type::kSet)) {
-    if (Set(key()).contains(name)) member(name);
+    if (Set(key()).stored().contains(name)) member(name);
   } else if (key().is(Type::kZSet)) {
     const ZSetView::Place place = ZSetView(key()).find(name);
     if (place.found) scored(name, place.score);
@@ -333,8 +336,10 @@ void KeyFacts::element(std::string_view name, bool may_exist) {
     const Stamp stamp = replica_.has_had(type) ? state_->gone_stamp(type, name) : 0;
     if (stamp != 0) gone(type, name, stamp);
   }
-  const auto shelved = state_.shelved_deadline(name);
-  if (shelved) shelved_deadline(name, *shelved);
+  for (const Type type : {Type::kHash, Type::kSet}) {
+    const auto shelved = state_.shelved_deadline(type, name);
+    if (shelved) add(deadline_fact(type, name, shelved->stamp, shelved->at_ms));
+  }
 }
 
 bool KeyFacts::is_live(Type type, std::string_view name) {
@@ -343,7 +348,7 @@ bool KeyFacts::is_live(Type type, std::string_view name) {
     return static_cast<bool>(Hash(key()).fields().find(name, HashFields::kBeforeAll));
   }
   if (type == Type::kZSet) return ZSetView(key()).find(name).found;
-  return type == Type::kString || Set(key()).contains(name);
+  return type == Type::kString || Set(key()).stored().contains(name);
 }
 
 std::optional<SharedCounter> KeyFacts::counter_of(Type type, std::string_view name) const {
@@ -379,9 +384,8 @@ void KeyFacts::counter(std::string_view name, const SharedCounter& counter) {
 }
 
 void KeyFacts::field_deadline(std::string_view name, int64_t deadline_ms) {
-  Fact fact{.kind = FactKind::kFieldDeadline, .element = name, .number = deadline_ms};
-  fact.stamp = state_.field_deadline_stamp(name);
-  if (fact.stamp != 0) add(fact);
+  const Stamp stamp = state_.field_deadline_stamp(key().type(), name);
+  if (stamp != 0) add(deadline_fact(key().type(), name, stamp, deadline_ms));
 }
 
 // --- What is gone -------------------------------------------------------------------------------
@@ -447,9 +451,8 @@ bool KeyFacts::gone_items(const ItemIds& ids, Stamp stamp, size_t bytes_max, Sta
 }
 
 void KeyFacts::shelved_deadline(std::string_view name, const KeyRecord::FieldDeadline& deadline) {
-  Fact fact{.kind = FactKind::kFieldDeadline, .stamp = deadline.stamp, .element = name};
-  fact.number = deadline.at_ms;
-  add(fact);
+  add(deadline_fact(ShelfName::type_of(name), ShelfName::element_of(name), deadline.stamp,
+                    deadline.at_ms));
 }
 
 bool KeyFacts::was_never_gone(const SharedCounter& counter) const {

@@ -3,6 +3,7 @@
 
 #include <algorithm>
 #include <bit>
+#include <utility>
 
 #include "engine/base/stats.h"
 #include "engine/replica/delta/type_claims.h"
@@ -45,8 +46,8 @@ void KeyMerge::tell_expiry() {
   if (has_lapsed_ && state_->lapsed) {
     stats().expired_keys.add();
     key().tell(events::kExpired);
-  } else if (has_lapsed_fields_ && !has_lost_state_) {
-    key().changed(events::kFieldsExpired);
+  } else if (lapsed_elements_ != nullptr && !has_lost_state_) {
+    key().changed(*lapsed_elements_);
   }
 }
 
@@ -119,8 +120,10 @@ void KeyMerge::set_deadline(const Fact& fact) {
   // Ignores expiry: a fact from before the deadline may be an extension that was set in time.
   Stamp here = std::max(state_.floor(), state_->deadline_stamp);
   if (fact.stamp < here) return lose(fact, here);
-  if (fact.stamp == state_->deadline_stamp && fact.number <= state_->deadline_ms) return;
-  state_.set_deadline(fact.stamp, fact.number);
+  if (fact.stamp == state_->deadline_stamp &&
+      std::pair(fact.number, fact.is_blessed) <= std::pair(state_->deadline_ms, state_->is_blessed))
+    return;
+  state_.set_deadline(fact.stamp, fact.number, fact.is_blessed);
   changed_ = true;
 }
 
@@ -205,20 +208,6 @@ bool KeyMerge::is_of_counter(const Fact& fact, Type type) {
   return true;
 }
 
-void KeyMerge::put_member(const Fact& fact) {
-  if (!admits(fact, Type::kSet)) return;
-  Set set(key());
-  ElementHash element_hash = state_.element_hash(fact.element);
-  Stamp old = set.contains(fact.element) ? state_.element_stamp(element_hash) : 0;
-  const Stamp gone = state_->gone_stamp(Type::kSet, fact.element);
-  const Stamp here = std::max(old, gone);
-  if (fact.stamp < here) return lose(fact, here);
-  if (fact.stamp == old) return;
-  changed_ |= set.add(fact.element);
-  if (gone != 0) state_.unbury(Type::kSet, fact.element);
-  state_.put_element(element_hash, old, fact.stamp);
-}
-
 void KeyMerge::put_score(const Fact& fact) {
   if (!admits(fact, Type::kZSet)) return;
   if (is_of_counter(fact, Type::kZSet)) return;
@@ -260,7 +249,7 @@ bool KeyMerge::has_live(Type type, std::string_view element, SharedCounter::Base
       return place.found;
     }
     case Type::kSet:
-      return Set(key()).contains(element);
+      return Set(key()).stored().contains(element);
     default:
       break;
   }
@@ -286,18 +275,18 @@ void KeyMerge::remove_live(Type type, std::string_view element) {
 
 void KeyMerge::erase_element(const Fact& fact, Type type) {
   if (fact.stamp < floor()) return;
-  if (type == Type::kHash) expire_field(fact.element);
+  if (has_timed_elements(type)) expire_field(type, fact.element);
   if (is_of_counter(fact, type)) return;
   ElementHash element_hash = state_.element_hash(fact.element);
   if (state_->type == type && has_live(type, fact.element)) {
     Stamp old = state_.element_stamp(element_hash);
     // With equal stamps, an existing element wins over a removal.
     if (fact.stamp <= old) return fact.stamp < old ? lose(fact, old) : void();
-    if (type == Type::kHash) shelve_field_deadline(fact.element);
+    if (has_timed_elements(type)) shelve_field_deadline(type, fact.element);
     remove_live(type, fact.element);
     state_.drop_element(element_hash, old);
   }
-  if (type == Type::kHash) end_field_deadline(fact.element, fact.stamp);
+  if (has_timed_elements(type)) end_field_deadline(type, fact.element, fact.stamp);
   (void)state_.bury(type, fact.element, fact.stamp);
 }
 
@@ -450,6 +439,7 @@ void KeyMerge::finish() {
   if (key().exists()) {
     int64_t deadline_ms = state_->lapsed ? -1 : state_->deadline_ms;
     if (key().deadline() != deadline_ms) key().set_deadline(deadline_ms);
+    key().set_blessed(state_->is_blessed && !state_->lapsed);
   }
   if (changed_) key().changed();
   if (has_lost_state_) {

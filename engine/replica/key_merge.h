@@ -81,17 +81,18 @@ class KeyMerge {
   void store_score(const ZSetView::Place& place, std::string_view member, double score);
   void erase_element(const Fact& fact, Type type);
 
-  // Deadlines of fields (field_merge.cc).
+  // Deadlines of fields and, with kSet, of members (field_merge.cc).
   void set_field_deadline(const Fact& fact);
   [[nodiscard]] bool replaces_due_deadline(const Fact& fact);
-  [[nodiscard]] KeyRecord::FieldDeadline field_deadline(std::string_view field);
-  void place_field_deadline(std::string_view field, const KeyRecord::FieldDeadline& deadline);
-  void expire_field(std::string_view field);
-  void mark_lapsed_deadline(std::string_view field);
-  void shelve_field_deadline(std::string_view field);
+  [[nodiscard]] KeyRecord::FieldDeadline field_deadline(Type type, std::string_view field);
+  void place_field_deadline(Type type, std::string_view field,
+                            const KeyRecord::FieldDeadline& deadline);
+  void expire_field(Type type, std::string_view field);
+  void mark_lapsed_deadline(Type type, std::string_view field);
+  void shelve_field_deadline(Type type, std::string_view field);
   void shelve_field_deadlines();
-  void unshelve_field_deadline(std::string_view field, Stamp value_stamp);
-  void end_field_deadline(std::string_view field, Stamp value_stamp);
+  void unshelve_field_deadline(Type type, std::string_view field, Stamp value_stamp);
+  void end_field_deadline(Type type, std::string_view field, Stamp value_stamp);
   [[nodiscard]] bool is_due(int64_t at_ms) const { return at_ms >= 0 && at_ms <= now_ms_; }
 
   // If the element is a counter, keeps the fact, which concerns its base, for merge_counters().
@@ -157,8 +158,8 @@ class KeyMerge {
   Stamp lapsed_at_ = 0;                     // The deadline that had passed before the merge.
   Stamp cleared_ = 0;                       // Stamp of the string that a clear removed; 0: none.
   bool changed_ = false;
-  bool has_lapsed_ = false;         // The key existed before the merge, which found it due.
-  bool has_lapsed_fields_ = false;  // Likewise, some of its fields.
+  bool has_lapsed_ = false;  // The key existed before the merge, which found it due.
+  const KeyEvent* lapsed_elements_ = nullptr;  // Likewise, some of its elements: their event.
   bool is_beaten_ = false;
   bool lacks_state_ = false;
   bool has_lost_state_ = false;

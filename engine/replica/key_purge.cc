@@ -117,10 +117,10 @@ void KeyMerge::purge_hash(Stamp floor) {
     }
     return true;
   });
-  for (const std::string& field : timed) end_field_deadline(field, floor);
+  for (const std::string& field : timed) end_field_deadline(Type::kHash, field, floor);
   for (const std::string& field : victims) {
     ElementHash hash = state_.element_hash(field);
-    shelve_field_deadline(field);
+    shelve_field_deadline(Type::kHash, field);
     state_.drop_element(hash, state_.element_stamp(hash));
     remove_live(Type::kHash, field);
   }
@@ -129,7 +129,7 @@ void KeyMerge::purge_hash(Stamp floor) {
 
 void KeyMerge::purge_set(Stamp floor) {
   std::vector<std::string> victims;
-  Set(key()).members().for_each([&](const packed::Item& item) {
+  Set(key()).stored().for_each([&](const packed::Item& item) {
     packed::Item::Buffer buffer;
     std::string_view member = item.view(&buffer);
     if (state_.element_stamp(state_.element_hash(member)) < floor) victims.emplace_back(member);
@@ -137,6 +137,7 @@ void KeyMerge::purge_set(Stamp floor) {
   });
   for (const std::string& member : victims) {
     ElementHash hash = state_.element_hash(member);
+    shelve_field_deadline(Type::kSet, member);
     state_.drop_element(hash, state_.element_stamp(hash));
     remove_live(Type::kSet, member);
   }

@@ -10,6 +10,7 @@
 #include "engine/replica/record/inline_counter.h"
 #include "engine/replica/tombstone_digest.h"
 #include "protocol/check.h"
+#include "protocol/peer_version.h"
 
 namespace dyno {
 
@@ -199,12 +200,14 @@ void KeyState::end_old_deadlines() {
   record_->shelved_deadlines->for_each([&](std::string_view field, const auto& deadline) {
     if (deadline.stamp < floor) fields.emplace_back(field);
   });
-  for (const std::string& field : fields) drop_shelved_deadline(field);
+  for (const std::string& field : fields) {
+    drop_shelved_deadline(ShelfName::type_of(field), ShelfName::element_of(field));
+  }
 }
 
 Digest KeyState::deadline_term() const {
-  bool counts = record_->is_live && record_->deadline_ms >= 0 && !record_->lapsed &&
-                !replica_.faults().digest_without_deadlines;
+  bool counts = record_->is_live && (record_->deadline_ms >= 0 || record_->is_blessed) &&
+                !record_->lapsed && !replica_.faults().digest_without_deadlines;
   return counts ? element_term(DigestHash::kDeadlinePart, record_->deadline_stamp) : Digest{};
 }
 
@@ -266,13 +269,15 @@ void KeyState::set_clear(Stamp stamp) {
   await_collection();
 }
 
-void KeyState::set_deadline(Stamp stamp, int64_t deadline_ms) {
+void KeyState::set_deadline(Stamp stamp, int64_t deadline_ms, bool is_blessed) {
   subtract(deadline_term());
   // Counters show again what the former deadline hid.
   if (record_->lapsed) add_all_counter_terms(-1);
   bool was_lapsed = std::exchange(record_->lapsed, false);
   record_->deadline_stamp = stamp;
   record_->deadline_ms = deadline_ms;
+  record_->is_blessed = is_blessed;
+  if (is_blessed) replica_.note_peer_version(kPeerVersion3);
   if (was_lapsed) add_all_counter_terms(1);
   add(deadline_term());
   note(stamp);

@@ -17,6 +17,7 @@
 
 #include "engine/replica/delta/delta.h"
 #include "engine/replica/record/key_record.h"
+#include "engine/replica/record/shelf_name.h"
 #include "engine/replica/replica.h"
 
 namespace dyno {
@@ -97,23 +98,25 @@ class KeyState {
     return record_->field_deadlines == nullptr ? 0
                                                : record_->field_deadlines->find(element_hash.local);
   }
-  [[nodiscard]] Stamp field_deadline_stamp(std::string_view field) const {
-    return record_->field_deadlines == nullptr ? 0 : field_deadline_stamp(element_hash(field));
+  // Here and below, `type` is kSet if the field is a member.
+  [[nodiscard]] Stamp field_deadline_stamp(Type type, std::string_view field) const {
+    const bool may_have = record_->field_deadlines != nullptr && record_->type == type;
+    return may_have ? field_deadline_stamp(element_hash(field)) : 0;
   }
   [[nodiscard]] Digest field_deadline_term(ElementHash element_hash, Stamp stamp) const;
   // Any other deadline of a field (key_record.h). A field has one deadline, in either place.
-  void shelve_deadline(std::string_view field, const KeyRecord::FieldDeadline& deadline);
-  void drop_shelved_deadline(std::string_view field);
+  void shelve_deadline(Type type, std::string_view field, const KeyRecord::FieldDeadline& deadline);
+  void drop_shelved_deadline(Type type, std::string_view field);
   [[nodiscard]] std::optional<KeyRecord::FieldDeadline> shelved_deadline(
-      std::string_view field) const {
+      Type type, std::string_view field) const {
     const ShelvedDeadlines* all = record_->shelved_deadlines.get();
-    return all == nullptr ? std::nullopt : all->find(field);
+    return all == nullptr ? std::nullopt : all->find(ShelfName(type, field));
   }
   // The same, unless it says "no deadline".
   [[nodiscard]] std::optional<KeyRecord::FieldDeadline> shelved_expiry(
-      std::string_view field) const {
+      Type type, std::string_view field) const {
     const ShelvedDeadlines* all = record_->shelved_deadlines.get();
-    return all == nullptr ? std::nullopt : all->find_timed(field);
+    return all == nullptr ? std::nullopt : all->find_timed(ShelfName(type, field));
   }
 
   // --- Counters. Every change of a counter goes through change_counter(), which updates the
@@ -193,7 +196,7 @@ class KeyState {
   }
   void set_live(bool live);
   void set_clear(Stamp stamp);
-  void set_deadline(Stamp stamp, int64_t deadline_ms);
+  void set_deadline(Stamp stamp, int64_t deadline_ms, bool is_blessed = false);
   // The deadline has passed. lapse() drops everything; after mark_lapsed() the caller drops what is
   // older than the deadline.
   void lapse();
@@ -210,7 +213,7 @@ class KeyState {
   // count as observed. Passes the facts that say so to `tell`.
   using Tell = std::function<void(const Fact&)>;
   void settle_expiry(const Tell& tell);
-  void settle_field_expiry(std::string_view field, const Tell& tell);
+  void settle_field_expiry(Type type, std::string_view field, const Tell& tell);
 
   // Drops tombstones up to `horizon`, and those of elements up to `early` if that is later.
   void collect(Stamp horizon, Stamp early, Stamp now, Collected* collected);

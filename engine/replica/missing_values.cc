@@ -89,8 +89,8 @@ bool replaces(Replica& replica, const Delta& delta, int64_t now_ms) {
 }
 
 // Whether the field has a deadline, or has lost its value to one.
-bool may_expire(const KeyState& state, std::string_view field) {
-  return state.record().field_deadlines != nullptr || state.shelved_expiry(field);
+bool may_expire(const KeyState& state, Type type, std::string_view field) {
+  return state.record().field_deadlines != nullptr || state.shelved_expiry(type, field);
 }
 
 // Adds what merging the fact looks at, except for removed items. A fact that may raise the key's
@@ -111,8 +111,9 @@ void add_fact(const KeyState& state, const Fact& fact, int64_t now_ms, Reach* re
     case FactKind::kObserved:
       return add_element(fact.type);
     case FactKind::kFieldDeadline:
-      if (fact.number >= 0 || may_expire(state, fact.element)) return reach->add_all();
-      return add_element(Type::kHash);
+      if (fact.number >= 0 || may_expire(state, type_of_deadline(fact), fact.element))
+        return reach->add_all();
+      return add_element(type_of_deadline(fact));
     case FactKind::kField:
     case FactKind::kFieldGone:
       return add_element(Type::kHash);

@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "engine/execution/live_key.h"
+#include "engine/keyspace/blessed_keys.h"
 #include "engine/replica/key_export.h"
 #include "engine/replica/origin_write.h"
 #include "engine/replica/plain_counter.h"
@@ -281,6 +282,17 @@ void Origin::Write::delay_deadline() {
   emit({.kind = FactKind::kDeadline, .stamp = stamp, .number = at_ms});
 }
 
+// To replicas, a clear or another deadline ends the blessing, which outlasts them for clients.
+void Origin::Write::follow_blessing() {
+  if (!state_->is_live || state_->lapsed) return;
+  const bool is_blessed = replica_.keyspace().blessed().has(hash_.slot(), effect_.db, effect_.key);
+  if (is_blessed == state_->is_blessed) return;
+  const Stamp stamp = stamp_after(state_->deadline_stamp);
+  const int64_t at_ms = state_->deadline_ms;
+  state_.set_deadline(stamp, at_ms, is_blessed);
+  emit({.kind = FactKind::kDeadline, .is_blessed = is_blessed, .stamp = stamp, .number = at_ms});
+}
+
 // --- Effects ------------------------------------------------------------------------------------
 
 bool Origin::Write::ends_key() const {
@@ -304,6 +316,8 @@ void Origin::Write::run() {
   const bool may_count =
       effect_.kind == EffectKind::kFieldIncrement || effect_.kind == EffectKind::kFieldDeadline;
   if (may_count && state_->field_deadlines != nullptr) delay_field_deadline();
+  if (state_->is_blessed || replica_.keyspace().blessed().count() != 0) [[unlikely]]
+    follow_blessing();
 }
 
 void Origin::Write::translate() {
@@ -319,6 +333,8 @@ void Origin::Write::translate() {
       return evict();
     case EffectKind::kDeadline:
       return set_deadline();
+    case EffectKind::kBlessing:
+      return;
     case EffectKind::kString:
       return set_string();
     case EffectKind::kIncrement:
@@ -334,8 +350,10 @@ void Origin::Write::translate() {
     case EffectKind::kFieldErase:
       return erase_element(Type::kHash, FactKind::kFieldGone);
     case EffectKind::kFieldExpired:
+    case EffectKind::kMemberExpired:
       return expire_field();
     case EffectKind::kFieldDeadline:
+    case EffectKind::kMemberDeadline:
       return set_field_deadline();
     case EffectKind::kMember:
       return put_element(Type::kSet, FactKind::kMember);

@@ -45,6 +45,10 @@ class Origin final : public EffectRecorder {
   [[nodiscard]] std::string type_refusal(Type type) const override {
     return replica_.type_refusal ? replica_.type_refusal(type) : std::string();
   }
+  [[nodiscard]] std::string version_refusal(uint16_t version,
+                                            std::string_view things) const override {
+    return replica_.version_refusal ? replica_.version_refusal(version, things) : std::string();
+  }
   [[nodiscard]] uint8_t ring_rack() const override {
     return replica_.sink() == nullptr ? 0 : replica_.clock().rack();
   }

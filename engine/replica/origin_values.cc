@@ -11,7 +11,7 @@
 #include "engine/execution/live_key.h"
 #include "engine/replica/origin_write.h"
 #include "engine/replica/replica_sketch.h"
-#include "engine/types/hash/hash.h"
+#include "engine/types/hash/timed_elements.h"
 #include "engine/types/list/list.h"
 #include "engine/types/string/string.h"
 #include "engine/types/zset/zset.h"
@@ -103,10 +103,10 @@ void Origin::Write::put_element(Type type, FactKind kind) {
   Stamp old = effect_.is_new || counter != nullptr ? 0 : state_.element_stamp(hash);
   Stamp prev = counter != nullptr ? counter->latest() : old;
   Stamp gone = state_->gone_stamp(type, effect_.element);
-  if (type == Type::kHash) gone = std::max(gone, field_deadline_stamp());
+  if (has_timed_elements(type)) gone = std::max(gone, field_deadline_stamp());
   Stamp stamp = stamp_after(std::max(prev, gone));
   claim(type, stamp);
-  if (type == Type::kHash) drop_field_deadline();
+  if (has_timed_elements(type)) drop_field_deadline();
   if (counter != nullptr) {
     emit_observed(effect_.element, *counter, stamp);
     state_.replace_base(effect_.element, *counter,
@@ -125,7 +125,7 @@ void Origin::Write::put_element(Type type, FactKind kind) {
 
 void Origin::Write::erase_element(Type type, FactKind kind) {
   ElementHash hash = element_hash();
-  const Stamp deadline = type == Type::kHash ? field_deadline_stamp() : 0;
+  const Stamp deadline = has_timed_elements(type) ? field_deadline_stamp() : 0;
   Stamp stamp;
   if (SharedCounter* counter = state_->counter(type, effect_.element)) {
     stamp = stamp_after(std::max(counter->latest(), deadline));
@@ -137,57 +137,61 @@ void Origin::Write::erase_element(Type type, FactKind kind) {
     state_.drop_element(hash, old);
     state_.bury(type, effect_.element, stamp);
   }
-  if (kind == FactKind::kFieldGone) drop_field_deadline();
+  if (has_timed_elements(type)) drop_field_deadline();
   emit({.kind = kind, .stamp = stamp, .element = effect_.element});
+}
+
+Type Origin::Write::timed_type() const {
+  return effect_.kind >= EffectKind::kMember ? Type::kSet : Type::kHash;
 }
 
 // Not replicated: each replica hides the field when its time has come.
 void Origin::Write::expire_field() {
   LiveKey live(replica_.executor(), effect_.db, effect_.key, INT64_MIN);
-  FieldPlace place = Hash(live.key()).find(effect_.element);
+  const int64_t at_ms = TimedElements(live.key()).deadline(effect_.element).value_or(kNoDeadline);
   ElementHash hash = element_hash();
   Stamp stamp = state_.field_deadline_stamp(hash);
   state_.set_field_deadline(hash, 0);
-  if (!state_->has_counter(Type::kHash, effect_.element)) {
+  if (!state_->has_counter(timed_type(), effect_.element)) {
     state_.drop_element(hash, state_.element_stamp(hash));
   }
-  state_.shelve_deadline(effect_.element, {stamp, place.deadline_ms, true});
+  state_.shelve_deadline(timed_type(), effect_.element, {stamp, at_ms, true});
 }
 
 Stamp Origin::Write::field_deadline_stamp() const {
-  const auto shelved = state_.shelved_deadline(effect_.element);
-  Stamp stamp = state_.field_deadline_stamp(effect_.element);
+  const auto shelved = state_.shelved_deadline(timed_type(), effect_.element);
+  Stamp stamp = state_.field_deadline_stamp(timed_type(), effect_.element);
   return shelved ? std::max(stamp, shelved->stamp) : stamp;
 }
 
 // A write of the field ends its deadline.
 void Origin::Write::drop_field_deadline() {
   if (state_->field_deadlines != nullptr) state_.set_field_deadline(element_hash(), 0);
-  state_.drop_shelved_deadline(effect_.element);
+  if (state_->shelved_deadlines != nullptr)
+    state_.drop_shelved_deadline(timed_type(), effect_.element);
 }
 
 // Like end_deadline(), for a field that an increment creates.
 void Origin::Write::end_field_deadline(Stamp stamp) {
   drop_field_deadline();
-  state_.shelve_deadline(effect_.element, {stamp, kNoDeadline, false});
-  Fact fact{.kind = FactKind::kFieldDeadline, .stamp = stamp, .number = kNoDeadline};
-  fact.element = effect_.element;
-  emit(fact);
+  state_.shelve_deadline(timed_type(), effect_.element, {stamp, kNoDeadline, false});
+  emit(deadline_fact(timed_type(), effect_.element, stamp, kNoDeadline));
 }
 
 // Like revive(), for a field: what its deadline hid is gone, and hidden increments are observed.
 void Origin::Write::revive_field() {
-  const auto shelved = state_.shelved_expiry(effect_.element);
+  const auto shelved = state_.shelved_expiry(timed_type(), effect_.element);
   if (!shelved || !shelved->lapsed) return;
   // Later than anything that the deadline may hide.
   state_.note(stamp_after(shelved->stamp + 2));
-  state_.settle_field_expiry(effect_.element, [this](const Fact& fact) { emit(fact); });
-  state_.drop_shelved_deadline(effect_.element);
+  state_.settle_field_expiry(timed_type(), effect_.element,
+                             [this](const Fact& fact) { emit(fact); });
+  state_.drop_shelved_deadline(timed_type(), effect_.element);
 }
 
 void Origin::Write::set_field_deadline() {
   revive_field();
-  SharedCounter* counter = state_->counter(Type::kHash, effect_.element);
+  SharedCounter* counter = state_->counter(timed_type(), effect_.element);
   Stamp old = counter != nullptr ? counter->latest() : state_.element_stamp(element_hash());
   Stamp stamp = stamp_after(std::max(std::max(old, Stamp{1}) - 1, field_deadline_stamp()));
   drop_field_deadline();
@@ -197,15 +201,12 @@ void Origin::Write::set_field_deadline() {
 
 void Origin::Write::emit_field_deadline(Stamp stamp, int64_t deadline_ms) {
   state_.set_field_deadline(element_hash(), stamp);
-  Fact fact{.kind = FactKind::kFieldDeadline, .stamp = stamp};
-  fact.element = effect_.element;
-  fact.number = deadline_ms;
-  emit(fact);
+  emit(deadline_fact(timed_type(), effect_.element, stamp, deadline_ms));
 }
 
 // As delay_deadline(). Only increments can outlast the deadline of a field.
 void Origin::Write::delay_field_deadline() {
-  const Stamp old = state_.field_deadline_stamp(effect_.element);
+  const Stamp old = state_.field_deadline_stamp(Type::kHash, effect_.element);
   if (old == 0 || !state_->has_counter(Type::kHash, effect_.element)) return;
   LiveKey live(replica_.executor(), effect_.db, effect_.key, INT64_MIN);
   Hash hash(live.key());

@@ -54,7 +54,8 @@ struct Origin::Pending {
   }
   // A deadline belongs to what was written just before.
   [[nodiscard]] static Cut cut_before(EffectKind kind) {
-    const bool is_deadline = kind == EffectKind::kDeadline || kind == EffectKind::kFieldDeadline;
+    const bool is_deadline = kind == EffectKind::kDeadline || kind == EffectKind::kFieldDeadline ||
+                             kind == EffectKind::kMemberDeadline;
     return is_deadline ? Cut::kRatherNot : Cut::kYes;
   }
   void close();
@@ -111,6 +112,8 @@ class Origin::Write {
   void put_value(std::string_view bytes, Stamp stamp, Stamp prev);
   void put_element(Type type, FactKind kind);
   void erase_element(Type type, FactKind kind);
+  // These are also for the members of a set.
+  [[nodiscard]] Type timed_type() const;
   void expire_field();
   void set_field_deadline();
   void emit_field_deadline(Stamp stamp, int64_t deadline_ms);
@@ -145,6 +148,7 @@ class Origin::Write {
   [[nodiscard]] static bool is_overtaken(int64_t deadline_ms);
   void delay_deadline();
   void delay_field_deadline();
+  void follow_blessing();
   void evict();
 
   Replica& replica_;

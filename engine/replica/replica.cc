@@ -47,7 +47,8 @@ void adopt_key(Replica& replica, SlotIndex index, const NamedKey& named, Stamp s
   }
   if (has_parts(key.type())) adopt_parts(replica, state, key, stamp);
   state.set_live(true);
-  if (key.deadline() >= 0) state.set_deadline(stamp, key.deadline());
+  const bool is_blessed = key.is_blessed();
+  if (key.deadline() >= 0 || is_blessed) state.set_deadline(stamp, key.deadline(), is_blessed);
 }
 
 bool has_removals(uint64_t word) {

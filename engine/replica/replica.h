@@ -217,6 +217,14 @@ class Replica {
   // Returns the error for a command that would create a key of such a type, or nothing. It is
   // called on any thread, with slots locked. Set before the first command.
   std::function<std::string(Type)> type_refusal;
+  // Likewise for EffectRecorder::version_refusal().
+  std::function<std::string(uint16_t, std::string_view)> version_refusal;
+  // The replica has, or has had, facts that need this version of the peer protocol. Any thread.
+  void note_peer_version(uint16_t version) {
+    if (version > peer_version_.load(std::memory_order_relaxed)) peer_version_.store(version);
+  }
+  // 0 if none was noted. Types tell theirs themselves.
+  [[nodiscard]] uint16_t peer_version() const { return peer_version_.load(); }
   // The last that collect() was given: no write up to it is on its way. Any thread.
   [[nodiscard]] Stamp horizon() const { return sink_ == nullptr ? UINT64_MAX : horizon_.load(); }
   void set_conflict_log(ConflictLog log) { conflict_log_ = std::move(log); }
@@ -381,6 +389,7 @@ class Replica {
   std::atomic<Stamp> last_patch_{0};
   std::atomic<Stamp> horizon_{0};
   std::atomic<uint32_t> types_had_{0};
+  std::atomic<uint16_t> peer_version_{0};
   std::atomic<int64_t> lag_ms_{0};
   std::vector<TokenRange> ranges_ = {kAllTokens};
   FlushMap flushes_;

@@ -184,8 +184,9 @@ KeyEdits* UndoLog::will_record(const Effect& effect, int64_t now_ms) {
   const auto known = keys_.find(replica_.key_hash(effect.db, effect.key));
   Image* last = known == keys_.end() ? nullptr : known->second.last;
   // Even a read removes fields that have expired, and that stays right.
-  const bool is_expiry =
-      effect.kind == EffectKind::kFieldExpired || effect.kind == EffectKind::kEmptied;
+  const bool is_expiry = effect.kind == EffectKind::kFieldExpired ||
+                         effect.kind == EffectKind::kMemberExpired ||
+                         effect.kind == EffectKind::kEmptied;
   if (last == nullptr && is_expiry) return nullptr;
   const bool is_whole = effect.kind == EffectKind::kString ||
                         effect.kind == EffectKind::kIncrement ||

@@ -226,16 +226,16 @@ class Loader {
       case kRdbHashTimedValkey:
         return timed_hash_of_valkey();
       case kRdbHashTimed:
-        return timed_hash();
+        return timed_elements(Type::kHash, 2);
       case kRdbHashTimedListpack:
-        return timed_listpack();
+        return timed_listpack(Type::kHash, 2);
       case kRdbHashCompactListpack:
       case kRdbHashCompact:
         return compact_hash(type == kRdbHashCompactListpack);
       case kRdbSetTimedListpack:
-        return lasting_set_listpack();
+        return timed_listpack(Type::kSet, 1) && drop_absent_deadlines();
       case kRdbSetTimed:
-        return lasting_set();
+        return timed_elements(Type::kSet, 1) && drop_absent_deadlines();
       default:
         return false;
     }
@@ -334,17 +334,18 @@ class Loader {
     return true;
   }
 
-  bool timed_hash() {
+  // An element has `width` strings.
+  bool timed_elements(Type type, size_t width) {
     uint64_t minimum;
     uint64_t count;
-    if (!number(8, false, &minimum) || !begin(Type::kHash, 2, &count)) return false;
+    if (!number(8, false, &minimum) || !begin(type, width, &count)) return false;
     constexpr uint64_t kLatest = INT64_MAX;
     if (minimum > kLatest) return false;
     for (uint64_t i = 0; i < count; ++i) {
       uint64_t ttl;
       if (!plain_length(&ttl) || ttl > kLatest - minimum) return false;
       value_.deadlines_ms.push_back(ttl == 0 ? -1 : static_cast<int64_t>(minimum + ttl - 1));
-      if (!add_string() || !add_string()) return false;
+      if (!add_string() || (width == 2 && !add_string())) return false;
     }
     return true;
   }
@@ -363,21 +364,21 @@ class Loader {
     return true;
   }
 
-  // Elements are fields, values and deadlines in turn, 0 for none: keeps the pairs.
-  bool timed_listpack() {
+  // The `width` items of each element are followed by its deadline, 0 for none: takes those out.
+  bool timed_listpack(Type type, size_t width) {
     uint64_t minimum;
-    if (!number(8, false, &minimum) || !blob(Type::kHash, 3, read_listpack)) return false;
+    const size_t stride = width + 1;
+    if (!number(8, false, &minimum) || !blob(type, stride, read_listpack)) return false;
     auto& elements = value_.elements;
-    if (elements.size() % 3 != 0) return false;
-    size_t fields = elements.size() / 3;
-    for (size_t i = 0; i < fields; ++i) {
-      auto deadline_ms = parse_int64(elements[3 * i + 2]);
+    if (elements.size() % stride != 0) return false;
+    const size_t count = elements.size() / stride;
+    for (size_t i = 0; i < count; ++i) {
+      auto deadline_ms = parse_int64(elements[stride * i + width]);
       if (!deadline_ms || *deadline_ms < 0 || *deadline_ms == INT64_MAX) return false;
       value_.deadlines_ms.push_back(*deadline_ms == 0 ? -1 : *deadline_ms);
-      elements[2 * i] = elements[3 * i];
-      elements[2 * i + 1] = elements[3 * i + 1];
+      for (size_t j = 0; j < width; ++j) elements[width * i + j] = elements[stride * i + j];
     }
-    elements.resize(2 * fields);
+    elements.resize(width * count);
     return true;
   }
 
@@ -406,27 +407,10 @@ class Loader {
     return string(&bytes) && read_listpack(bytes, add_item) && count == fields.size();
   }
 
-  // A set keeps these two encodings after its members have lost their TTLs.
-  bool lasting_set() {
-    uint64_t minimum = 0;
-    uint64_t count = 0;
-    if (!number(8, false, &minimum) || !begin(Type::kSet, 1, &count)) return false;
-    for (uint64_t i = 0; i < count; ++i) {
-      uint64_t ttl = 0;
-      if (!plain_length(&ttl) || ttl != 0 || !add_string()) return false;
-    }
-    return true;
-  }
-  bool lasting_set_listpack() {
-    uint64_t minimum = 0;
-    if (!number(8, false, &minimum) || !blob(Type::kSet, 2, read_listpack)) return false;
-    auto& elements = value_.elements;
-    if (elements.size() % 2 != 0) return false;
-    for (size_t i = 0; i < elements.size() / 2; ++i) {
-      if (elements[2 * i + 1] != "0") return false;
-      elements[i] = elements[2 * i];
-    }
-    elements.resize(elements.size() / 2);
+  // A set of Redis keeps its encoding after its members have lost their TTLs.
+  bool drop_absent_deadlines() {
+    auto& deadlines = value_.deadlines_ms;
+    if (std::ranges::all_of(deadlines, [](int64_t at_ms) { return at_ms < 0; })) deadlines.clear();
     return true;
   }
 

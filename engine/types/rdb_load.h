@@ -26,7 +26,7 @@
 //             | see rdb_module.h                      type 7
 //   fields   := 0:length blob | 1:length length string*
 //
-// Anything else is refused, and so is a set in which a member has a TTL. Nothing is read past the
+// Anything else is refused. Nothing is read past the
 // payload, every length is checked against what is left before it is used, members are distinct,
 // scores are numbers.
 #pragma once
@@ -53,7 +53,7 @@ struct RdbValue {
   // A string; elements; members; fields, each followed by its value. Empty for a packed list.
   std::vector<std::string_view> elements;
   std::vector<double> scores;         // Of a sorted set.
-  std::vector<int64_t> deadlines_ms;  // Of a hash whose fields have some; -1 for none.
+  std::vector<int64_t> deadlines_ms;  // If fields or members have some; -1 for none.
   std::deque<std::string> texts;
   // For a list that came as blobs, its object, a view into the payload: all its elements at once
   // might take thousands of times the payload's memory.

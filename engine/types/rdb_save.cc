@@ -58,6 +58,10 @@ void save_rdb_u64(uint64_t value, std::string* out) {
   put_number(out, value, 8, false);
 }
 
+void save_rdb_deadline(int64_t deadline_ms, int64_t soonest_ms, std::string* out) {
+  save_rdb_length(deadline_ms < 0 ? 0 : static_cast<uint64_t>(deadline_ms - soonest_ms) + 1, out);
+}
+
 void save_rdb_string(std::string_view text, std::string* out) {
   put_text(out, text);
 }

@@ -14,7 +14,7 @@ namespace {
 constexpr std::string_view kNames[] = {
     "@array", "@cms", "@cuckoo", "@tdigest", "@timeseries", "@topk",
     "acl|delrole", "acl|digest", "acl|getrole", "acl|roles", "acl|setrole",
-    "client|capa", "client|import-source",
+    "client|import-source",
     "cluster|addslots", "cluster|addslotsrange", "cluster|bumpepoch",
     "cluster|cancelslotmigrations", "cluster|count-failure-reports", "cluster|delslots",
     "cluster|delslotsrange", "cluster|failover", "cluster|flushslot", "cluster|flushslots",

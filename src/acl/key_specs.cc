@@ -58,6 +58,7 @@ const Row kRows[] = {
     {{at(1, kRw | kDelete)},
      "HDEL LREM LTRIM SREM XAUTOCLAIM XDEL XDELEX XTRIM ZREM ZREMRANGEBYLEX ZREMRANGEBYRANK "
      "ZREMRANGEBYSCORE"},
+    {{at(1, kRw | kUpdate)}, "SADDEX SEXPIRE SEXPIREAT SPERSIST SPEXPIRE SPEXPIREAT"},
     {{at(1, kRw | kUpdate | kDelete)}, "XACKDEL"},
     {{at(1, kRw | kDelete | kVariable)}, "DELEX"},
     {{at(1, kRm | kDelete)}, "DELIFEQ"},
@@ -70,6 +71,9 @@ const Row kRows[] = {
     {{at(2, kReads)},
      "DEBUG|OBJECT RING|VERSION RING|WATCH XINFO|CONSUMERS XINFO|GROUPS XINFO|STREAM"},
     {{at(2, kReads)}, "TRANSFER|DUMP"},
+    {{at(2, kRo)}, "BLESS|GET"},
+    {{at(2, kRw | kUpdate)}, "BLESS|CLEAR BLESS|SET"},
+    {{at(2, kReplaces)}, "HIMPORT|SET"},
     {{at(2, kRw | kAccess)}, "PFDEBUG"},
     {{at(2, kRw | kInsert)}, "XGROUP|CREATE XGROUP|CREATECONSUMER"},
     {{at(2, kRw | kUpdate)}, "TRANSFER|RELEASE XGROUP|SETID"},
@@ -110,6 +114,7 @@ const Row kRows[] = {
     {{at(1, kReads), after("STORE", 6, kReplaces), after("STOREDIST", 6, kReplaces)}, "GEORADIUS"},
     {{at(1, kReads), after("STORE", 5, kReplaces), after("STOREDIST", 5, kReplaces)},
      "GEORADIUSBYMEMBER"},
+    {{unknown(kReads)}, "EXEC"},
     {{at(1, kReads), unknown(kReads)}, "SORT_RO"},
     {{at(1, kReads), unknown(kReads), unknown(kReplaces)}, "SORT"},
 };

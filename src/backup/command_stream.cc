@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "engine/keyspace/blessed_keys.h"
 #include "engine/types/dump.h"
 #include "src/peers/serving/request_text.h"
 #include "src/transfer/rdb_writer.h"
@@ -25,8 +26,12 @@ void CommandStream::select(int db, std::string* out) {
 void CommandStream::add(std::string_view changes, bool omits_modules, std::string* out) {
   std::optional<FeedChange> change = FeedChange::take(&changes);
   if (!change) return;
-  const bool has_several = !changes.empty() || (change->kind == FeedChange::Kind::kCommands &&
-                                                reply_size(change->body) < change->body.size());
+  const bool tells_blessing = change->kind == FeedChange::Kind::kValue &&
+                              format_ == RdbFormat::kAuto &&
+                              FeedValue::of(change->body).blessing != FeedValue::Blessing::kUnsaid;
+  const bool has_several = !changes.empty() || tells_blessing ||
+                           (change->kind == FeedChange::Kind::kCommands &&
+                            reply_size(change->body) < change->body.size());
   select(change->db, out);
   if (has_several) append_command(out, {"MULTI"});
   for (; change; change = FeedChange::take(&changes)) {
@@ -44,12 +49,14 @@ void CommandStream::add_change(const FeedChange& change, std::string* out) const
   if (change.kind == Kind::kFlush) {
     return append_command(out, {change.db < 0 ? "FLUSHALL" : "FLUSHDB"});
   }
-  if (format_ == RdbFormat::kAuto || format_ == RdbFormat::kValkey9) {
+  if (format_ == RdbFormat::kAuto) {
     out->append(change.body);
     return;
   }
-  // The other formats have no deadlines of fields.
-  for_each_request(change.body, [out](Words words) {
+  // The other formats have neither blessings nor deadlines of members, and only one those of fields.
+  for_each_request(change.body, [out, has_fields = format_ == RdbFormat::kValkey9](Words words) {
+    if (words[0] == "BLESS" || words[0] == "SPEXPIREAT" || words[0] == "SPERSIST") return;
+    if (has_fields) return append_words(out, words);
     if (words[0] == "HSETEX") return append_command(out, {"HSET", words[1], words[5], words[6]});
     if (words[0] != "HPEXPIREAT" && words[0] != "HPERSIST") append_words(out, words);
   });
@@ -59,15 +66,19 @@ void CommandStream::add_value(const FeedChange& change, std::string* out) const 
   std::string converted;
   const FeedValue value = fit_to_format(FeedValue::of(change.body), format_, &converted);
   const std::string deadline = std::to_string(std::max<int64_t>(value.deadline_ms, 0));
+  // SET and RESTORE keep a blessing.
+  if (value.blessing == FeedValue::Blessing::kNo) append_command(out, {"DEL", change.key});
   if (value.object.starts_with(static_cast<char>(kRdbString))) {
     std::string_view rest = value.object.substr(1);
     const std::string text = take_rdb_string(&rest, UINT64_MAX).value_or("");
     const std::string_view words[] = {"SET", change.key, text, "PXAT", deadline};
-    return append_words(out, Words(words).first(value.deadline_ms < 0 ? 3 : 5));
+    append_words(out, Words(words).first(value.deadline_ms < 0 ? 3 : 5));
+  } else {
+    std::string payload(value.object);
+    seal_payload(&payload, value.version);
+    append_command(out, {"RESTORE", change.key, deadline, payload, "REPLACE", "ABSTTL"});
   }
-  std::string payload(value.object);
-  seal_payload(&payload, value.version);
-  append_command(out, {"RESTORE", change.key, deadline, payload, "REPLACE", "ABSTTL"});
+  if (value.is_blessed()) append_command(out, {"BLESS", "SET", change.key, kNoEvict});
 }
 
 void CommandStream::add_libraries(std::string_view payload, std::string* out) const {

@@ -123,7 +123,9 @@ std::string RestorePoint::read_base(const Part& part, const Wanted& wanted, Chan
         return fold.add({.kind = FeedChange::Kind::kValue,
                          .db = static_cast<int>(record.db),
                          .key = record.name,
-                         .body = FeedValue{record.deadline_ms, kRdbVersion, object}.bytes()});
+                         .body = FeedValue{record.deadline_ms, kRdbVersion, object,
+                                           FeedValue::blessing_if(record.is_never_evicted)}
+                                     .bytes()});
       });
 }
 
@@ -141,7 +143,7 @@ std::string RestorePoint::read_commands(const Part& part, const Wanted& wanted, 
     if (name == "FLUSHALL" || name == "FLUSHDB") {
       return fold.add({.kind = FeedChange::Kind::kFlush, .db = name == "FLUSHDB" ? db : -1});
     }
-    const size_t key_at = name == "XGROUP" || name == "FUNCTION" ? 2 : 1;
+    const size_t key_at = name == "XGROUP" || name == "BLESS" || name == "FUNCTION" ? 2 : 1;
     if (words.size() <= key_at) return "expected a command with a key";
     if (name == "FUNCTION") return read_library_codes(words[2], &extras->libraries);
     if (name == "SELECT") db = static_cast<int>(parse_int64(words[1]).value_or(0));

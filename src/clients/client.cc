@@ -9,6 +9,7 @@
 
 #include "engine/base/system_clock.h"
 #include "engine/execution/blocking.h"
+#include "engine/types/hash/commands/fieldsets.h"
 
 namespace dyno {
 namespace {
@@ -89,7 +90,8 @@ int64_t Client::memory_bytes() const {
   const size_t tls_bytes = tls == nullptr ? 0 : TlsStream::kMemoryBytes;
   return static_cast<int64_t>(sizeof(Client) + tls_bytes + in.capacity() + out.capacity() +
                               parser.memory_bytes() + queue_bytes + watched_bytes +
-                              subscription_bytes);
+                              subscription_bytes +
+                              (fieldsets == nullptr ? 0 : fieldsets->memory_bytes()));
 }
 
 void ClientFacts::set_waiter(std::shared_ptr<Waiter> blocked_in) {

@@ -85,6 +85,7 @@ struct ClientFacts {
   std::atomic<bool> no_evict{false};
   std::atomic<bool> no_touch{false};
   std::atomic<bool> reads_at_replicas{false};  // READONLY.
+  std::atomic<bool> takes_redirects{false};    // CLIENT CAPA.
   std::atomic<int64_t> tracking_redirect{-1};  // 0: to itself; -1: it does not track keys.
   std::atomic<bool> tracks_prefixes{false};
   std::atomic<const CommandSpec*> last_command{nullptr};

@@ -19,21 +19,6 @@ void add(std::string* line, std::string_view name, int64_t value) {
   add(line, name, std::to_string(value));
 }
 
-std::string flag_letters(const ClientFacts& facts) {
-  std::string flags;
-  if (facts.monitor.load()) flags += 'O';
-  if (facts.subscribed()) flags += 'P';
-  if (facts.blocked.load() || facts.postponed.load()) flags += 'b';
-  if (facts.queued.load() >= 0) flags += 'x';
-  if (facts.tracking_redirect.load() >= 0) flags += 't';
-  if (facts.tracks_prefixes.load()) flags += 'B';
-  if (facts.reads_at_replicas.load()) flags += 'r';
-  if (facts.unix_socket) flags += 'U';
-  if (facts.no_evict.load()) flags += 'e';
-  if (facts.no_touch.load()) flags += 'T';
-  return flags.empty() ? "N" : flags;
-}
-
 // Of a client's unread output, Redis keeps the first 16 KB in a buffer and the rest in a list of
 // such buffers, whose memory operators look at to find slow readers.
 struct Unread {
@@ -49,6 +34,21 @@ struct Unread {
 };
 
 }  // namespace
+
+std::string flag_letters(const ClientFacts& facts) {
+  std::string flags;
+  if (facts.monitor.load()) flags += 'O';
+  if (facts.subscribed()) flags += 'P';
+  if (facts.blocked.load() || facts.postponed.load()) flags += 'b';
+  if (facts.queued.load() >= 0) flags += 'x';
+  if (facts.tracking_redirect.load() >= 0) flags += 't';
+  if (facts.tracks_prefixes.load()) flags += 'B';
+  if (facts.reads_at_replicas.load()) flags += 'r';
+  if (facts.unix_socket) flags += 'U';
+  if (facts.no_evict.load()) flags += 'e';
+  if (facts.no_touch.load()) flags += 'T';
+  return flags.empty() ? "N" : flags;
+}
 
 std::string client_line(const ClientFacts& facts, int64_t now_ms, const CommandSpec* last) {
   std::string line;

@@ -10,6 +10,9 @@
 
 namespace dyno {
 
+// The field "flags".
+[[nodiscard]] std::string flag_letters(const ClientFacts& facts);
+
 // One line, without the newline, that shows `last` as the client's last command.
 [[nodiscard]] std::string client_line(const ClientFacts& facts, int64_t now_ms,
                                       const CommandSpec* last);

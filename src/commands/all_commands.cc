@@ -17,6 +17,7 @@ CommandTable all_commands() {
         kFunctionCommands, kTransferCommands,    kMemberCommands,     kSentinelCommands}) {
     table.add(rows);
   }
+  table.add(kHotKeysCommands);
   table.add(kSearchCommands);
   for (const DataType* type : all_types()) type->add_commands(table);
   return table;

@@ -21,6 +21,7 @@ extern const std::span<const CommandSpec> kPubSubCommands;
 extern const std::span<const CommandSpec> kServerCommands;
 extern const std::span<const CommandSpec> kMigrateCommands;
 extern const std::span<const CommandSpec> kConfigCommands;
+extern const std::span<const CommandSpec> kHotKeysCommands;
 extern const std::span<const CommandSpec> kInfoCommands;
 extern const std::span<const CommandSpec> kCommandCommands;
 extern const std::span<const CommandSpec> kSlowLogCommands;

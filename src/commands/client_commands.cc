@@ -12,6 +12,7 @@
 #include "src/clients/client_pause.h"
 #include "src/clients/client_registry.h"
 #include "src/clients/monitors.h"
+#include "src/commands/client_filter.h"
 #include "src/commands/families.h"
 #include "src/commands/sentinel_guard.h"
 #include "src/config/config.h"
@@ -30,50 +31,36 @@ void client_info(Context& c) {
   c.reply.verbatim(client_line(client.facts, c.now_ms) + "\n");
 }
 
-// TYPE normal|master|replica|pubsub; no client here is a replica.
-bool read_client_type(Context& c, std::string_view word, std::optional<ClientClass>* type) {
-  static constexpr std::pair<std::string_view, ClientClass> kTypes[] = {
-      {"NORMAL", ClientClass::kNormal},   {"PUBSUB", ClientClass::kPubsub},
-      {"REPLICA", ClientClass::kReplica}, {"SLAVE", ClientClass::kReplica},
-      {"MASTER", ClientClass::kReplica},
-  };
-  for (const auto& [name, meant] : kTypes) {
-    if (!is_word(word, name)) continue;
-    *type = meant;
-    return true;
-  }
-  c.error("ERR Unknown client type '" + std::string(word.substr(0, 128)) + "'");
-  return false;
-}
-
-bool has_type(const ClientFacts& facts, std::optional<ClientClass> type) {
-  return !type || *type == (facts.subscribed() ? ClientClass::kPubsub : ClientClass::kNormal);
-}
-
 void client_list(Context& c) {
-  Client& client = client_of(c);
-  std::optional<ClientClass> type;
-  std::vector<uint64_t> ids;
-  if (c.args.size() == 4 && is_word(c.args[2], "TYPE")) {
-    if (!read_client_type(c, c.args[3], &type)) return;
-  } else if (c.args.size() > 3 && is_word(c.args[2], "ID")) {
-    for (std::string_view text : c.args.subspan(3)) {
-      auto id = parse_int64(text);
-      if (!id) return c.error("ERR Invalid client ID");
-      ids.push_back(static_cast<uint64_t>(*id));
-    }
-  } else if (c.args.size() != 2) {
-    return c.error(errors::kSyntax);
+  const auto& parts = parts_of<ClientFamily>(c);
+  const Args words = c.args.subspan(2);
+  const auto is_number = [](std::string_view word) { return parse_int64(word).has_value(); };
+  const bool has_ids = words.size() > 1 && is_word(words[0], "ID");
+  // Redis' form takes any numbers, and keeps their order.
+  const bool has_only_ids = has_ids && std::ranges::all_of(words.subspan(1), is_number);
+  ClientFilter filter(c, parts.acl, /*skips_own=*/false);
+  if (const std::string error = filter.read(has_only_ids ? Args() : words); !error.empty()) {
+    const bool is_of_id = has_ids && (!is_number(words[1]) || error == errors::kSyntax);
+    return c.error(is_of_id ? "ERR Invalid client ID" : error);
   }
-  client.publish();
+  client_of(c).publish();
   std::string text;
   auto add_line = [&](const ClientFacts& facts, ClientHome&) {
-    if (has_type(facts, type)) text += client_line(facts, c.now_ms) + "\n";
+    if (filter.matches(facts)) text += client_line(facts, c.now_ms) + "\n";
   };
-  const ClientRegistry& clients = parts_of<ClientFamily>(c).clients;
-  for (uint64_t id : ids) clients.with(id, add_line);
-  if (ids.empty()) clients.for_each(add_line);
+  if (!has_only_ids) parts.clients.for_each(add_line);
+  for (const std::string_view id : has_only_ids ? words.subspan(1) : Args()) {
+    parts.clients.with(static_cast<uint64_t>(*parse_int64(id)), add_line);
+  }
   c.reply.verbatim(text);
+}
+
+// Valkey ignores those that it does not know. Dyno has no use for the one that it knows.
+void client_capa(Context& c) {
+  for (const std::string_view word : c.args.subspan(2)) {
+    if (is_word(word, "REDIRECT")) client_of(c).facts.takes_redirects = true;
+  }
+  c.reply.ok();
 }
 
 void client_getname(Context& c) {
@@ -108,81 +95,19 @@ void client_setinfo(Context& c) {
   c.reply.ok();
 }
 
-// The conditions of CLIENT KILL; a client must meet all that are given.
-struct KillFilter {
-  std::optional<uint64_t> id;
-  std::optional<std::string_view> address;
-  std::optional<std::string_view> local_address;
-  std::optional<std::string_view> user;
-  std::optional<int64_t> age_s;
-  std::optional<ClientClass> type;
-  bool skip_me = true;
-
-  [[nodiscard]] bool matches(const ClientFacts& facts, int64_t now_ms) const {
-    return has_type(facts, type) && (!id || *id == facts.id) &&
-           (!address || *address == facts.address) &&
-           (!local_address || *local_address == facts.local_address) &&
-           (!user || *user == facts.user_name()) &&
-           (!age_s || (now_ms - facts.created_ms) / 1000 >= *age_s);
-  }
-};
-
-bool read_kill_filter(Context& c, KillFilter* filter) {
-  if (c.args.size() % 2 != 0) {
-    c.error(errors::kSyntax);
-    return false;
-  }
-  for (size_t i = 2; i + 1 < c.args.size(); i += 2) {
-    std::string_view word = c.args[i];
-    std::string_view value = c.args[i + 1];
-    if (is_word(word, "ID")) {
-      auto id = parse_int64(value);
-      if (!id || *id < 1) return c.error("ERR client-id should be greater than 0"), false;
-      filter->id = static_cast<uint64_t>(*id);
-    } else if (is_word(word, "MAXAGE")) {
-      auto age = parse_int64(value);
-      if (!age || *age < 1) return c.error("ERR maxage is not an integer or out of range"), false;
-      filter->age_s = *age;
-    } else if (is_word(word, "TYPE")) {
-      if (!read_client_type(c, value, &filter->type)) return false;
-    } else if (is_word(word, "ADDR")) {
-      filter->address = value;
-    } else if (is_word(word, "LADDR")) {
-      filter->local_address = value;
-    } else if (is_word(word, "USER")) {
-      if (parts_of<ClientFamily>(c).acl.find(value) == nullptr) {
-        c.error("ERR No such user '" + std::string(value.substr(0, 128)) + "'");
-        return false;
-      }
-      filter->user = value;
-    } else if (is_word(word, "SKIPME") && is_word(value, "YES")) {
-      filter->skip_me = true;
-    } else if (is_word(word, "SKIPME") && is_word(value, "NO")) {
-      filter->skip_me = false;
-    } else {
-      c.error(errors::kSyntax);
-      return false;
-    }
-  }
-  return true;
-}
-
 void client_kill(Context& c) {
   if (refuses_sentinel(c, parts_of<ClientFamily>(c).config)) return;
   Client& client = client_of(c);
-  KillFilter filter;
-  bool old_form = c.args.size() == 3;
-  if (old_form) {
-    filter.address = c.args[2];
-    filter.skip_me = false;
-  } else if (!read_kill_filter(c, &filter)) {
-    return;
-  }
+  const bool old_form = c.args.size() == 3;
+  const std::string_view by_address[] = {"ADDR", c.args[2]};
+  ClientFilter filter(c, parts_of<ClientFamily>(c).acl, /*skips_own=*/!old_form);
+  const std::string error = filter.read(old_form ? Args(by_address) : c.args.subspan(2));
+  if (!error.empty()) return c.error(error);
+  client.publish();
   int64_t killed = 0;
   parts_of<ClientFamily>(c).clients.for_each([&](const ClientFacts& facts, ClientHome& thread) {
-    if (!filter.matches(facts, c.now_ms)) return;
+    if (!filter.matches(facts)) return;
     if (facts.id == client.id) {
-      if (filter.skip_me) return;
       client.close_after_reply = true;
     } else {
       thread.kill(facts);
@@ -306,6 +231,11 @@ constexpr auto kGroup = CommandGroup::kConnection;
 constexpr uint32_t kPlain = kNoScript | kLoading | kStale | kConnection;
 constexpr uint32_t kPower = kAdmin | kPlain | kDangerous;
 
+constexpr std::string_view kFilterSyntax =
+    "[ID client-id [client-id ...]] [TYPE <NORMAL | MASTER | REPLICA | PUBSUB>] [USER username] "
+    "[ADDR ip:port] [LADDR ip:port] [SKIPME <YES | NO>] [MAXAGE maxage] [NAME name] [IDLE idle] "
+    "[FLAGS flags] [LIB-NAME lib-name] [LIB-VER lib-ver] [DB db] [CAPA capa] [IP ip]";
+
 // clang-format off
 const CommandSpec kRows[] = {
     {"CLIENT", -2, 0, {}, kGroup, "2.4.0", "Depends on the subcommand.",
@@ -315,8 +245,11 @@ const CommandSpec kRows[] = {
     {"CLIENT|INFO", 2, kPlain, {}, kGroup, "6.2.0", "O(1)",
      "Returns what is known of the connection itself.", "", client_info},
     {"CLIENT|LIST", -2, kPower, {}, kGroup, "2.4.0", "O(N) with N the number of clients",
-     "Lists the open connections.",
-     "[TYPE <NORMAL | MASTER | REPLICA | PUBSUB>] [ID client-id [client-id ...]]", client_list},
+     "Lists the open connections. NOT- before a filter, as in NOT-TYPE, inverts it.",
+     kFilterSyntax, client_list},
+    {"CLIENT|CAPA", -3, kPlain, {}, kGroup, "8.0.0", "O(1)",
+     "Tells what the client's library can handle. A command of Valkey.",
+     "capability [capability ...]", client_capa},
     {"CLIENT|GETNAME", 2, kPlain, {}, kGroup, "2.6.9", "O(1)", "Returns the connection's name.", "",
      client_getname},
     {"CLIENT|SETNAME", 3, kPlain, {}, kGroup, "2.6.9", "O(1)", "Sets the connection's name.",
@@ -325,9 +258,8 @@ const CommandSpec kRows[] = {
      "Sets the name or version of the client's library.", "<LIB-NAME libname | LIB-VER libver>",
      client_setinfo},
     {"CLIENT|KILL", -3, kPower, {}, kGroup, "2.4.0", "O(N) with N the number of clients",
-     "Closes connections.",
-     "<ip:port | [ID client-id] [TYPE <NORMAL | MASTER | REPLICA | PUBSUB>] [USER username] [ADDR "
-     "ip:port] [LADDR ip:port] [SKIPME <YES | NO>] [MAXAGE maxage]>", client_kill},
+     "Closes connections, by the filters of CLIENT LIST or by an address alone.", kFilterSyntax,
+     client_kill},
     {"CLIENT|PAUSE", -3, kPower, {}, kGroup, "3.0.0", "O(1)", "Holds commands back for a while.",
      "timeout [WRITE | ALL]", client_pause},
     {"CLIENT|UNPAUSE", 2, kPower, {}, kGroup, "6.2.0", "O(N) with N the number of held clients",

@@ -16,9 +16,9 @@ void CommandHost::on_command(Session& session, const CommandSpec&, Args args, bo
 }
 
 void CommandHost::on_done(const Session& session, const CommandSpec& spec, Args args,
-                          uint64_t cycles, bool failed) {
+                          uint64_t cycles, size_t reply_bytes, bool failed) {
   const auto& client = static_cast<const Client&>(session);
-  reporter_.note_done(client, spec, args, cycles, failed);
+  reporter_.note_done(client, spec, args, cycles, reply_bytes, failed);
   if (may_be_audited(spec)) [[unlikely]]
     audit_command(log_, client, spec, args, failed);
   if (!failed) index_keeper_.note_done(session, spec);

@@ -30,7 +30,7 @@ class CommandHost final : public CommandObserver {
 
   void on_command(Session& session, const CommandSpec& spec, Args args, bool in_script) override;
   void on_done(const Session& session, const CommandSpec& spec, Args args, uint64_t cycles,
-               bool failed) override;
+               size_t reply_bytes, bool failed) override;
   void on_rejected(const CommandSpec& spec) override;
   void on_unknown() override;
   void on_script_log(int level, std::string_view text) override;

@@ -101,6 +101,7 @@ void config_resetstat(Context& c) {
         s.keyspace_misses.reset();
         s.expired_keys.reset();
         s.expired_fields.reset();
+        s.expired_members.reset();
         s.evicted_keys.reset();
         s.errors.reset();
       },

@@ -198,6 +198,7 @@ void reset(Context& c) {
   parts_of<ConnectionFamily>(c).tracking.stop(client);
   client.db = 0;
   client.name.clear();
+  client.fieldsets.reset();
   client.protocol = 2;
   if (client.reply_mode != ReplyMode::kSkipThis) client.reply_mode = ReplyMode::kOn;
   client.no_touch = false;

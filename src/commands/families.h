@@ -27,6 +27,8 @@ class CommandStats;
 class DiskTier;
 class IndexKeeper;
 class Info;
+class KeyLoads;
+struct LargeCommands;
 class LatencyEvents;
 class Log;
 class MemoryBudget;
@@ -95,6 +97,11 @@ struct ConnectionFamily {
 struct DebugFamily {
   static constexpr auto& kRows = kDebugCommands;
   const Config& config;
+};
+
+struct HotKeysFamily {
+  static constexpr auto& kRows = kHotKeysCommands;
+  KeyLoads& loads;
 };
 
 struct InfoFamily {
@@ -171,6 +178,7 @@ struct SlowLogFamily {
   static constexpr auto& kRows = kSlowLogCommands;
   SlowLog& slow_log;
   SlowLog& slow_runs;
+  LargeCommands& large;
 };
 
 struct StorageFamily {

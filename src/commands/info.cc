@@ -15,6 +15,7 @@
 #include "engine/base/stats.h"
 #include "engine/base/system_clock.h"
 #include "engine/execution/executor.h"
+#include "engine/keyspace/blessed_keys.h"
 #include "engine/keyspace/reclaimer.h"
 #include "engine/keyspace/shown_keys.h"
 #include "engine/memory/memory.h"
@@ -41,6 +42,7 @@
 #include "src/peers/ring_node.h"
 #include "src/server/sentinel.h"
 #include "src/stats/command_stats.h"
+#include "src/stats/key_sizes.h"
 #include "src/stats/recent_rates.h"
 #include "src/stats/slow_log.h"
 #include "src/storage/memory_budget.h"
@@ -216,8 +218,10 @@ void add_stats(const Info::Parts& parts, std::string* text) {
         over_threads(parts.threads, &NetworkStats::hurried_expiries));
   const int64_t expired_fields = sum_stats([](ThreadStats& t) { return t.expired_fields.get(); });
   s.add("expired_hash_fields", expired_fields);
-  s.add("expired_subkeys", expired_fields);  // The name in Redis,
-  s.add("expired_fields", expired_fields);   // and that in Valkey.
+  s.add("expired_fields", expired_fields);  // The name in Valkey.
+  s.add("expired_subkeys",
+        expired_fields + sum_stats([](ThreadStats& t) { return t.expired_members.get(); }));
+  s.add("blessed_keys", parts.executor.keyspace().blessed().count());
   s.add("evicted_keys", sum_stats([](ThreadStats& t) { return t.evicted_keys.get(); }));
   s.add("evicted_clients", st.clients_over_memory_limit.load());
   s.add("keyspace_hits", sum_stats([](ThreadStats& t) { return t.keyspace_hits.get(); }));
@@ -352,6 +356,12 @@ void add_keyspace(Keyspace& keyspace, bool may_lock, std::string* text) {
   }
 }
 
+void add_key_sizes(Keyspace& keyspace, bool may_lock, std::string* text) {
+  Section s(text, KeySizes::kTitle);
+  if (!may_lock) return s.add("keysizes_partial", 1);
+  *text += KeySizes::of(keyspace, unix_time_ms()).lines();
+}
+
 // The sections that the arguments ask for.
 class Wanted {
  public:
@@ -366,6 +376,7 @@ class Wanted {
   [[nodiscard]] bool operator()(const std::string& name, bool by_default = true) const {
     return all_ || (default_ && by_default) || names_.contains(name);
   }
+  [[nodiscard]] bool by_name(const std::string& name) const { return names_.contains(name); }
 
  private:
   bool default_;
@@ -394,6 +405,8 @@ std::string Info::text(Args names, bool may_lock) const {
     Section(&lines, "Cluster").add("cluster_enabled", int64_t{parts_.config.ring.redis_cluster});
   }
   if (wanted("keyspace")) add_keyspace(parts_.executor.keyspace(), may_lock, &lines);
+  // Monitoring asks for all sections every few seconds, and this one visits every key.
+  if (wanted.by_name("keysizes")) add_key_sizes(parts_.executor.keyspace(), may_lock, &lines);
   return lines;
 }
 

@@ -1,11 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// SLOWLOG and LATENCY: which commands took long, and how long all of them take.
+// SLOWLOG, COMMANDLOG and LATENCY: which commands took long, and how long all of them take.
 #include <algorithm>
 #include <cmath>
 
 #include "engine/execution/subcommands.h"
 #include "protocol/number.h"
+#include "protocol/words.h"
 #include "src/commands/families.h"
 #include "src/stats/command_stats.h"
 #include "src/stats/latency_events.h"
@@ -14,17 +15,25 @@
 namespace dyno {
 namespace {
 
+// The log that the subcommand is about; null after an error reply.
+SlowLog* chosen_log(Context& c) {
+  const auto& parts = parts_of<SlowLogFamily>(c);
+  const std::string_view type = c.args.back();
+  if (c.spec->name.starts_with("SLOWLOG") || is_word(type, "SLOW")) return &parts.slow_log;
+  if (is_word(type, "LARGE-REQUEST")) return &parts.large.requests;
+  if (is_word(type, "LARGE-REPLY")) return &parts.large.replies;
+  c.error("ERR type should be one of the following: slow, large-request, large-reply");
+  return nullptr;
+}
+
 void slowlog_get(Context& c) {
   constexpr int64_t kCountDefault = 10;
-  int64_t count = kCountDefault;
-  if (c.args.size() == 3) {
-    auto read = parse_int64(c.args[2]);
-    if (!read || *read < -1) return c.error("ERR count should be greater than or equal to -1");
-    count = *read;
-  } else if (c.args.size() > 3) {
-    return c.error(wrong_subcommand(c.args));
-  }
-  auto items = parts_of<SlowLogFamily>(c).slow_log.newest(count);
+  if (c.args.size() > 3 && c.spec->name == "SLOWLOG|GET") return c.error(wrong_subcommand(c.args));
+  const int64_t count = c.args.size() == 2 ? kCountDefault : parse_int64(c.args[2]).value_or(-2);
+  if (count < -1) return c.error("ERR count should be greater than or equal to -1");
+  const SlowLog* log = chosen_log(c);
+  if (log == nullptr) return;
+  auto items = log->newest(count);
   c.reply.array(items.size());
   for (const SlowLog::Item& item : items) {
     c.reply.array(6);
@@ -39,12 +48,15 @@ void slowlog_get(Context& c) {
 }
 
 void slowlog_len(Context& c) {
-  c.reply.integer(static_cast<int64_t>(parts_of<SlowLogFamily>(c).slow_log.size()));
+  if (const SlowLog* log = chosen_log(c)) c.reply.integer(static_cast<int64_t>(log->size()));
 }
 
 void slowlog_reset(Context& c) {
-  parts_of<SlowLogFamily>(c).slow_log.reset();
-  parts_of<SlowLogFamily>(c).slow_runs.reset();
+  SlowLog* log = chosen_log(c);
+  if (log == nullptr) return;
+  log->reset();
+  const auto& parts = parts_of<SlowLogFamily>(c);
+  if (log == &parts.slow_log) parts.slow_runs.reset();
   c.reply.ok();
 }
 
@@ -199,6 +211,15 @@ const CommandSpec kSlowLogRows[] = {
      "", slowlog_len},
     {"SLOWLOG|RESET", 2, kPower, {}, kGroup, "2.2.12", "O(N) with N the entries",
      "Empties the slow log.", "", slowlog_reset},
+    {"COMMANDLOG", -2, 0, {}, kGroup, "8.1.0", "Depends on the subcommand.",
+     "Commands about the logs of slow and large commands. A command of Valkey.", "", nullptr},
+    {"COMMANDLOG|GET", 4, kPower, {}, kGroup, "8.1.0", "O(N) with N the entries returned",
+     "Returns the newest entries of a log.", "count <SLOW | LARGE-REQUEST | LARGE-REPLY>",
+     slowlog_get},
+    {"COMMANDLOG|LEN", 3, kPower, {}, kGroup, "8.1.0", "O(1)", "Counts the entries of a log.",
+     "<SLOW | LARGE-REQUEST | LARGE-REPLY>", slowlog_len},
+    {"COMMANDLOG|RESET", 3, kPower, {}, kGroup, "8.1.0", "O(N) with N the entries",
+     "Empties a log.", "<SLOW | LARGE-REQUEST | LARGE-REPLY>", slowlog_reset},
 };
 // clang-format on
 

@@ -6,8 +6,9 @@
 #include <vector>
 
 #include "engine/base/held_deadline.h"
+#include "engine/keyspace/value.h"
 #include "engine/types/dump.h"
-#include "engine/types/hash/hash.h"
+#include "engine/types/hash/timed_elements.h"
 #include "protocol/words.h"
 #include "src/backup/backups.h"
 #include "src/backup/replica_feeds.h"
@@ -140,29 +141,25 @@ void transfer_feed(Context& c) {
   parts.transfers.context().sources->answer(c.args.subspan(3), parts.ring, c.reply);
 }
 
-// True if any field had a held deadline.
-bool release_fields(Key& key) {
-  if (!key.is(Type::kHash) || next_field_deadline(key.entry()) == kNoDeadline) return false;
-  const int64_t now_ms = key.context().now_ms;
-  std::vector<std::pair<std::string, int64_t>> held;
-  Hash(key).fields().for_each(now_ms, [&](const FieldView& view) {
-    packed::Item::Buffer buffer;
-    if (is_held_deadline(view.deadline_ms)) {
-      held.emplace_back(view.field.view(&buffer), released_deadline(view.deadline_ms));
-    }
-    return true;
-  });
-  for (const auto& [field, at_ms] : held) {
-    at_ms <= now_ms ? static_cast<void>(Hash(key).erase(field))
-                    : Hash(key).set_deadline(field, at_ms);
+// True if any element had a held deadline.
+bool release_elements(Key& key) {
+  if (!key.exists() || next_element_deadline(key.entry()) == kNoDeadline) return false;
+  TimedElements elements(key);
+  bool has_held = false;
+  for (const auto& [element, deadline_ms] : elements.deadlines()) {
+    if (!is_held_deadline(deadline_ms)) continue;
+    has_held = true;
+    const int64_t at_ms = released_deadline(deadline_ms);
+    at_ms <= key.context().now_ms ? static_cast<void>(elements.erase(element))
+                                  : elements.set_deadline(element, at_ms);
   }
-  return !held.empty();
+  return has_held;
 }
 
 void transfer_release(Context& c) {
   c.no_touch = true;
   Key key(c, c.args[2], Key::Use::kWrite);
-  bool has_changed = release_fields(key);
+  bool has_changed = release_elements(key);
   if (is_held_deadline(key.deadline())) {
     const int64_t at_ms = released_deadline(key.deadline());
     at_ms <= c.now_ms ? key.erase() : key.set_deadline(at_ms);

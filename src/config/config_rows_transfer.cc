@@ -83,7 +83,8 @@ void add_rdb_rows(std::vector<ConfigRow>& rows, Config::Rdb& rdb) {
                   .number = bind(rdb.format),
                   .doc = "auto: the lowest RDB version of Redis that holds the data. valkey9: the "
                          "same, but TTLs of hash fields are written for Valkey. redis7 leaves "
-                         "those TTLs out, and redis6 also functions and the counters of streams."});
+                         "those TTLs out, and redis6 also functions and the counters of streams. "
+                         "Only auto keeps the TTLs of set members and the effect of BLESS."});
 }
 
 void add_import_rows(std::vector<ConfigRow>& rows, Config::Import& import) {

@@ -6,6 +6,7 @@
 #include "engine/base/held_deadline.h"
 #include "engine/base/system_clock.h"
 #include "engine/execution/live_key.h"
+#include "engine/keyspace/blessed_keys.h"
 #include "engine/paging/pager.h"
 #include "engine/types/data_type.h"
 #include "engine/types/rdb_save.h"
@@ -184,7 +185,11 @@ void Capture::add_value(int db, std::string_view name, std::string* changes) {
   std::string object;
   const uint16_t version = key.exists() ? save_rdb_value(key, &object) : uint16_t{0};
   if (version == 0) return change.append_to(changes);
-  object = FeedValue{released_deadline(key.deadline()), version, object}.bytes();
+  FeedValue value{released_deadline(key.deadline()), version, object};
+  if (keyspace_.blessed().has_had_any()) {
+    value.blessing = key.is_blessed() ? FeedValue::Blessing::kYes : FeedValue::Blessing::kNo;
+  }
+  object = value.bytes();
   change.kind = FeedChange::Kind::kValue;
   change.is_of_module = !data_type(key.type()).module.name.empty();
   change.body = object;

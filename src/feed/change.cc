@@ -6,6 +6,8 @@
 namespace dyno {
 namespace {
 
+constexpr int kBlessingShift = 14;
+
 template <class... Numbers>
 void put_feed_numbers(std::string* out, Numbers... numbers) {
   char bytes[(sizeof(numbers) + ...)];
@@ -56,7 +58,8 @@ std::optional<FeedChange> FeedChange::take(std::string_view* changes) {
 std::string FeedValue::bytes() const {
   std::string body;
   body.reserve(kHeadBytes + object.size());
-  put_feed_numbers(&body, deadline_ms, version);
+  put_feed_numbers(&body, deadline_ms,
+                   static_cast<uint16_t>(version | static_cast<int>(blessing) << kBlessingShift));
   body += object;
   return body;
 }
@@ -64,6 +67,8 @@ std::string FeedValue::bytes() const {
 FeedValue FeedValue::of(std::string_view body) {
   FeedValue value;
   if (take_feed_numbers(&body, &value.deadline_ms, &value.version)) value.object = body;
+  value.blessing = static_cast<Blessing>(value.version >> kBlessingShift);
+  value.version &= (1 << kBlessingShift) - 1;
   return value;
 }
 

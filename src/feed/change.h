@@ -8,6 +8,7 @@
 //   id     := process:u64 number:u64                                          if kIsPart
 //   change := kind:u8 of_module:u8 db:i16 key_size:u32 body_size:u64 key body
 //   value  := deadline:i64 version:u16 object              the object of engine/types/rdb_load.h
+//                                                          the top two bits of `version`: blessing
 #pragma once
 
 #include <cstdint>
@@ -41,7 +42,13 @@ struct FeedChange {
 
 struct FeedValue {
   static constexpr size_t kHeadBytes = 10;
+  // Whether the key is exempt from eviction. kUnsaid: its node has never had such a key.
+  enum class Blessing : uint8_t { kUnsaid, kNo, kYes };
 
+  [[nodiscard]] static Blessing blessing_if(bool is_blessed) {
+    return is_blessed ? Blessing::kYes : Blessing::kUnsaid;
+  }
+  [[nodiscard]] bool is_blessed() const { return blessing == Blessing::kYes; }
   [[nodiscard]] std::string bytes() const;
   // REQUIRES: the body of a kValue.
   [[nodiscard]] static FeedValue of(std::string_view body);
@@ -49,6 +56,7 @@ struct FeedValue {
   int64_t deadline_ms = -1;
   uint16_t version = 0;
   std::string_view object;
+  Blessing blessing = Blessing::kUnsaid;
 };
 
 struct FeedUnit {

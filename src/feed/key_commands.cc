@@ -5,6 +5,8 @@
 
 #include "engine/base/held_deadline.h"
 #include "engine/execution/command.h"
+#include "engine/keyspace/blessed_keys.h"
+#include "engine/keyspace/value.h"
 #include "engine/types/data_type.h"
 #include "engine/types/hash/hash.h"
 #include "engine/types/list/list.h"
@@ -91,14 +93,20 @@ void KeyCommands::add(const Effect& effect, Key* key, uint64_t command) {
   }
   // RENAME, RESTORE and their kin record all elements of the new value.
   needs_value_ |= kind == kString ? is_of_module_ : is_erased_ && kind != kDeadline;
+  // DEL would end the blessing that the new value has kept.
+  needs_value_ |= kind == kString && is_erased_ && key->is_blessed();
   if (needs_value_) return;
   switch (kind) {
     case kEmptied:
-      // Another server may still have fields that have expired.
-      if (key->is(Type::kHash)) begin({"DEL", effect.key});
+      // Another server may still have elements that have expired. Only large sets have any.
+      if (key->is(Type::kHash) ||
+          (key->is(Type::kSet) && key->entry()->encoding() == Encoding::kLarge))
+        begin({"DEL", effect.key});
       return;
     case kDeadline:
       return add_deadline(effect);
+    case kBlessing:
+      return begin({"BLESS", effect.count != 0 ? "SET" : "CLEAR", effect.key, kNoEvict});
     case kString:
     case kIncrement:
       begin({"SET", effect.key, effect.element});
@@ -111,7 +119,7 @@ void KeyCommands::add(const Effect& effect, Key* key, uint64_t command) {
       needs_value_ = command_name_of(*key) != "PFADD";
       return repeat(*key);
     case kFieldIncrement:
-      if (next_field_deadline(key->entry()) != kNoDeadline) {
+      if (next_element_deadline(key->entry()) != kNoDeadline) {
         return begin(
             {"HSETEX", effect.key, "KEEPTTL", "FIELDS", "1", effect.element, effect.value});
       }
@@ -128,7 +136,12 @@ void KeyCommands::add(const Effect& effect, Key* key, uint64_t command) {
     case kMember:
       return join("SADD", effect.key, {effect.element});
     case kMemberErase:
+    case kMemberExpired:
       return join("SREM", effect.key, {effect.element});
+    case kMemberDeadline:
+      if (effect.position < 0) begin({"SPERSIST", effect.key});
+      if (effect.position >= 0) begin({"SPEXPIREAT", effect.key, deadline_text(effect)});
+      return extend({"MEMBERS", "1", effect.element});
     case kScore:
     case kScoreIncrement:
       return join("ZADD", effect.key, {format_double(effect.score), effect.element});

@@ -138,6 +138,10 @@ std::string WriteTap::type_refusal(Type type) const {
   return behind() == nullptr ? std::string() : behind()->type_refusal(type);
 }
 
+std::string WriteTap::version_refusal(uint16_t version, std::string_view things) const {
+  return behind() == nullptr ? std::string() : behind()->version_refusal(version, things);
+}
+
 uint8_t WriteTap::ring_rack() const {
   return behind() == nullptr ? uint8_t{0} : behind()->ring_rack();
 }

@@ -29,6 +29,8 @@ class WriteTap final : public EffectTap, public KeyObserver {
   void commit() override;
   [[nodiscard]] bool refuses_swap() const override;
   [[nodiscard]] std::string type_refusal(Type type) const override;
+  [[nodiscard]] std::string version_refusal(uint16_t version,
+                                            std::string_view things) const override;
   [[nodiscard]] uint8_t ring_rack() const override;
 
   void on_change(const KeyChange& change) override;

@@ -69,7 +69,7 @@ uint16_t version_of_program() {
 }
 
 uint16_t version_of_data(Replica& replica) {
-  uint16_t version = kPeerVersionOldest;
+  uint16_t version = std::max(kPeerVersionOldest, replica.peer_version());
   for (const DataType* type : all_types()) {
     if (replica.has_had(type->type)) version = std::max(version, type->peer_version);
   }
@@ -160,6 +160,9 @@ RingNode::RingNode(RingContext context, RingMembership membership, int lanes)
   logs_.set_locks(&locks_.table());
   replica_.type_refusal = [this](Type type) {
     return refusal_by_version(data_type(type).peer_version, data_type(type).title);
+  };
+  replica_.version_refusal = [this](uint16_t version, std::string_view things) {
+    return refusal_by_version(version, things);
   };
   static_assert(kNodesMax <= 1 << ElementCursor::kNodeBits);
   ElementCursor::sign_as(self(), identity_.claim.draw);

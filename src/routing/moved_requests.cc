@@ -178,7 +178,7 @@ void MovedRequests::begin_transaction(const Job& job, InFlightRequests::Then the
   for (size_t i = 1; i + 1 < job.commands.size(); ++i) {
     session.queue.push_back(job.commands[i].as_sent());
   }
-  cross_->run_transaction(session, job.whole, std::move(then));
+  cross_->run_transaction(session, job.whole, std::move(then), job.commands.back().args());
 }
 
 }  // namespace dyno

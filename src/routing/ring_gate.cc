@@ -8,8 +8,10 @@
 #include "engine/execution/permissions.h"
 #include "engine/replica/replica.h"
 #include "engine/search/search_module.h"
+#include "engine/types/hash/commands/fieldsets.h"
 #include "src/peers/members/cluster_map.h"
 #include "src/peers/news/change_feeds.h"
+#include "src/peers/serving/request_text.h"
 #include "src/routing/scatter/ring_searches.h"
 #include "src/routing/transactions/cross_owner.h"
 #include "src/routing/transactions/ring_snapshot.h"
@@ -101,7 +103,7 @@ Take RingGate::take(Client& client, Args args, std::string_view bytes, const Key
   if (may_change_db(*spec) && !executor_.refuse_databases(*spec, args).empty())
     return refuse_here();
   indexes_.clear();
-  if (!CommandTable::key_indexes(*spec, args, &indexes_)) return Take::kHere;
+  if (!CommandTable::key_indexes(*spec, args, &indexes_)) return refuse_here();
   if (config_.ring.redirects() && !client.in_multi && !client.is_transfer) [[unlikely]] {
     const std::string moved = redirection(client, *spec, args, indexes_);
     if (!moved.empty()) return replies_.refuse(client, moved);
@@ -110,6 +112,13 @@ Take RingGate::take(Client& client, Args args, std::string_view bytes, const Key
     special = Special::kNone;
   }
   const KeyedCommand command{*spec, args, indexes_, bytes, hash, is_for_leader};
+  if (client.fieldsets != nullptr && spec->name == "HIMPORT|SET") [[unlikely]] {
+    std::vector<std::string_view> words(args.begin(), args.end());
+    words[3] = client.fieldsets->resolve(args[3]);
+    std::string request;
+    append_request(&request, words);
+    return router_.take(client, {*spec, words, indexes_, request, hash, is_for_leader});
+  }
   if (special == Special::kNone && !indexes_.empty()) return router_.take(client, command);
   const bool may_follow_held = special == Special::kExec || spec->name == "MULTI";
   if (may_follow_held ? client.pending.has_requests() : !client.pending.empty())
@@ -125,7 +134,7 @@ Take RingGate::take_special(Client& client, Special special, const KeyedCommand&
   const Args args = command.args;
   switch (special) {
     case Special::kExec:
-      return transactions_.take_exec(client);
+      return transactions_.take_exec(client, args);
     case Special::kWatch:
       return client.in_multi ? Take::kHere : transactions_.take_watch(client, args);
     case Special::kForgetsWatches:
@@ -135,6 +144,10 @@ Take RingGate::take_special(Client& client, Special special, const KeyedCommand&
       return router_.take_sort(client, command);
     case Special::kElementScan:
       return wide_.take_element_scan(client, args);
+    case Special::kClusterScan:
+      return wide_.take_cluster_scan(client, args);
+    case Special::kHotKeys:
+      return wide_.take_hot_keys(client, command.spec, args);
     case Special::kWait:
       return waits_.take_wait(client, args);
     case Special::kWaitForDisks:

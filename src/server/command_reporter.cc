@@ -16,7 +16,7 @@ void CommandReporter::show(Client& client, Args args, bool in_script) {
 }
 
 void CommandReporter::note_done(const Client& client, const CommandSpec& spec, Args args,
-                                uint64_t cycles, bool failed) {
+                                uint64_t cycles, size_t reply_bytes, bool failed) {
   bool tracking = config_.latency.tracking.load(std::memory_order_relaxed);
   uint64_t ns = stats_.ns(cycles);
   const bool is_own = !client.is_reported_elsewhere;
@@ -26,6 +26,9 @@ void CommandReporter::note_done(const Client& client, const CommandSpec& spec, A
   }
   if (hot_keys_.is_on()) [[unlikely]]
     hot_keys_.note(client.db, spec, args);
+  if (key_loads_.is_on()) [[unlikely]]
+    key_loads_.note(spec, args,
+                    {static_cast<int64_t>(ns), reply_bytes, client.last_command != &spec});
   int64_t slower_us = limits_.slowlog_slower_us;
   int64_t threshold_ms = limits_.latency_threshold_ms;
   if (slower_us < 0 && threshold_ms <= 0) return;

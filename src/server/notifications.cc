@@ -28,14 +28,15 @@ void Notifications::configure() {
   if ((classes & (kByKey | kByEvent)) == 0) classes = 0;
   classes_.store(classes);
   // See is_for_another().
-  if (relay_ && (classes & kGenericEvent) != 0) classes |= kHashEvent;
+  if (relay_ && (classes & kGenericEvent) != 0) classes |= kHashEvent | kSetEvent;
   keyspace_.observers().subscribe(*this, {.events = classes});
 }
 
 bool Notifications::is_for_another(const KeyEvent& event, std::string_view key) const {
-  // The "del" of a hash whose last field has expired follows the "hexpired" at once.
+  // The "del" of a hash whose last field has expired follows the "hexpired" at once. Likewise for a set.
   static thread_local std::optional<std::string> expired_in;
-  const bool is_of_fields = event.name == events::kFieldsExpired.name;
+  const bool is_of_fields =
+      event.name == events::kFieldsExpired.name || event.name == events::kMembersExpired.name;
   const bool follows = event.name == events::kDel.name && expired_in == key;
   expired_in = is_of_fields ? std::optional<std::string>(key) : std::nullopt;
   if (event.kind != kExpiredEvent && !is_of_fields && !follows) return false;

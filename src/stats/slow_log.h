@@ -19,7 +19,7 @@ class SlowLog {
   struct Item {
     int64_t id;
     int64_t unix_s;
-    int64_t duration_us;
+    int64_t duration_us;            // In LargeCommands, bytes.
     std::vector<std::string> args;  // At most 32, each at most 128 bytes and a remark.
     std::string address;
     std::string name;
@@ -42,6 +42,17 @@ class SlowLog {
   mutable std::mutex mutex_;
   std::deque<Item> items_;  // Newest first.
   int64_t next_id_ = 0;
+};
+
+// The two further logs of Valkey's COMMANDLOG.
+struct LargeCommands {
+  // A threshold of -1 is never reached.
+  [[nodiscard]] static bool reaches(size_t bytes, int64_t threshold) {
+    return bytes >= static_cast<uint64_t>(threshold);
+  }
+
+  SlowLog requests;
+  SlowLog replies;
 };
 
 }  // namespace dyno

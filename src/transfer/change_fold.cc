@@ -179,7 +179,9 @@ std::string ChangeFold::replay(const FeedChange& change) {
     std::string payload(value.object);
     seal_payload(&payload, value.version);
     const std::string deadline = std::to_string(std::max<int64_t>(value.deadline_ms, 0));
-    const std::string_view words[] = {"RESTORE", change.key, deadline, payload, "ABSTTL"};
+    const std::string_view words[] = {"RESTORE", change.key,
+                                      deadline,  payload,
+                                      "ABSTTL",  value.is_blessed() ? "BLESSED" : "UNBLESSED"};
     error = run(words);
   } else {
     const std::string_view words[] = {"DEL", change.key};
@@ -196,9 +198,13 @@ std::string ChangeFold::take_out(int db, std::string_view key, const Visit* visi
   };
   const std::string dumped = visit == nullptr ? "" : call("DUMP");
   if (const auto payload = bulk_of_reply(dumped); payload && error.empty()) {
-    error = (*visit)(db, key,
-                     {integer_of_reply(call("PEXPIRETIME")).value_or(-1),
-                      version_of_payload(*payload), checked_object(*payload).value_or("")});
+    const std::string_view question[] = {"BLESS", "GET", key};
+    const bool is_blessed =
+        scratch_->run(question, /*protocol=*/2, kFoldedBulkBytesMax).starts_with("*1");
+    error =
+        (*visit)(db, key,
+                 {integer_of_reply(call("PEXPIRETIME")).value_or(-1), version_of_payload(*payload),
+                  checked_object(*payload).value_or(""), FeedValue::blessing_if(is_blessed)});
   }
   call("DEL");
   return error;

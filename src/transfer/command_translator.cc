@@ -24,10 +24,10 @@ Args CommandTranslator::translate(std::string_view name, Args words, int64_t now
   words_.assign(words.begin(), words.end());
   texts_.clear();
   now_ms_ = now_ms;
-  is_timed_ = name.starts_with("RENAME") || name == "COPY" || name == "MOVE";
+  is_timed_ = name.starts_with("RENAME") || name == "COPY" || name == "MOVE" || name == "SMOVE";
   if (name == "SET") {
     hold_options(3);
-  } else if (name == "GETEX" || name == "HGETEX" || name == "HSETEX") {
+  } else if (name == "GETEX" || name == "HGETEX" || name == "HSETEX" || name == "SADDEX") {
     hold_options(2);
   } else if (name == "MSETEX") {
     hold_options(2 + 2 * count_word(words_, 1));
@@ -35,9 +35,9 @@ Args CommandTranslator::translate(std::string_view name, Args words, int64_t now
     words_ = {"SET", words[1], words[3], name == "SETEX" ? "EX" : "PX", words[2]};
     hold_options(3);
   } else if (name.ends_with("EXPIRE") || name.ends_with("EXPIREAT")) {
-    const bool is_of_fields = name.starts_with('H');
-    words_[0] = is_of_fields ? "HPEXPIREAT" : "PEXPIREAT";
-    hold_time(2, {.seconds = name[is_of_fields ? 1 : 0] != 'P', .absolute = name.ends_with("AT")});
+    const bool is_of_key = name.starts_with('E') || name.starts_with('P');
+    words_[0] = is_of_key ? "PEXPIREAT" : name.starts_with('H') ? "HPEXPIREAT" : "SPEXPIREAT";
+    hold_time(2, {.seconds = name[is_of_key ? 0 : 1] != 'P', .absolute = name.ends_with("AT")});
   } else if (name.starts_with("RESTORE")) {
     hold_restore();
   } else if (name == "XADD" || name == "XTRIM") {
@@ -57,7 +57,7 @@ void CommandTranslator::hold_options(size_t first) {
       words_[i] = "PXAT";
       hold_time(i + 1, *unit);
       i += 2;
-    } else if (is_word(word, "FIELDS")) {
+    } else if (is_word(word, "FIELDS") || is_word(word, "MEMBERS")) {
       i += 2 + count_word(words_, i + 1) * (is_word(words_[0], "HSETEX") ? 2 : 1);
     } else if (is_word(word, "NX") || is_word(word, "XX")) {
       drop(i, 1);
@@ -89,10 +89,10 @@ void CommandTranslator::hold_restore() {
     hold_time(2, {.absolute = std::any_of(words_.begin() + 4, words_.end(), is_absolute)});
   }
   words_.insert(words_.end(), {"REPLACE", "ABSTTL"});
-  if (words_[3].empty() || !is_timed_hash_type(static_cast<uint8_t>(words_[3].front()))) return;
+  const uint8_t type = words_[3].empty() ? kRdbString : static_cast<uint8_t>(words_[3].front());
+  if (!is_timed_hash_type(type) && !is_timed_set_type(type)) return;
   const std::optional<std::string_view> object = checked_object(words_[3]);
-  std::optional<std::string> held =
-      object ? convert_timed_hash(*object, kRdbHashTimed, held_deadline) : std::nullopt;
+  std::optional<std::string> held = object ? with_held_deadlines(*object) : std::nullopt;
   if (!held) return;
   seal_payload(&*held, kRdbVersionTimed);
   words_[3] = texts_.emplace_back(std::move(*held));

@@ -66,7 +66,6 @@ bool Importer::add(const RdbRecord& record) {
   }
   switch (record.kind) {
     case RdbRecord::Kind::kKey:
-      if (record.is_never_evicted) omissions_.leave_out_blessing(record.db, record.name);
       return add_key(record);
     case RdbRecord::Kind::kCommand: {
       const std::string db = std::to_string(record.db);
@@ -92,9 +91,9 @@ bool Importer::add_key(const RdbRecord& record) {
   int64_t deadline_ms = std::max<int64_t>(record.deadline_ms, 0);
   bool is_timed = options_.holds_deadlines && deadline_ms != 0;
   if (is_timed) deadline_ms = held_deadline(deadline_ms);
-  if (options_.holds_deadlines && is_timed_hash_type(record.type)) {
-    // The node refuses a malformed one.
-    if (auto held = convert_timed_hash(payload_, kRdbHashTimed, held_deadline)) payload_ = *held;
+  // The node refuses a malformed one.
+  if (auto held = options_.holds_deadlines ? with_held_deadlines(payload_) : std::nullopt) {
+    payload_ = std::move(*held);
     is_timed = true;
   }
   seal_payload(&payload_, kRdbVersion);
@@ -108,15 +107,12 @@ bool Importer::add_key(const RdbRecord& record) {
   const std::string deadline = std::to_string(deadline_ms);
   const bool has_frequency = record.frequency >= 0;
   const std::string use = std::to_string(has_frequency ? record.frequency : record.idle_s);
-  const std::string_view words[] = {"RESTORE",
-                                    record.name,
-                                    deadline,
-                                    payload_,
-                                    "REPLACE",
-                                    "ABSTTL",
-                                    has_frequency ? "FREQ" : "IDLETIME",
-                                    use};
-  return pipeline_.add(Words(words).first(has_frequency || record.idle_s >= 0 ? 8 : 6));
+  std::vector<std::string_view> words = {"RESTORE", record.name, deadline,
+                                         payload_,  "REPLACE",   "ABSTTL"};
+  if (has_frequency || record.idle_s >= 0)
+    words.insert(words.end(), {has_frequency ? "FREQ" : "IDLETIME", use});
+  if (record.is_never_evicted) words.emplace_back("BLESSED");
+  return pipeline_.add(words);
 }
 
 bool Importer::add_library(std::string_view code) {
@@ -146,8 +142,9 @@ bool Importer::run_transaction() {
   // A SELECT or a flush may need a reply before the next command is sent.
   const auto has_keys = [this](const std::vector<std::string>& words) {
     const CommandSpec* spec = commands_.find_name(words[0]);
-    return spec != nullptr && (spec->keys.first != 0 || spec->find_keys != nullptr ||
-                               spec->name == "XGROUP" || spec->name == "PUBLISH");
+    return spec != nullptr &&
+           (spec->keys.first != 0 || spec->find_keys != nullptr || spec->name == "XGROUP" ||
+            spec->name == "BLESS" || spec->name == "PUBLISH");
   };
   // Redis puts the SELECT of a transaction's first write inside it.
   const bool selects = !commands.empty() && is_word(commands.front()[0], "SELECT");
@@ -168,10 +165,6 @@ bool Importer::run_transaction() {
 
 bool Importer::run(Words words) {
   const CommandSpec* spec = commands_.find(words);
-  if (is_word(words[0], "BLESS") && words.size() > 2) {
-    if (is_word(words[1], "SET")) omissions_.leave_out_blessing(db_, words[2]);
-    return true;
-  }
   if (spec == nullptr || spec->is_container() || !spec->has_arity(words)) {
     return passes(omissions_.leave_out_command(words[0], words.size() > 1 ? words[1] : ""));
   }

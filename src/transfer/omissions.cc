@@ -36,13 +36,6 @@ std::string Omissions::leave_out_command(std::string_view name, std::string_view
   return "";
 }
 
-void Omissions::leave_out_blessing(uint64_t db, std::string_view key) {
-  if (std::exchange(has_told_of_blessing_, true)) return;
-  warn_(
-      "Dyno lacks BLESS, so an evicting policy may evict the keys that it protects; the first is " +
-      describe_key(db, key));
-}
-
 // A busy key is not named with each of its writes.
 bool Omissions::is_first(const std::string& text) {
   constexpr size_t kRememberedMax = 10'000;

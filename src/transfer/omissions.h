@@ -30,8 +30,6 @@ class Omissions {
   // kModuleData.
   [[nodiscard]] std::string leave_out(const RdbRecord& record);
   [[nodiscard]] std::string leave_out_command(std::string_view name, std::string_view argument);
-  // A key of which Redis' BLESS has said that it is not to be evicted comes as any other.
-  void leave_out_blessing(uint64_t db, std::string_view key);
 
   // Of keys and commands.
   [[nodiscard]] int64_t count() const { return count_; }
@@ -44,7 +42,6 @@ class Omissions {
   const Warn warn_;
   std::set<std::string> told_;
   int64_t count_ = 0;
-  bool has_told_of_blessing_ = false;
 };
 
 }  // namespace dyno

@@ -36,12 +36,14 @@ struct LoadBatch {
     int32_t idle_s = -1;
     int16_t frequency = -1;
     DatabaseIndex db = 0;
+    bool is_blessed = false;
   };
 
   void add(const RdbRecord& key) {
     items.push_back({bytes.size(), key.name.size(), 1 + key.body.size(), key.offset,
                      key.deadline_ms, static_cast<int32_t>(key.idle_s),
-                     static_cast<int16_t>(key.frequency), static_cast<DatabaseIndex>(key.db)});
+                     static_cast<int16_t>(key.frequency), static_cast<DatabaseIndex>(key.db),
+                     key.is_never_evicted});
     bytes.append(key.name);
     bytes.push_back(static_cast<char>(key.type));
     bytes.append(key.body);
@@ -120,6 +122,7 @@ class BatchInserter {
       if (key.exists() && item.deadline_ms >= 0) key.set_deadline(item.deadline_ms);
     }
     if (!key.exists()) return "";
+    if (item.is_blessed) key.set_blessed(true);
     restore_access(key, item.idle_s, item.frequency);
     context_.keyspace.touch(*place.slot, item.db, name);
     return "";
@@ -248,7 +251,6 @@ std::string load_in_parallel(const TransferContext& context, FileSource& file, O
       error = load_other(record, omissions);
       continue;
     }
-    if (record.is_never_evicted) omissions.leave_out_blessing(record.db, record.name);
     batch.add(record);
     if (batch.bytes.size() < kLoadBatchBytes) continue;
     const size_t count = batch.items.size();

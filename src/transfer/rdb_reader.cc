@@ -22,7 +22,6 @@ namespace {
 constexpr int kRdbVersionRedisMax = 17;
 constexpr int kRdbVersionValkeyMax = 81;
 
-constexpr uint8_t kRdbOpNeverEvicted = 0xf1;
 // These two have the former meaning in Redis, and the latter in Valkey.
 constexpr uint8_t kRdbOpTemplateOrCommand = 0xf2;
 constexpr uint8_t kRdbOpKeyMetaOrImport = 0xf3;
@@ -325,7 +324,7 @@ std::string RdbReader::skip_body(uint8_t type) {
       return length(), "GCRA rate limiter";
     case kRdbSetTimedListpack:
     case kRdbSetTimed:
-      return skip_timed_set(type);
+      return skip_timed_set(type), "";
     case kRdbHashCompactListpack:
     case kRdbHashCompact:
       return skip_compact_hash(type == kRdbHashCompactListpack), "";
@@ -360,16 +359,13 @@ std::string RdbReader::skip_body_of_valkey(uint8_t type) {
   return skip_body(type);
 }
 
-std::string RdbReader::skip_timed_set(uint8_t type) {
-  const size_t begin = at_ - record_at_;
+void RdbReader::skip_timed_set(uint8_t type) {
   skip(8);
   if (type == kRdbSetTimed) {
     repeat([this] { length(), skip_string(); });
   } else {
     skip_string();
   }
-  const std::string object = static_cast<char>(type) + std::string(bytes_since(begin));
-  return load_rdb_value(object, kRdbNameBytesMax) ? "" : "set with TTLs of members";
 }
 
 void RdbReader::skip_compact_hash(bool has_packed_values) {

@@ -33,6 +33,7 @@
 
 namespace dyno {
 
+inline constexpr uint8_t kRdbOpNeverEvicted = 0xf1;
 inline constexpr uint8_t kRdbOpLibrary = 0xf5;
 inline constexpr uint8_t kRdbOpAux = 0xfa;
 inline constexpr uint8_t kRdbOpSizes = 0xfb;
@@ -116,7 +117,7 @@ class RdbReader {
   // These return the name of the type if Dyno lacks it.
   [[nodiscard]] std::string skip_body(uint8_t type);
   [[nodiscard]] std::string skip_body_of_valkey(uint8_t type);
-  [[nodiscard]] std::string skip_timed_set(uint8_t type);
+  void skip_timed_set(uint8_t type);
   void skip_compact_hash(bool has_packed_values);
   void skip_timed_fields();
   void skip_scored_members(bool is_binary);

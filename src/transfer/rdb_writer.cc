@@ -46,9 +46,15 @@ FeedValue fit_to_format(FeedValue value, RdbFormat format, std::string* converte
       wanted = kRdbHashTimedValkey;
       value.version = kRdbVersionValkey;
     }
+    value.object = *converted = convert_timed(value.object, wanted, released_deadline).value_or("");
+  } else if (is_timed_set_type(type)) {
+    const bool is_auto = format == RdbFormat::kAuto;
+    if (is_auto) value.version = kRdbVersionTimedSet;
     value.object = *converted =
-        convert_timed_hash(value.object, wanted, released_deadline).value_or("");
+        convert_timed(value.object, is_auto ? kRdbSetTimed : kRdbSet, released_deadline)
+            .value_or("");
   }
+  if (format != RdbFormat::kAuto) value.blessing = FeedValue::Blessing::kUnsaid;
   return value;
 }
 
@@ -91,6 +97,8 @@ std::string RdbWriter::add_key(uint64_t db, std::string_view name, const FeedVal
   if (fitted.object.empty()) return describe_key(db, name) + " cannot be converted";
   version_ = std::max(version_, fitted.version);
   if (is_timed_hash_type(rdb_type_of(value)) && rdb_type_of(fitted) == kRdbHash) ++untimed_hashes_;
+  if (is_timed_set_type(rdb_type_of(value)) && rdb_type_of(fitted) == kRdbSet) ++untimed_sets_;
+  if (value.is_blessed() && !fitted.is_blessed()) ++unblessed_keys_;
   head_.clear();
   if (std::exchange(db_, db) != db) {
     head_ += static_cast<char>(kRdbOpDatabase);
@@ -105,6 +113,10 @@ std::string RdbWriter::add_key(uint64_t db, std::string_view name, const FeedVal
     head_ += static_cast<char>(kRdbOpDeadline);
     save_rdb_u64(static_cast<uint64_t>(fitted.deadline_ms), &head_);
   }
+  if (fitted.is_blessed()) {
+    version_ = std::max(version_, kRdbVersionTimedSet);
+    head_ += static_cast<char>(kRdbOpNeverEvicted);
+  }
   head_ += fitted.object.front();
   save_rdb_string(name, &head_);
   file_.append(head_);
@@ -115,10 +127,14 @@ std::string RdbWriter::add_key(uint64_t db, std::string_view name, const FeedVal
 
 // The version is known only now, and the checksum covers it.
 std::string RdbWriter::finish(const std::function<bool()>& goes_on) {
-  if (untimed_hashes_ != 0) {
-    warn_("rdb.format leaves out the TTLs of fields, in " + std::to_string(untimed_hashes_) +
-          " hashes");
-  }
+  const auto tell = [this](std::string_view what, int64_t count, std::string_view keys) {
+    if (count != 0)
+      warn_("rdb.format leaves out " + std::string(what) + std::to_string(count) +
+            std::string(keys));
+  };
+  tell("the TTLs of fields, in ", untimed_hashes_, " hashes");
+  tell("the TTLs of members, in ", untimed_sets_, " sets");
+  tell("the protection from eviction, of ", unblessed_keys_, " keys");
   file_.append(std::string(1, static_cast<char>(kRdbOpEnd)));
   file_.overwrite(0, header());
   uint64_t checksum = 0;

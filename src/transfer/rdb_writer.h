@@ -49,6 +49,8 @@ class RdbWriter {
   std::string head_;
   int64_t key_count_ = 0;
   int64_t untimed_hashes_ = 0;
+  int64_t untimed_sets_ = 0;
+  int64_t unblessed_keys_ = 0;
 };
 
 }  // namespace dyno

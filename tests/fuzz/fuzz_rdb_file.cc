@@ -24,7 +24,7 @@ void convert(const RdbRecord& key) {
   if (is_rdb_stream(key.type)) DYNO_CHECK(is_sound(convert_stream_for_redis6(object)));
   if (!is_timed_hash_type(key.type)) return;
   for (const uint8_t type : {kRdbHash, kRdbHashTimed, kRdbHashTimedValkey}) {
-    DYNO_CHECK(is_sound(convert_timed_hash(object, type, held_deadline)));
+    DYNO_CHECK(is_sound(convert_timed(object, type, held_deadline)));
   }
 }
 

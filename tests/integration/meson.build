@@ -72,6 +72,7 @@ foreach name : [
   'search',
   'search_answers',
   'newer_commands',
+  'newest_commands',
   'newer_formats',
   'notifications',
   'old_encodings',

@@ -167,7 +167,8 @@ std::vector<std::string> World::told_command(size_t i) {
 
 // Commands on fields, members and keys that expire while the world lasts.
 std::vector<std::string> World::brief_command() {
-  std::string key = draw(3) == 0 ? "brief score" : "brief hash";
+  constexpr const char* kKeys[] = {"brief score", "brief hash", "brief hash", "brief set"};
+  std::string key = kKeys[draw(std::size(kKeys))];
   std::string field = "f" + std::to_string(draw(3));
   auto number = [&] { return std::to_string(draw(-5, 9)); };
   auto soon = [&] { return std::to_string(1 + draw(600)); };
@@ -175,6 +176,14 @@ std::vector<std::string> World::brief_command() {
   if (which == 0) return {"PEXPIRE", key, soon()};
   if (which == 1) return {"PERSIST", key};
   if (which == 2 && draw(3) == 0) return {"DEL", key};
+  if (draw(12) == 0) return {"BLESS", draw(3) == 0 ? "CLEAR" : "SET", key, "NO-EVICT"};
+  if (key == "brief set") {
+    if (which < 6) return {"SADD", key, field};
+    if (which < 9) return {"SADDEX", key, "PX", soon(), "MEMBERS", "1", field};
+    if (which < 13) return {"SPEXPIRE", key, soon(), "MEMBERS", "1", field};
+    if (which < 15) return {"SPERSIST", key, "MEMBERS", "1", field};
+    return {"SREM", key, field};
+  }
   if (key == "brief score") {
     if (which < 7) return {"ZADD", key, number(), field};
     if (which < 12) return {"ZINCRBY", key, number(), field};

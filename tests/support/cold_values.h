@@ -19,6 +19,7 @@
 #include "engine/disk/state_loader.h"
 #include "engine/execution/live_key.h"
 #include "engine/keyspace/cold_keys.h"
+#include "engine/keyspace/value.h"
 #include "engine/paging/pager.h"
 #include "engine/replica/key_export.h"
 #include "engine/replica/missing_values.h"
@@ -66,7 +67,7 @@ class ColdValues final : public ColdKeys {
     LiveKey live(client_.executor(), db, key, INT64_MIN);
     if (!live.key().exists() || live.key().is_cold() ||
         !may_be_cold(*replica_, live.key().entry()) ||
-        next_field_deadline(live.key().entry()) != kNoDeadline) {
+        next_element_deadline(live.key().entry()) != kNoDeadline) {
       return false;
     }
     // As in disk_form(): the saved form cannot tell late entries and implied consumers.

@@ -213,6 +213,7 @@ class CommandStorm {
       std::sort(keys.begin(), keys.end());
       for (const std::string& key : keys) {
         text += std::to_string(db) + " " + key + " " + ask(engine, {"PEXPIRETIME", key})[0];
+        if (engine.keyspace().is_blessed(db, key)) text += " blessed";
         describe_value(engine, key, &text);
         text += "\n";
       }
@@ -251,6 +252,10 @@ class CommandStorm {
     }
     if (type == "set") {
       elements = ask(engine, {"SMEMBERS", key});
+      for (std::string& member : elements) {
+        const std::string deadline = ask(engine, {"SPEXPIRETIME", key, "MEMBERS", "1", member})[0];
+        if (parse_uint64(deadline)) member += "@" + deadline;
+      }
       std::sort(elements.begin(), elements.end());
     }
     if (type == "hash") {

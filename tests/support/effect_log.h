@@ -143,7 +143,14 @@ class EffectLog : public EffectRecorder {
         DYNO_CHECK(effect.is_new == Set(key).add(effect.element));
         break;
       case EffectKind::kMemberErase:
+      case EffectKind::kMemberExpired:
         DYNO_CHECK(Set(key).erase(effect.element));
+        break;
+      case EffectKind::kMemberDeadline:
+        Set(key).set_deadline(effect.element, effect.position);
+        break;
+      case EffectKind::kBlessing:
+        key.set_blessed(effect.count != 0);
         break;
       case EffectKind::kScore:
       case EffectKind::kScoreIncrement:

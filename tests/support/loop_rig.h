@@ -42,7 +42,7 @@ struct LoopProcess final : Chores, CommandObserver {
   void tick(int64_t) override {}
 
   void on_command(Session&, const CommandSpec&, Args, bool) override {}
-  void on_done(const Session&, const CommandSpec& spec, Args, uint64_t, bool) override {
+  void on_done(const Session&, const CommandSpec& spec, Args, uint64_t, size_t, bool) override {
     if (after_command) after_command(spec);
   }
   void on_rejected(const CommandSpec& spec) override { rejected.emplace_back(spec.name); }
@@ -75,6 +75,7 @@ struct LoopProcess final : Chores, CommandObserver {
                                reporter.monitors(),
                                reporter.stats(),
                                reporter.slow_log(),
+                               reporter.large_commands(),
                                tracking,
                                *this,
                                replica_mode,

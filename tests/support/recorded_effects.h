@@ -39,6 +39,7 @@ class RecordedEffects : public EffectRecorder {
     switch (effect.kind) {
       case EffectKind::kDeadline:
       case EffectKind::kFieldDeadline:
+      case EffectKind::kMemberDeadline:
         text += " " + std::to_string(effect.position);
         break;
       case EffectKind::kPatch:
@@ -103,6 +104,12 @@ class RecordedEffects : public EffectRecorder {
         return "member";
       case EffectKind::kMemberErase:
         return "member-erase";
+      case EffectKind::kMemberExpired:
+        return "member-expired";
+      case EffectKind::kMemberDeadline:
+        return "member-deadline";
+      case EffectKind::kBlessing:
+        return "blessing";
       case EffectKind::kScore:
         return "score";
       case EffectKind::kScoreIncrement:

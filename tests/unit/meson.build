@@ -347,6 +347,8 @@ program_parts = static_library(
     '../../src/stats/audit_log.cc',
     '../../src/stats/command_stats.cc',
     '../../src/stats/hot_keys.cc',
+    '../../src/stats/key_loads.cc',
+    '../../src/stats/key_sizes.cc',
     '../../src/stats/latency_events.cc',
     '../../src/stats/log.cc',
     '../../src/stats/slow_log.cc',

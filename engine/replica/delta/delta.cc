@@ -96,7 +96,7 @@ void FrameWriter::add(int db, std::string_view key, const Fact& fact) {
   }
   uint8_t* begin = reserve(fact.element.size() + fact.value.size());
   uint8_t* at = begin;
-  *at++ = static_cast<uint8_t>(fact.kind);
+  *at++ = code_of(fact);
   at = write_age(at, stamp_, fact.stamp);
   at = write_parts(at, stamp_, fact, row.parts);
   body_.commit(static_cast<size_t>(at - begin));

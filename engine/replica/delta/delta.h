@@ -36,6 +36,8 @@
 //   kind 21 part gone       element:bytes
 //   kind 22 typed part      type:u8 prev born element:bytes value:bytes    of any later type
 //   kind 23 typed part gone type:u8 element:bytes
+//   kind 24 blessed deadline  at:svarint        as 2, of a key that is exempt from eviction
+//   kind 25 member deadline   element:bytes at:svarint          as 10, of a set
 //   prev     := 0:u8 | 1:u8 age:svarint         none, or the delta's stamp minus the previous one
 //   born     := as prev                         see part.h; not later than its fact
 //   sum      := actor:u32 generation:u64 whole:i128 part:long_double       the fact's stamp is the
@@ -79,7 +81,7 @@ enum class FactKind : uint8_t {
   kObserved = 7,        // A write that replaced the counter had seen this total of an actor.
   kField = 8,           // A hash's field `element` is `value`, and has no deadline older than this.
   kFieldGone = 9,       // element
-  kFieldDeadline = 10,  // element, number as in kDeadline
+  kFieldDeadline = 10,  // element, number as in kDeadline. Of a member if `type` is kSet.
   kMember = 11,         // A set has the member `element`.
   kMemberGone = 12,     // element
   kScore = 13,          // A sorted set's member `element` has `score`.
@@ -151,7 +153,8 @@ struct Total {
 // One fact. Views point into the frame that it was read from, or to the writer's arguments.
 struct Fact {
   FactKind kind{};
-  Type type{};  // kTotal, kObserved, kType, kPart, kPartGone
+  Type type{};              // kTotal, kObserved, kType, kPart, kPartGone, kFieldDeadline
+  bool is_blessed = false;  // kDeadline: the key is also exempt from eviction.
   Stamp stamp = 0;
   Stamp prev = 0;  // The stamp that the write replaced; 0: none, or unknown.
   std::string_view element = {};
@@ -164,6 +167,20 @@ struct Fact {
 
   friend bool operator==(const Fact&, const Fact&) = default;
 };
+
+// The deadline of a hash's field or a set's member.
+[[nodiscard]] inline Fact deadline_fact(Type type, std::string_view element, Stamp stamp,
+                                        int64_t at_ms) {
+  return {.kind = FactKind::kFieldDeadline,
+          .type = type == Type::kSet ? type : Type{},
+          .stamp = stamp,
+          .element = element,
+          .number = at_ms};
+}
+// Which of the two it is.
+[[nodiscard]] inline Type type_of_deadline(const Fact& fact) {
+  return fact.type == Type::kSet ? Type::kSet : Type::kHash;
+}
 
 // All facts of one key in a frame.
 struct Delta {

@@ -136,7 +136,7 @@ std::vector<Fact> Folding::fold_parts() {
   return left;
 }
 
-// A field's deadline is void if the field was written or removed since.
+// An element's deadline is void if the element was written or removed since.
 void Folding::drop_void_deadlines() {
   auto first_of = [this](FactGroup group) {
     return std::ranges::lower_bound(facts_, group, {}, group_of);
@@ -145,10 +145,12 @@ void Folding::drop_void_deadlines() {
     return std::ranges::upper_bound(facts_, group, {}, group_of);
   };
   const std::span<const Fact> fields(first_of(FactGroup::kField), end_of(FactGroup::kField));
+  const std::span<const Fact> members(first_of(FactGroup::kMember), end_of(FactGroup::kMember));
   auto is_void = [&](const Fact& deadline) {
-    const auto field = std::ranges::lower_bound(fields, deadline.element, {}, &Fact::element);
-    return field != fields.end() && field->element == deadline.element &&
-           field->stamp > deadline.stamp;
+    const std::span<const Fact> writes = deadline.type == Type::kSet ? members : fields;
+    const auto write = std::ranges::lower_bound(writes, deadline.element, {}, &Fact::element);
+    return write != writes.end() && write->element == deadline.element &&
+           write->stamp > deadline.stamp;
   };
   const auto end = end_of(FactGroup::kFieldDeadline);
   facts_.erase(std::remove_if(first_of(FactGroup::kFieldDeadline), end, is_void), end);

@@ -76,6 +76,16 @@ inline constexpr KindRow kFactKinds[] = {
 inline constexpr uint8_t kFactKindLast = std::size(kFactKinds) - 1;
 static_assert(kFactKindLast == static_cast<uint8_t>(FactKind::kPartGone));
 
+// Further kinds in a frame, which are read as variants of those above.
+inline constexpr uint8_t kBlessedDeadlineCode = 24;
+inline constexpr uint8_t kMemberDeadlineCode = 25;
+
+[[nodiscard]] inline uint8_t code_of(const Fact& fact) {
+  if (fact.kind == FactKind::kDeadline && fact.is_blessed) return kBlessedDeadlineCode;
+  if (fact.kind == FactKind::kFieldDeadline && fact.type == Type::kSet) return kMemberDeadlineCode;
+  return static_cast<uint8_t>(fact.kind);
+}
+
 [[nodiscard]] inline const KindRow& row_of(FactKind kind) {
   const auto index = static_cast<uint8_t>(kind);
   DYNO_CHECK(index >= 1 && index <= kFactKindLast);

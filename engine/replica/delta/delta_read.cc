@@ -288,8 +288,14 @@ Type read_fact_type(PartReader& in) {
 }
 
 void read_fact(PartReader& in, const Delta& delta, Fact& fact) {
-  fact.kind = FactKind{in.byte("a fact's kind from 1 to 23", 1, kFactKindLast)};
+  const uint8_t code = in.byte("a fact's kind from 1 to 25", 1, kMemberDeadlineCode);
   if (!in.ok()) return;
+  fact.kind = FactKind{code};
+  if (code > kFactKindLast) [[unlikely]] {
+    fact.is_blessed = code == kBlessedDeadlineCode;
+    fact.kind = fact.is_blessed ? FactKind::kDeadline : FactKind::kFieldDeadline;
+    if (!fact.is_blessed) fact.type = Type::kSet;
+  }
   const uint16_t parts = row_of(fact.kind).parts;
   fact.stamp = in.age(delta.stamp);
   if (parts & kPartType) fact.type = read_fact_type(in);

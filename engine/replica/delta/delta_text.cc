@@ -75,6 +75,7 @@ std::string shown(const Fact& fact) {
   if (row.parts & kPartElement) out += " element=" + shown(fact.element);
   if (row.parts & kPartDeadline) {
     out += " at=" + (fact.number == -1 ? std::string("never") : std::to_string(fact.number));
+    if (code_of(fact) > kFactKindLast) out += fact.is_blessed ? " blessed" : " of=member";
   }
   if (row.parts & kPartOffset) out += " offset=" + std::to_string(fact.number);
   if (fact.kind == FactKind::kRegisters) {

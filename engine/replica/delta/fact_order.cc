@@ -69,6 +69,7 @@ bool beats(const Fact& a, const Fact& b) {
   if (a.kind != b.kind) return a.kind < b.kind;  // A value before the patches of its stamp.
   if (a.value != b.value) return a.value > b.value;
   if (a.number != b.number) return a.number > b.number;
+  if (a.is_blessed != b.is_blessed) return a.is_blessed;
   if (a.count != b.count) return a.count > b.count;
   return std::bit_cast<uint64_t>(a.score) > std::bit_cast<uint64_t>(b.score);
 }

@@ -15,11 +15,11 @@ namespace dyno {
   // All with one stamp; the last is optional.
   static constexpr FactKind kFacts[] = {FactKind::kClear, FactKind::kValue, FactKind::kDeadline};
   if (delta.facts.size() < 2 || delta.facts.size() > std::size(kFacts)) return false;
-  return delta.stamp < kStampTopBit && std::equal(delta.facts.begin(), delta.facts.end(), kFacts,
-                                                  [&](const Fact& fact, FactKind kind) {
-                                                    return fact.kind == kind &&
-                                                           fact.stamp == delta.stamp;
-                                                  });
+  return delta.stamp < kStampTopBit &&
+         std::equal(delta.facts.begin(), delta.facts.end(), kFacts,
+                    [&](const Fact& fact, FactKind kind) {
+                      return fact.kind == kind && fact.stamp == delta.stamp && !fact.is_blessed;
+                    });
 }
 
 }  // namespace dyno

@@ -209,7 +209,8 @@ void leave_thin_span(uint8_t* at) {
 
 bool BriefRecord::can_tell(const KeyRecord& record, std::string_view name) {
   if (record.gone != nullptr || record.sketch != nullptr || !can_tell_shelved(record) ||
-      record.deadline_ms < -1 || record.parts != nullptr || is_added(record.type)) {
+      record.deadline_ms < -1 || record.is_blessed || record.parts != nullptr ||
+      is_added(record.type)) {
     return false;
   }
   const ListRecord* list = record.list.get();

@@ -49,7 +49,8 @@ bool InlineRecord::has_more(const KeyRecord& record) {
   return !record.is_live || !fits(record.latest) || record.lapsed || record.awaits_collection ||
          record.keeps_digest || record.other_stamp != 0 || !record.stamps.empty() ||
          record.gone != nullptr || record.sketch != nullptr || record.field_deadlines != nullptr ||
-         record.shelved_deadlines != nullptr || record.parts != nullptr || is_added(record.type);
+         record.shelved_deadlines != nullptr || record.parts != nullptr || is_added(record.type) ||
+         record.is_blessed;
 }
 
 InlineRecord InlineRecord::of(const KeyRecord& record) {

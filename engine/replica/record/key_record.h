@@ -19,7 +19,8 @@
 //               and increments older than its time. It only hides, since a later deadline that was
 //               set in time may still be on its way; then the hidden data is requested from another
 //               replica. The bytes are dropped here at once, the deadline only when every replica
-//               knows of it.
+//               knows of it. A member's deadline is like a field's.
+//   blessing    Part of the key's deadline, even of "none": the latest write of either has both.
 #pragma once
 
 #include <algorithm>
@@ -84,6 +85,7 @@ struct KeyRecord {
   bool awaits_collection = false;
   // `digest` is valid although the key exists. See KeyState::version().
   bool keeps_digest = false;
+  bool is_blessed = false;
   uint8_t unlisted = 0;  // The elements that have `base`: see element_stamps.h.
   // What was collected here and is still in the log (key_collect.cc); may be too low.
   uint32_t log_waste = 0;
@@ -102,11 +104,10 @@ struct KeyRecord {
   // When fields and members were removed, by ElementName. The counters have the same keys.
   std::unique_ptr<GoneElements> gone;
   std::unique_ptr<CounterMap> counters;
-  // Stamps of the deadlines of existing fields that will expire, by Replica::element_hash(). The
-  // times themselves are in the hash.
+  // Stamps of the deadlines of existing fields or members that will expire, by Replica::element_hash(). The times themselves are in the value.
   std::unique_ptr<StampMap> field_deadlines;
   // All other deadlines of fields: of fields that don't exist; those that say "no deadline"; and
-  // those that `lapsed`, whose time has come, so that they hide what they cover.
+  // those that `lapsed`, whose time has come, so that they hide what they cover. By ShelfName.
   using FieldDeadline = ShelvedDeadlines::Deadline;
   std::unique_ptr<ShelvedDeadlines> shelved_deadlines;
   std::unique_ptr<ListRecord> list;
@@ -181,7 +182,7 @@ struct KeyRecord {
     return is_live && type == Type::kString && base != 0 && base == latest && clear == base &&
            type_stamp == base && other_stamp == 0 && !lapsed && gone == nullptr &&
            counters == nullptr && sketch == nullptr && list == nullptr &&
-           shelved_deadlines == nullptr;
+           shelved_deadlines == nullptr && !is_blessed;
   }
   // A string that was written since the stamp, perhaps by patching one from before.
   [[nodiscard]] bool may_build_on_older(Stamp stamp) const {

@@ -151,8 +151,9 @@ void record(Key& key) {
   }
 }
 
-// Fields that one call of expire_fields() removes at most: about a tenth of a millisecond.
-constexpr int kExpiredAtOnceMax = 1024;
+int64_t next_deadline(const Entry* entry) {
+  return entry->encoding() == Encoding::kCold ? kNoDeadline : fields_of(entry).next_deadline();
+}
 
 void prefetch_elements(const Entry* entry, std::span<const std::string_view> elements) {
   if (entry->encoding() == Encoding::kLarge)
@@ -162,8 +163,8 @@ void prefetch_elements(const Entry* entry, std::span<const std::string_view> ele
 }  // namespace
 
 const ValueOps kHashOps = {
-    length, value_bytes,       destroy, destroy_some,        copy, encoding_name, memory_bytes,
-    record, prefetch_elements, compact, next_field_deadline,
+    length,       value_bytes, destroy,           destroy_some, copy,          encoding_name,
+    memory_bytes, record,      prefetch_elements, compact,      next_deadline,
 };
 
 size_t Hash::away() const {
@@ -337,11 +338,6 @@ int64_t expire_fields(Key& key, int64_t now_ms) {
     key.context().keyspace.set_deadline_flag(key.slot(), key.word(), false);
   }
   return next_ms;
-}
-
-int64_t next_field_deadline(const Entry* entry) {
-  if (entry->type() != Type::kHash || entry->encoding() == Encoding::kCold) return kNoDeadline;
-  return fields_of(entry).next_deadline();
 }
 
 }  // namespace dyno

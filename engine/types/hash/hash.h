@@ -76,7 +76,4 @@ class Hash {
 // removes the last field. The key exists and is a hash.
 int64_t expire_fields(Key& key, int64_t now_ms);
 
-// The soonest deadline of a hash's fields; kNoDeadline if there is none, or for any other type.
-[[nodiscard]] int64_t next_field_deadline(const Entry* entry);
-
 }  // namespace dyno

@@ -27,18 +27,13 @@
 #include "engine/keyspace/entry.h"
 #include "engine/keyspace/keyspace.h"
 #include "engine/keyspace/table.h"
-#include "engine/types/hash/deadline_heap.h"
+#include "engine/types/shared/deadline_heap.h"
 #include "engine/types/shared/packed.h"
 
 namespace dyno {
 
 class FieldSearch;
 class Pages;
-
-inline constexpr int64_t kNoDeadline = -1;
-[[nodiscard]] inline bool has_passed(int64_t deadline_ms, int64_t now_ms) {
-  return deadline_ms != kNoDeadline && deadline_ms <= now_ms;
-}
 
 // One field with its value, in one allocation; see the grammar above.
 class FieldNode {

@@ -29,11 +29,7 @@ uint16_t save(Key& key, std::string* out) {
   if (timed) save_rdb_u64(static_cast<uint64_t>(minimum), out);
   save_rdb_length(hash.size(), out);
   hash.fields().for_each(now_ms, [&](const FieldView& field) {
-    bool has_deadline = field.deadline_ms != kNoDeadline;
-    if (timed) {
-      save_rdb_length(has_deadline ? static_cast<uint64_t>(field.deadline_ms - minimum) + 1 : 0,
-                      out);
-    }
+    if (timed) save_rdb_deadline(field.deadline_ms, minimum, out);
     save_rdb_item(field.field, out);
     save_rdb_item(field.value, out);
     return true;
@@ -56,6 +52,7 @@ void build(Key& key, const RdbValue& value) {
 void add_commands(CommandTable& table) {
   table.add(kHashCommands);
   table.add(kHashExpiryCommands);
+  table.add(kHashImportCommands);
 }
 
 constexpr RdbOps kRdb = {.save_key = save, .build = build};

@@ -3,5 +3,6 @@ engine_type_sources += files(
   'hash.cc',
   'hash_fields.cc',
   'hash_type.cc',
+  'timed_elements.cc',
 )
 subdir('commands')

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Sets: members without order. Sets of integers are sorted runs inside the entry, other small ones
+// Sets: members without order, perhaps with a deadline each. Sets of integers are sorted runs inside the entry, other small ones
 // lie packed there in the order of insertion, large ones in a table of their own; set_members.h has
 // the layouts.
 //
@@ -8,7 +8,10 @@
 #include "engine/types/set/set.h"
 
 #include <new>
+#include <string>
 
+#include "engine/base/stats.h"
+#include "engine/execution/before_change.h"
 #include "engine/keyspace/value.h"
 #include "engine/types/shared/element_prefetch.h"
 #include "engine/types/shared/pages.h"
@@ -56,9 +59,12 @@ Entry* copy(const Entry* entry, int db, std::string_view name) {
     return copied;
   }
   auto* set = new (memory::allocate(sizeof(LargeSet))) LargeSet;
-  entry->large<LargeSet>()->members.for_each([&](uint64_t* word) {
-    MemberNode* fresh = MemberNode::make(MemberTable::node(*word)->member());
+  const LargeSet& model = *entry->large<LargeSet>();
+  model.members.for_each([&](uint64_t* word) {
+    const MemberNode* node = MemberTable::node(*word);
+    MemberNode* fresh = MemberNode::make(node->member(), node->is_timed());
     set->members.insert(element_position(fresh->member()), fresh);
+    if (node->is_timed()) set->deadlines.push(model.deadline_of(node), fresh);
     return true;
   });
   copied->set_large(set);
@@ -74,7 +80,8 @@ size_t memory_bytes(const Entry* entry, size_t samples) {
   size_t bytes = memory::usable_bytes(entry);
   if (!is_large(entry)) return bytes;
   const MemberTable& members = entry->large<LargeSet>()->members;
-  bytes += sizeof(LargeSet) + members.memory_bytes();
+  bytes += sizeof(LargeSet) + members.memory_bytes() +
+           entry->large<LargeSet>()->deadlines.memory_bytes();
   size_t seen = 0;
   size_t node_bytes = 0;
   members.for_each([&](uint64_t* word) {
@@ -88,8 +95,16 @@ uint64_t compact(Entry* entry, uint64_t cursor) {
   LargeSet* set = memory::out_of_thin_span(entry->large<LargeSet>());
   entry->set_large(set);
   if (cursor > UINT32_MAX) return 0;
-  return static_cast<uint32_t>(set->members.leave_thin_spans(static_cast<uint32_t>(cursor),
-                                                             kCompactedAtOnce, [](MemberNode*) {}));
+  set->deadlines.leave_thin_span();
+  const bool has_deadlines = set->deadlines.size() != 0;
+  return static_cast<uint32_t>(set->members.leave_thin_spans(
+      static_cast<uint32_t>(cursor), kCompactedAtOnce, [&](MemberNode* node) {
+        if (has_deadlines && node->is_timed()) set->deadlines.moved(node->heap_index(), node);
+      }));
+}
+
+int64_t next_deadline(const Entry* entry) {
+  return members_of(entry).next_deadline();
 }
 
 [[gnu::cold]] void record_member(Key& key, std::string_view member, bool is_new) {
@@ -97,9 +112,14 @@ uint64_t compact(Entry* entry, uint64_t cursor) {
 }
 
 void record(Key& key) {
-  members_of(key.entry()).for_each([&](const packed::Item& item) {
+  const SetMembers members = members_of(key.entry());
+  members.for_each([&](const packed::Item& item) {
     packed::Item::Buffer buffer;
-    record_member(key, item.view(&buffer), true);
+    const std::string_view member = item.view(&buffer);
+    record_member(key, member, true);
+    const int64_t deadline_ms = members.is_timed() ? *members.deadline(member) : kNoDeadline;
+    if (deadline_ms != kNoDeadline)
+      key.record(EffectKind::kMemberDeadline, member, {}, deadline_ms);
     return true;
   });
   if (key.entry()->has_deadline()) {
@@ -117,6 +137,7 @@ void prefetch_elements(const Entry* entry, std::span<const std::string_view> ele
 const ValueOps kSetOps = {
     length,        value_bytes,  destroy, SetMembers::destroy_some, copy,
     encoding_name, memory_bytes, record,  prefetch_elements,        compact,
+    next_deadline,
 };
 
 size_t Set::away() const {
@@ -152,6 +173,20 @@ int64_t Set::add_all(Args members) {
 }
 
 bool Set::add(std::string_view member) {
+  return is_timed() ? add_to_timed(member) : add_plainly(member);
+}
+
+bool Set::add_to_timed(std::string_view member) {
+  const int64_t deadline_ms = stored().deadline(member).value_or(kNoDeadline);
+  if (has_passed(deadline_ms, key_.context().now_ms)) erase(member);
+  const bool is_new = add_plainly(member);
+  // To replicas, an addition ends the deadline.
+  if (!is_new && deadline_ms != kNoDeadline)
+    key_.record(EffectKind::kMemberDeadline, member, {}, deadline_ms);
+  return is_new;
+}
+
+bool Set::add_plainly(std::string_view member) {
   const Limits& limits = key_.context().limits;
   if (!key_.exists()) key_.put(SetMembers::make(key_.db(), key_.name(), member, 1, limits));
   SetMembers target = members();
@@ -166,14 +201,57 @@ bool Set::add(std::string_view member) {
 
 bool Set::erase(std::string_view member) {
   if (!key_.exists()) return false;
-  SetMembers target = members();
-  if (key_.records() && target.contains(member)) key_.record(EffectKind::kMemberErase, member);
+  SetMembers target = stored();
+  const bool is_due = target.is_timed() && has_passed(target.deadline(member).value_or(kNoDeadline),
+                                                      key_.context().now_ms);
+  if (key_.records() && target.contains(member)) {
+    key_.record(is_due ? EffectKind::kMemberExpired : EffectKind::kMemberErase, member);
+  }
   if (!target.erase(member)) return false;
   moved_to(target);
   if (key_.is_cold()) [[unlikely]]
     target.large().pages->change(member);
-  if (size() == 0) key_.erase_empty();
-  return true;
+  if (target.count() == 0 && (!key_.is_cold() || away() == 0)) key_.erase_empty();
+  return !is_due;
+}
+
+void Set::set_deadline(std::string_view member, int64_t deadline_ms) {
+  if (BeforeChange* before = BeforeChange::of(key_)) [[unlikely]]
+    before->will_change_element(key_, member);
+  SetMembers target = stored();
+  if (key_.is_cold()) target.large().pages->change(member);
+  target.set_deadline(member, deadline_ms);
+  moved_to(target);
+  if (deadline_ms != kNoDeadline) {
+    Keyspace& keyspace = key_.context().keyspace;
+    keyspace.set_deadline_flag(key_.slot(), key_.word(), true);
+    keyspace.note_deadline(key_.slot(), deadline_ms);
+  }
+  key_.record(EffectKind::kMemberDeadline, member, {}, deadline_ms);
+}
+
+void Set::drop_due_of_timed() {
+  const Context& context = key_.context();
+  const bool has_due = stored().large().deadlines.top().deadline_ms <= context.now_ms;
+  if (has_due && !context.leaves_expired()) expire_members(key_, context.now_ms);
+}
+
+int64_t expire_members(Key& key, int64_t now_ms) {
+  Set set(key);
+  int removed = 0;
+  for (; set.is_timed() && removed < kExpiredAtOnceMax; ++removed) {
+    const auto& soonest = set.stored().large().deadlines.top();
+    if (soonest.deadline_ms > now_ms) break;
+    // A copy, since the node is freed.
+    set.erase(std::string(soonest.node->member()));
+    stats().expired_members.add();
+  }
+  if (removed != 0) key.changed(events::kMembersExpired);
+  if (!key.exists()) return kNoDeadline;
+  if (!set.is_timed() && !key.entry()->has_deadline()) {
+    key.context().keyspace.set_deadline_flag(key.slot(), key.word(), false);
+  }
+  return set.stored().next_deadline();
 }
 
 void Set::erase_all() {

@@ -13,10 +13,14 @@
 
 namespace dyno {
 
+// What may_store() calls them.
+inline constexpr std::string_view kTimedMembers = "TTLs of set members";
+
 class Set {
  public:
   explicit Set(Key& key) : key_(key) {}
 
+  // Reads see no members that are due.
   [[nodiscard]] size_t size() const {
     return key_.exists() ? members().count() + (key_.is_cold() ? away() : 0) : 0;
   }
@@ -24,20 +28,32 @@ class Set {
     return key_.exists() && members().contains(member);
   }
   // The key exists.
-  [[nodiscard]] SetMembers members() const { return SetMembers(key_.entry()); }
+  [[nodiscard]] SetMembers members() const {
+    return SetMembers(key_.entry(), key_.context().now_ms);
+  }
+  // The same with those that are due.
+  [[nodiscard]] SetMembers stored() const { return SetMembers(key_.entry()); }
+  [[nodiscard]] bool is_timed() const { return key_.exists() && stored().is_timed(); }
 
   // Prepares for `count` insertions, beginning with `first`: creates a missing key in the encoding
   // that suits them. The caller inserts next, so that the empty set is never visible.
   void prepare(std::string_view first, size_t count);
   // Adds members; returns how many are new. Creates a missing key.
   int64_t add_all(Args members);
-  // True when the member is new. Creates a missing key.
+  // True when the member is new, or was due; otherwise it keeps its deadline. Creates a missing key.
   bool add(std::string_view member);
-  // True when the member existed. Erases the key with its last member.
+  // True when the member existed and was not due. Erases the key with its last member.
   bool erase(std::string_view member);
-  // Removes all members of a set that exists, and erases the key.
+  // The member exists. Milliseconds of Unix time, or kNoDeadline.
+  void set_deadline(std::string_view member, int64_t deadline_ms);
+  // Removes members past their deadline, and the key with its last member. Writers call this first.
+  void drop_due() {
+    if (is_timed()) [[unlikely]]
+      drop_due_of_timed();
+  }
+  // Removes all members of a set that exists and is not timed, and erases the key.
   void erase_all();
-  // Removes a random member of a set that exists, after calling visit(const packed::Item&) on it.
+  // Removes a random member of such a set, after calling visit(const packed::Item&) on it.
   // Erases the key with its last member.
   template <class Visit>
   void take_random(Visit&& visit);
@@ -52,8 +68,15 @@ class Set {
     if (members.entry() != key_.entry()) key_.moved(members.entry());
   }
 
+  bool add_plainly(std::string_view member);
+  [[gnu::noinline]] bool add_to_timed(std::string_view member);
+  void drop_due_of_timed();
+
   Key& key_;
 };
+
+// As expire_fields() of hash.h, for a set.
+int64_t expire_members(Key& key, int64_t now_ms);
 
 template <class Visit>
 void Set::take_random(Visit&& visit) {

@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "engine/types/shared/packed_entry.h"
+#include "protocol/check.h"
 
 namespace dyno {
 namespace {
@@ -30,10 +31,11 @@ LargeSet* new_large() {
 
 }  // namespace
 
-MemberNode* MemberNode::make(std::string_view member) {
-  auto* at =
-      static_cast<uint8_t*>(memory::allocate_tight(varint_bytes(member.size()) + member.size()));
-  std::memcpy(write_varint(at, member.size()), member.data(), member.size());
+MemberNode* MemberNode::make(std::string_view member, bool is_timed) {
+  const size_t head = member.size() * 2 + (is_timed ? 1 : 0);
+  const size_t bytes = varint_bytes(head) + member.size() + (is_timed ? sizeof(uint32_t) : 0);
+  auto* at = static_cast<uint8_t*>(memory::allocate_tight(bytes));
+  std::memcpy(write_varint(at, head), member.data(), member.size());
   return reinterpret_cast<MemberNode*>(at);
 }
 
@@ -122,7 +124,8 @@ Entry* SetMembers::make_packed_of(int db, std::string_view name, Args members, c
 
 bool SetMembers::contains(std::string_view member) const {
   if (is_large()) {
-    return large().members.find(element_position(member), member) != nullptr;
+    const uint64_t* word = large().members.find(element_position(member), member);
+    return word != nullptr && !is_due(word);
   }
   const uint8_t* value = entry_->value();
   if (encoding() == Encoding::kPacked) {
@@ -145,6 +148,42 @@ bool SetMembers::contains(const packed::Item& item) const {
   }
   packed::Item::Buffer buffer;
   return contains(item.view(&buffer));
+}
+
+std::optional<int64_t> SetMembers::deadline(std::string_view member) const {
+  if (!is_large()) return contains(member) ? std::optional(kNoDeadline) : std::nullopt;
+  const uint64_t* word = large().members.find(element_position(member), member);
+  if (word == nullptr || is_due(word)) return std::nullopt;
+  return large().deadline_of(MemberTable::node(*word));
+}
+
+int64_t SetMembers::next_deadline() const {
+  const int64_t soonest = is_timed() ? large().deadlines.soonest_after(now_ms_) : INT64_MAX;
+  return soonest == INT64_MAX ? kNoDeadline : soonest;
+}
+
+int64_t SetMembers::lasts_until() const {
+  const auto& deadlines = large().deadlines;
+  const bool are_all_timed = deadlines.size() == large().members.size();
+  return are_all_timed ? deadlines.at(deadlines.size() - 1).deadline_ms : INT64_MAX;
+}
+
+void SetMembers::set_deadline(std::string_view member, int64_t deadline_ms) {
+  const bool is_timed = deadline_ms != kNoDeadline;
+  if (!is_large() && !is_timed) return;
+  if (!is_large()) make_large_of_small();
+  LargeSet& set = large();
+  uint64_t* word = set.members.find(element_position(member), member);
+  DYNO_CHECK(word != nullptr);
+  MemberNode* node = MemberTable::node(*word);
+  if (node->is_timed() == is_timed) {
+    if (is_timed) set.deadlines.change(node->heap_index(), deadline_ms);
+    return;
+  }
+  MemberNode* fresh = MemberNode::make(member, is_timed);
+  is_timed ? set.deadlines.push(deadline_ms, fresh) : set.deadlines.erase(node->heap_index());
+  MemberTable::set_node(word, fresh);
+  memory::release(node);
 }
 
 void SetMembers::prepare(size_t added, const Limits& limits) {
@@ -331,6 +370,7 @@ bool SetMembers::destroy_some(Entry* entry, size_t budget) {
     return false;
   }
   set->members.release();
+  set->deadlines.release();
   memory::release(set);
   return true;
 }
@@ -342,6 +382,7 @@ bool SetMembers::erase(std::string_view member) {
     uint64_t* word = members.find(position, member);
     if (word == nullptr) return false;
     MemberNode* node = MemberTable::node(*word);
+    if (node->is_timed()) large().deadlines.erase(node->heap_index());
     members.erase(position, word);
     memory::release(node);
     return true;

@@ -12,20 +12,32 @@ namespace dyno {
 namespace {
 
 uint16_t save(Key& key, std::string* out) {
-  out->push_back(kRdbSet);
-  Set set(key);
-  save_rdb_length(set.size(), out);
-  set.members().for_each([&](const packed::Item& item) {
+  const Set set(key);
+  const SetMembers members = set.members();
+  const size_t size = set.size();
+  if (size == 0) return 0;
+  const int64_t soonest_ms = members.next_deadline();
+  const bool is_timed = soonest_ms != kNoDeadline;
+  out->push_back(is_timed ? kRdbSetTimed : kRdbSet);
+  if (is_timed) save_rdb_u64(static_cast<uint64_t>(soonest_ms), out);
+  save_rdb_length(size, out);
+  members.for_each([&](const packed::Item& item) {
+    if (is_timed) save_rdb_deadline(*members.deadline(item.text), soonest_ms, out);
     save_rdb_item(item, out);
     return true;
   });
-  return kRdbVersion;
+  return is_timed ? kRdbVersionTimedSet : kRdbVersion;
 }
 
 void build(Key& key, const RdbValue& value) {
   Set set(key);
-  set.prepare(value.elements[0], value.elements.size());
-  for (std::string_view member : value.elements) set.add(member);
+  if (value.deadlines_ms.empty()) set.prepare(value.elements[0], value.elements.size());
+  for (size_t i = 0; i < value.elements.size(); ++i) {
+    const int64_t deadline_ms = value.deadlines_ms.empty() ? kNoDeadline : value.deadlines_ms[i];
+    if (has_passed(deadline_ms, key.context().now_ms)) continue;
+    set.add(value.elements[i]);
+    if (deadline_ms != kNoDeadline) set.set_deadline(value.elements[i], deadline_ms);
+  }
 }
 
 void add_commands(CommandTable& table) {

@@ -47,9 +47,9 @@ struct ElementScan {
     cursor = ElementCursor::position_of(*value);
     return true;
   }
-  // Reads the options from args[3] on, and returns the error, if any. NOVALUES is only an option
-  // when the command has it.
-  [[nodiscard]] std::string_view read_options(Args args, bool allows_no_values) {
+  // Reads the options from args[3] on, and returns the error, if any. `no_values_option` is the
+  // command's word for no_values, if it has one.
+  [[nodiscard]] std::string_view read_options(Args args, std::string_view no_values_option) {
     for (size_t i = 3; i < args.size(); ++i) {
       bool has_value = i + 1 < args.size();
       if (has_value && is_word(args[i], "COUNT")) {
@@ -59,7 +59,7 @@ struct ElementScan {
       } else if (has_value && is_word(args[i], "MATCH")) {
         pattern = args[++i];
         has_pattern = pattern != "*";
-      } else if (allows_no_values && is_word(args[i], "NOVALUES")) {
+      } else if (!no_values_option.empty() && is_word(args[i], no_values_option)) {
         no_values = true;
       } else {
         return errors::kSyntax;
@@ -68,8 +68,8 @@ struct ElementScan {
     return {};
   }
   // The same for the running command; replies with the error if it returns false.
-  [[nodiscard]] bool read_options(Context& context, bool allows_no_values) {
-    const std::string_view error = read_options(context.args, allows_no_values);
+  [[nodiscard]] bool read_options(Context& context, std::string_view no_values_option) {
+    const std::string_view error = read_options(context.args, no_values_option);
     if (!error.empty()) context.error(error);
     return error.empty();
   }

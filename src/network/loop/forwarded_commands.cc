@@ -75,7 +75,11 @@ void ForwardedCommands::note_taken(Client& client, Args args, std::string_view b
   sent.began = CommandStats::clock();
   // The commands of a transaction are not timed by themselves here, so its EXEC stands for them.
   const bool may_be_logged = (spec.flags & kNoSlowlog) == 0 || !sent.queued.empty();
-  if (context_.executor.limits().slowlog_slower_us >= 0 && may_be_logged) {
+  const Limits& limits = context_.executor.limits();
+  const size_t request_bytes = bytes.size();
+  const bool is_large = LargeCommands::reaches(request_bytes, limits.large_request_bytes);
+  if ((limits.slowlog_slower_us >= 0 || limits.large_reply_bytes >= 0 || is_large) &&
+      may_be_logged) {
     const std::string_view name = std::string_view(client.name).substr(0, SlowLog::kNameBytesMax);
     if (bytes.size() > kCopiedRequestBytesMax) {
       sent.shortened = SlowLog::shortened(without_passwords(args));
@@ -87,6 +91,9 @@ void ForwardedCommands::note_taken(Client& client, Args args, std::string_view b
         .append(name)
         .append(1, '\n')
         .append(bytes);
+    if (is_large) [[unlikely]]
+      log(sent, context_.large_commands.requests, static_cast<int64_t>(request_bytes),
+          limits.large_request_entries);
   }
   if (place.done) return on_reply(sent, place.bytes());
   sent.observer = this;
@@ -101,10 +108,14 @@ void ForwardedCommands::on_reply(const SentCommand& sent, std::string_view reply
   if (!sent.queued.empty()) count_queue(sent, reply);
   if (!sent.audits.empty()) [[unlikely]]
     end_audits(sent, reply);
-  const int64_t slower_us = context_.executor.limits().slowlog_slower_us;
+  if (sent.text.empty()) return;
+  const Limits& limits = context_.executor.limits();
+  const int64_t slower_us = limits.slowlog_slower_us;
   const auto us = static_cast<int64_t>(ns / 1000);
-  if (slower_us >= 0 && us >= slower_us && !sent.text.empty()) [[unlikely]]
-    log_slow(sent, us);
+  if (slower_us >= 0 && us >= slower_us) [[unlikely]]
+    log(sent, context_.slow_log, us, limits.slowlog_entries);
+  if (LargeCommands::reaches(reply.size(), limits.large_reply_bytes)) [[unlikely]]
+    log(sent, context_.large_commands.replies, std::ssize(reply), limits.large_reply_entries);
 }
 
 void ForwardedCommands::end_audits(const SentCommand& sent, std::string_view reply) {
@@ -127,7 +138,7 @@ void ForwardedCommands::count_queue(const SentCommand& sent, std::string_view re
   }
 }
 
-void ForwardedCommands::log_slow(const SentCommand& sent, int64_t duration_us) const {
+void ForwardedCommands::log(const SentCommand& sent, SlowLog& to, int64_t measure, int64_t kept) {
   std::string_view rest = sent.text;
   const auto take_line = [&rest] {
     std::string line(rest.substr(0, rest.find('\n')));
@@ -146,8 +157,7 @@ void ForwardedCommands::log_slow(const SentCommand& sent, int64_t duration_us) c
     for (const CommandSpec* spec : sent.queued) names.push_back(spec->name);
     words = SlowLog::shortened(names);
   }
-  context_.slow_log.add(duration_us, std::move(words), std::move(address), std::move(name),
-                        context_.executor.limits().slowlog_entries);
+  to.add(measure, std::move(words), std::move(address), std::move(name), kept);
 }
 
 }  // namespace dyno

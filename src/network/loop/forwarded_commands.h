@@ -36,7 +36,8 @@ class ForwardedCommands final : public ReplyObserver {
  private:
   static void end_audits(const SentCommand& sent, std::string_view reply);
   void count_queue(const SentCommand& sent, std::string_view reply) const;
-  void log_slow(const SentCommand& sent, int64_t duration_us) const;
+  // `measure` is its time or its size.
+  static void log(const SentCommand& sent, SlowLog& to, int64_t measure, int64_t kept);
 
   const NetworkContext& context_;
 };

@@ -19,6 +19,7 @@ namespace dyno {
 class Acl;
 class Channels;
 class CommandStats;
+struct LargeCommands;
 class Monitors;
 class SearchHost;
 class SlowLog;
@@ -51,6 +52,7 @@ struct NetworkContext {
   Monitors& monitors;
   CommandStats& stats;
   SlowLog& slow_log;
+  LargeCommands& large_commands;
   Tracking& tracking;
   Chores& chores;
   const ReplicaMode& replica_mode;

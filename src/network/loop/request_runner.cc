@@ -13,7 +13,9 @@
 #include "src/clients/long_commands.h"
 #include "src/clients/sentinel_port.h"
 #include "src/network/loop/ring_handoff.h"
+#include "src/peers/serving/request_text.h"
 #include "src/peers/store/written_frames.h"
+#include "src/stats/slow_log.h"
 #include "src/storage/write_log.h"
 
 namespace dyno {
@@ -26,6 +28,24 @@ constexpr int64_t kServeBudgetUs = 500;
 bool is_http(std::string_view word) {
   return word.size() >= 4 && (word[0] | 32) >= 'h' &&
          (is_word(word, "POST") || is_word(word, "Host:"));
+}
+
+// For a request that has just run here.
+[[gnu::cold]] void log_large(const NetworkContext& context, const Client& client, Args args,
+                             size_t request_bytes, size_t reply_bytes) {
+  const CommandSpec* spec = client.last_command;
+  if (client.awaits_disk || spec == nullptr) return;
+  if ((spec->flags & kNoSlowlog) != 0 && spec->name != "EXEC") return;
+  const Limits& limits = context.executor.limits();
+  const auto add = [&](SlowLog& log, size_t bytes, int64_t threshold, int64_t kept) {
+    if (!LargeCommands::reaches(bytes, threshold)) return;
+    log.add(static_cast<int64_t>(bytes), SlowLog::shortened(without_passwords(args)),
+            client.facts.address, client.name.substr(0, SlowLog::kNameBytesMax), kept);
+  };
+  add(context.large_commands.requests, request_bytes, limits.large_request_bytes,
+      limits.large_request_entries);
+  add(context.large_commands.replies, reply_bytes, limits.large_reply_bytes,
+      limits.large_reply_entries);
 }
 
 // CLIENT REPLY OFF or SKIP.
@@ -258,7 +278,8 @@ void RequestRunner::refuse(const ParsedRequest& request, std::string_view error)
 void RequestRunner::execute(const ParsedRequest& request, Args args) {
   Client& client = *request.client;
   client.reply_begun = client.out.size();
-  Executor& executor = parts_.context.executor;
+  const NetworkContext& context = parts_.context;
+  Executor& executor = context.executor;
   const Executor::Prefetch* prefetch = request.prefetched ? &request.prefetch : nullptr;
   const int64_t now_ms = parts_.now_ms;
   const uint64_t position = parts_.durable.position();
@@ -273,6 +294,11 @@ void RequestRunner::execute(const ParsedRequest& request, Args args) {
     // The scope ends before the turn, after which the client may be another thread's.
     const WrittenFrames::InTenures scope(client.led.messages, client.led.receipt_if_on());
     executor.run(client, args, client.reply, now_ms, prefetch);
+    const size_t reply_bytes = client.out.size() - client.reply_begun;
+    if (LargeCommands::reaches(request.size, executor.limits().large_request_bytes) ||
+        LargeCommands::reaches(reply_bytes, executor.limits().large_reply_bytes)) [[unlikely]] {
+      log_large(context, client, args, request.size, reply_bytes);
+    }
   });
   if (end == CommandTurn::End::kBrief) [[likely]]
     return;

@@ -5,33 +5,48 @@
 #include <mutex>
 
 #include "engine/types/hash/hash_fields.h"
+#include "engine/types/set/set_members.h"
 #include "src/peers/serving/request_text.h"
 
 namespace dyno {
 namespace {
 
-// A hash whose fields expire all the time would never let a script end if all of them counted.
+// Whether the command looks only at the elements that it names behind its key.
+bool names_its_elements(const CommandSpec& spec, Args args) {
+  if (spec.group == CommandGroup::kSet) {
+    return (spec.flags & kFast) != 0 && args.size() >= 3 && spec.name != "SPOP";
+  }
+  return spec.group == CommandGroup::kHash && args.size() >= 3 && spec.name != "HSCAN" &&
+         spec.name != "HRANDFIELD";
+}
+
+// A hash whose fields expire all the time would never let a script end if all of them counted. Nor
+// would such a set.
 int64_t expiry_of_used_fields(const CommandTable& commands, const Entry* entry,
                               std::string_view step, int64_t began_ms) {
-  if (entry->type() != Type::kHash || entry->encoding() == Encoding::kCold) return INT64_MAX;
+  if (!has_timed_elements(entry->type()) || entry->encoding() == Encoding::kCold) return INT64_MAX;
+  const bool is_set = entry->type() == Type::kSet;
   const HashFields fields(const_cast<Entry*>(entry));
-  const int64_t of_any = fields.next_deadline(began_ms);
+  const SetMembers members(const_cast<Entry*>(entry), began_ms);
+  const int64_t of_any = is_set ? members.next_deadline() : fields.next_deadline(began_ms);
   if (of_any == kNoDeadline) return INT64_MAX;
+  const CommandGroup group = is_set ? CommandGroup::kSet : CommandGroup::kHash;
   int64_t soonest = INT64_MAX;
   for_each_request(step, [&](Args args) {
     const CommandSpec* spec = commands.find(args);
-    if (spec != nullptr && (spec->flags & kFast) != 0 && spec->group != CommandGroup::kHash) {
-      // It sees only whether the hash exists.
-      soonest = std::min(soonest, std::max(of_any, fields.lasts_until()));
+    if (spec != nullptr && (spec->flags & kFast) != 0 && spec->group != group) {
+      // It sees only whether the key exists.
+      soonest = std::min(soonest,
+                         std::max(of_any, is_set ? members.lasts_until() : fields.lasts_until()));
       return;
     }
-    if (spec == nullptr || spec->group != CommandGroup::kHash || args.size() < 3 ||
-        spec->name == "HSCAN" || spec->name == "HRANDFIELD") {
+    if (spec == nullptr || spec->group != group || !names_its_elements(*spec, args)) {
       soonest = of_any;
       return;
     }
     for (const std::string_view word : args.subspan(2)) {
-      const int64_t deadline_ms = fields.find(word, began_ms).deadline_ms;
+      const int64_t deadline_ms = is_set ? members.deadline(word).value_or(kNoDeadline)
+                                         : fields.find(word, began_ms).deadline_ms;
       if (deadline_ms != kNoDeadline) soonest = std::min(soonest, deadline_ms);
     }
   });

@@ -17,6 +17,8 @@ SpecialCommands::SpecialCommands(const CommandTable& commands)
       {"DBSIZE", Special::kCount},
       {"KEYS", Special::kNames},
       {"SCAN", Special::kScan},
+      {"BLESS|SCAN", Special::kScan},
+      {"CLUSTERSCAN", Special::kClusterScan},
       {"HSCAN", Special::kElementScan},
       {"SSCAN", Special::kElementScan},
       {"ZSCAN", Special::kElementScan},
@@ -41,6 +43,10 @@ SpecialCommands::SpecialCommands(const CommandTable& commands)
       {"RING|CONSISTENCY", Special::kLevels},
       {"RING|SNAPSHOT", Special::kSnapshot},
       {"INFO", Special::kInfo},
+      {"HOTKEYS|START", Special::kHotKeys},
+      {"HOTKEYS|STOP", Special::kHotKeys},
+      {"HOTKEYS|GET", Special::kHotKeys},
+      {"HOTKEYS|RESET", Special::kHotKeys},
       {"TRANSFER|FEED", Special::kFeed},
       {"FT.SEARCH", Special::kSearch},
       {"FT.AGGREGATE", Special::kSearch},
@@ -61,6 +67,7 @@ bool SpecialCommands::is_wide(const CommandSpec& spec, Args args) const {
          special != Special::kExec && special != Special::kElementScan &&
          special != Special::kWait && special != Special::kWaitForDisks &&
          special != Special::kInfo && special != Special::kClients &&
+         special != Special::kHotKeys && special != Special::kClusterScan &&
          spec.group != CommandGroup::kPubSub;
 }
 

@@ -8,6 +8,7 @@
 
 #include "engine/base/errors.h"
 #include "engine/base/system_clock.h"
+#include "engine/commands/cluster_cursor.h"
 #include "engine/types/shared/element_cursor.h"
 #include "engine/types/shared/scan_cursor.h"
 #include "protocol/contains.h"
@@ -15,10 +16,12 @@
 #include "ring/membership/failure_detector.h"
 #include "src/clients/client_registry.h"
 #include "src/clients/tracking.h"
+#include "src/peers/members/cluster_map.h"
 #include "src/peers/serving/request_text.h"
 #include "src/routing/requests/merged_replies.h"
 #include "src/routing/scatter/keyspace_info.h"
 #include "src/routing/scatter/ring_cursor.h"
+#include "src/routing/scatter/ring_hot_keys.h"
 #include "src/routing/scatter/ring_searches.h"
 
 namespace dyno {
@@ -34,10 +37,16 @@ constexpr int64_t kMovePauseUs = 10 * kMicrosPerMs;
 std::optional<uint64_t> node_of_named_client(const CommandSpec& spec, Args args) {
   std::optional<uint64_t> id;
   if (spec.name == "CLIENT|UNBLOCK") id = parse_uint64(args[2]);
-  for (size_t i = 2; spec.name == "CLIENT|KILL" && i + 1 < args.size(); i += 2) {
-    if (is_word(args[i], "ID")) id = parse_uint64(args[i + 1]);
-  }
+  // A list of IDs ends at the first word that is none.
+  const bool has_one_id = args.size() == 4 || (args.size() > 4 && !parse_uint64(args[4]));
+  if (spec.name == "CLIENT|KILL" && has_one_id && is_word(args[2], "ID"))
+    id = parse_uint64(args[3]);
   return id ? std::optional(ClientRegistry::node_of(*id)) : std::nullopt;
+}
+
+// Of SCAN, or of BLESS SCAN.
+size_t place_of_cursor(std::string_view command) {
+  return is_word(command, "BLESS") ? 2 : 1;
 }
 
 // 0 if CLIENT TRACKING has none.
@@ -71,7 +80,8 @@ struct ClusterWideCommands::Wide {
 
 Take ClusterWideCommands::take_wide(Client& client, Special special, Args args) {
   const std::optional<CatchUp> last = std::exchange(client.catch_up, std::nullopt);
-  const uint64_t cursor = special == Special::kScan ? parse_cursor(args[1]).value_or(0) : 0;
+  const uint64_t cursor =
+      special == Special::kScan ? parse_cursor(args[place_of_cursor(args[0])]).value_or(0) : 0;
   const bool catches_up =
       special != Special::kFlush && cursor == 0 && planner_.may_be_behind(client);
   // Clients of Redis Cluster ask each node for the keys that it shows (Keyspace::is_hidden()).
@@ -143,7 +153,7 @@ void ClusterWideCommands::ask_rack(const Client& client, NodeSpan rack, Wide wid
   for (NodeIndex node : nodes) {
     requests.push_back(
         planner_.request_for_keys_of(node, client, wide.words(), wide.special == Special::kFlush));
-    if (is_info) requests.back().blocks_us = 0;
+    if (is_info && !asks_for_key_sizes(wide.words())) requests.back().blocks_us = 0;
   }
   in_flight_.ask_all(
       client.id, std::move(requests), [this, wide, nodes, merging, is_info](const auto& replies) {
@@ -196,7 +206,7 @@ void ClusterWideCommands::ask_other_rack(Wide wide, NodeIndex away, std::string 
 }
 
 void ClusterWideCommands::scan(const Client& client, NodeSpan rack, Wide wide) {
-  auto cursor = parse_cursor(wide.args[1]);
+  auto cursor = parse_cursor(wide.args[place_of_cursor(wide.args[0])]);
   if (!cursor) return replies_.settle(client.id, wide.place, "-ERR invalid cursor\r\n");
   if (planner_.topology().epoch() != 0)
     return scan_by_slots(client, rack, std::move(wide), *cursor);
@@ -214,7 +224,7 @@ void ClusterWideCommands::scan(const Client& client, NodeSpan rack, Wide wide) {
   }
   const std::string own = std::to_string(*cursor & kNodeCursorMask);
   std::vector<std::string_view> words = wide.words();
-  words[1] = own;
+  words[place_of_cursor(words[0])] = own;
   in_flight_.ask(client.id, planner_.request_for(node, client, words, false),
                  [this, wide, node](std::string reply) {
                    if (says_away(reply)) return ask_other_rack(wide, node, std::move(reply));
@@ -229,7 +239,7 @@ void ClusterWideCommands::scan_by_slots(const Client& client, NodeSpan rack, Wid
   const ScanStretch stretch = stretch_at(topology, topology.node(rack.front()).rack_number, cursor);
   const std::string from = std::to_string(stretch.begin);
   std::vector<std::string_view> words = wide.words();
-  words[1] = from;
+  words[place_of_cursor(words[0])] = from;
   std::vector<RoutedRequest> requests;
   for (const NodeIndex node : stretch.owners) {
     requests.push_back(planner_.request_for_keys_of(node, client, words, false));
@@ -430,18 +440,21 @@ Take ClusterWideCommands::take_info(Client& client, Args args) {
   // Clients of Redis Cluster add up the nodes themselves.
   if (config_.ring.scope != RingScope::kRing || config_.ring.redis_cluster) return Take::kHere;
   const NodeSpan rack = rack_to_ask(Special::kCount);
-  if (is_all_here(rack) || !asks_for_keyspace(args)) return Take::kHere;
+  if (is_all_here(rack) || !(asks_for_keyspace(args) || asks_for_key_sizes(args)))
+    return Take::kHere;
   std::string own;
   const ReplyPlace place = run_here(client, args, &own);
   if (rack.empty() || is_error_reply(own)) {
     replies_.settle(client.id, place, with_keyspace_of(own, {}), /*is_counted=*/true);
     return Take::kTaken;
   }
+  std::vector<std::string> question = {"INFO", "keyspace"};
+  if (asks_for_key_sizes(args)) question.emplace_back("keysizes");
   ask_rack(client, rack,
            {.client = client.id,
             .place = place,
             .special = Special::kInfo,
-            .args = {"INFO", "keyspace"},
+            .args = std::move(question),
             .own_info = std::move(own)});
   hold_pipeline(client);
   return Take::kTaken;
@@ -592,6 +605,40 @@ std::string ClusterWideCommands::missed_error(std::string_view what, NodeSpan no
   std::string text = "-CLUSTERDOWN " + std::string(what) + ":";
   for (NodeIndex node : nodes) text += " " + addresses[node].text();
   return text + "\r\n";
+}
+
+Take ClusterWideCommands::take_hot_keys(Client& client, const CommandSpec& spec, Args args) {
+  if (config_.ring.scope != RingScope::kRing || config_.ring.redis_cluster) return Take::kHere;
+  const bool gets = spec.name == "HOTKEYS|GET";
+  ask_ring(
+      client, args,
+      [gets, protocol = client.protocol](const std::vector<std::string>& replies, const auto&) {
+        const auto error = std::ranges::find_if(replies, is_error_reply);
+        if (error != replies.end()) return *error;
+        if (gets) return summed_hot_keys(replies, protocol);
+        const auto done = std::ranges::find_if_not(replies, is_null_reply);
+        return done != replies.end() ? *done : replies.front();
+      });
+  hold_pipeline(client);
+  return Take::kTaken;
+}
+
+Take ClusterWideCommands::take_cluster_scan(Client& client, Args args) {
+  if (!executor_.keyspace().is_redis_cluster()) return Take::kHere;
+  const std::optional<ClusterCursor> cursor = ClusterCursor::read(args[1], executor_.keyspace());
+  if (!cursor) return Take::kHere;
+  const auto map = ring_.cluster_map();
+  const ClusterMap::Node* shown = map == nullptr ? nullptr : map->node_of(cursor->slot);
+  if (shown == nullptr) return replies_.refuse(client, "CLUSTERDOWN Hash slot not served");
+  const std::optional<CatchUp> last = std::exchange(client.catch_up, std::nullopt);
+  if (cursor->position == 0 && planner_.may_be_behind(client)) {
+    if (const Take taken = catch_up(client, shown->index, last); taken != Take::kHere) return taken;
+  }
+  if (shown->is_self) return read_here(client);
+  in_flight_.forward(client.id, replies_.add_place(client, false, {}),
+                     planner_.request_for(shown->index, client, args, false));
+  hold_pipeline(client);
+  return Take::kTaken;
 }
 
 Take ClusterWideCommands::take_feed(Client& client, Args args) {

@@ -69,8 +69,12 @@ class ClusterWideCommands {
   [[nodiscard]] Take take_clients(Client& client, const CommandSpec& spec, Args args);
   // RING CONSISTENCY.
   [[nodiscard]] Take take_levels(Client& client, Args args);
-  // INFO: with ring.scope = "ring", its section Keyspace adds up a rack.
+  // INFO: with ring.scope = "ring", its sections Keyspace and Keysizes add up a rack.
   [[nodiscard]] Take take_info(Client& client, Args args);
+  // HOTKEYS covers all nodes under the same conditions as CLIENT LIST.
+  [[nodiscard]] Take take_hot_keys(Client& client, const CommandSpec& spec, Args args);
+  // CLUSTERSCAN runs at the node that shows the slot of its cursor.
+  [[nodiscard]] Take take_cluster_scan(Client& client, Args args);
   // TRANSFER FEED runs at the node that it names.
   [[nodiscard]] Take take_feed(Client& client, Args args);
   // For HSCAN and its kin: the node that gave the cursor, if it can go on with it; else kNoNode.

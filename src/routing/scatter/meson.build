@@ -4,6 +4,7 @@ dyno_routing_sources += files(
   'keyspace_info.cc',
   'replica_waits.cc',
   'ring_cursor.cc',
+  'ring_hot_keys.cc',
   'ring_searches.cc',
   'scatter_gather.cc',
   'split_command.cc',

@@ -10,6 +10,7 @@
 #include "engine/execution/permissions.h"
 #include "engine/types/stream/stream_arguments.h"
 #include "protocol/number.h"
+#include "protocol/peer_version.h"
 #include "protocol/words.h"
 #include "ring/coordinator/error_replies.h"
 #include "src/peers/serving/request_text.h"
@@ -64,6 +65,12 @@ class Composer {
  private:
   [[nodiscard]] std::string_view key(size_t number) const {
     return args_[static_cast<size_t>(indexes_[number])];
+  }
+
+  // Otherwise there are neither deadlines of members nor blessings, and no commands to ask for them.
+  [[nodiscard]] bool has_version3() const {
+    const EffectRecorder* recorder = steps_.executor().recorder();
+    return recorder == nullptr || recorder->version_refusal(kPeerVersion3, {}).empty();
   }
 
   CopiedKeys& copies() {
@@ -171,14 +178,27 @@ class Composer {
   }
 
   std::string move_member() {
-    const std::vector<std::string> found =
-        steps_.run_all({{"SISMEMBER", key(0), args_[3]}, {"EXISTS", key(0)}});
+    const std::string_view member = args_[3];
+    std::vector<StepWords> questions = {{"SISMEMBER", key(0), member}, {"EXISTS", key(0)}};
+    const bool may_be_timed = has_version3();
+    if (may_be_timed) questions.push_back({"SPEXPIRETIME", key(0), "MEMBERS", "1", member});
+    const std::vector<std::string> found = steps_.run_all(questions);
     if (is_error_reply(found[0]) || found[1] == kZero) return found[0];
     // Even without the member, the destination must be a set.
     const bool moves = found[0] == kOne;
-    std::string reply = steps_.run({moves ? "SADD" : "SISMEMBER", key(1), args_[3]});
+    std::string reply = steps_.run({moves ? "SADD" : "SISMEMBER", key(1), member});
     if (is_error_reply(reply)) return reply;
-    return moves ? after_write(steps_.run({"SREM", key(0), args_[3]})) : found[0];
+    if (!moves) return found[0];
+    if (may_be_timed) {
+      const StepWords times = elements_of_reply(found[2]).value_or(StepWords{});
+      const int64_t at_ms = times.empty() ? -1 : integer_of_reply(times.front()).value_or(-1);
+      if (at_ms >= 0) {
+        reply = steps_.run({"SPEXPIREAT", key(1), std::to_string(at_ms), "MEMBERS", "1", member});
+      } else if (reply == kZero) {
+        reply = steps_.run({"SPERSIST", key(1), "MEMBERS", "1", member});
+      }
+    }
+    return after_write(is_error_reply(reply) ? reply : steps_.run({"SREM", key(0), member}));
   }
 
   std::string move_part() {
@@ -197,12 +217,16 @@ class Composer {
       replaces |= is_word(args_[i], "REPLACE");
       if (is_word(args_[i], "DB")) to_db = parse_int64(args_[++i]).value_or(0);
     }
-    const std::vector<std::string> source =
-        steps_.run_all({{"DUMP", key(0)}, {"PEXPIRETIME", key(0)}});
+    std::vector<StepWords> questions = {{"DUMP", key(0)}, {"PEXPIRETIME", key(0)}};
+    if (has_version3()) questions.push_back({"BLESS", "GET", key(0)});
+    const std::vector<std::string> source = steps_.run_all(questions);
+    const std::string_view blessing = questions.size() == 2         ? ""
+                                      : source[2].starts_with("*1") ? "BLESSED"
+                                                                    : "UNBLESSED";
     const std::optional<std::string_view> payload = bulk_of_reply(source[0]);
     if (!payload) return is_error_reply(source[0]) ? source[0] : if_missing;
     const int from_db = std::exchange(db, static_cast<int>(to_db));
-    std::string reply = restore(key(1), *payload, source[1], replaces);
+    std::string reply = restore(key(1), *payload, source[1], replaces, blessing);
     db = from_db;
     if (reply.starts_with("-BUSYKEY")) return std::string(kZero);
     if (!is_error_reply(reply) && !is_copy)
@@ -213,11 +237,12 @@ class Composer {
 
   // `deadline` is a reply of PEXPIRETIME, or empty.
   std::string restore(std::string_view name, std::string_view payload, std::string_view deadline,
-                      bool replaces) {
+                      bool replaces, std::string_view option = {}) {
     const std::string at =
         std::to_string(std::max<int64_t>(integer_of_reply(deadline).value_or(0), 0));
     StepWords words = {"RESTORE", name, at, payload, "ABSTTL"};
     if (replaces) words.emplace_back("REPLACE");
+    if (!option.empty()) words.push_back(option);
     return steps_.run_for(spec_, words);
   }
 

@@ -5,6 +5,7 @@
 #include <optional>
 #include <utility>
 
+#include "engine/commands/exec_conditions.h"
 #include "engine/execution/permissions.h"
 #include "engine/script/script_keys.h"
 #include "engine/script/script_trace.h"
@@ -32,6 +33,29 @@ std::string_view first_error(std::string_view replies) {
   return {};
 }
 
+// The reply to an EXEC whose conditions do not hold; else empty.
+std::string check_conditions(LockedSteps& steps, const std::vector<std::string>& words) {
+  const StepWords exec(words.begin(), words.end());
+  const Client& session = steps.session();
+  const CommandSpec& spec = *steps.executor().commands().find(exec);
+  const std::string refusal = permission_error(session, spec, exec, Permissions::When::kInExec);
+  if (!refusal.empty()) return resp_error(std::string(kExecAborted) + refusal);
+  const std::vector<ExecCondition> conditions = ExecCondition::read_all(exec).value();
+  std::vector<StepWords> questions;
+  for (const ExecCondition& each : conditions)
+    questions.push_back({each.value ? "GET" : "EXISTS", exec[each.key_at]});
+  const std::vector<std::string> replies = steps.run_all(questions);
+  for (size_t i = 0; i < conditions.size(); ++i) {
+    const std::string& reply = replies[i];
+    if (is_error_reply(reply)) return "-" + std::string(kExecAborted) + reply.substr(1);
+    const bool exists = integer_of_reply(reply) == 1;
+    if (!conditions[i].holds(exists ? "" : bulk_of_reply(reply))) {
+      return session.protocol == 3 ? "_\r\n" : "*-1\r\n";
+    }
+  }
+  return {};
+}
+
 }  // namespace
 
 struct CrossOwner::Job {
@@ -46,7 +70,8 @@ struct CrossOwner::Job {
   Then then;
   std::vector<QueuedCommand> commands;
   bool is_multi = false;
-  Session watcher;  // Has the keys that the client has watched on this node.
+  std::vector<std::string> exec;  // Empty unless it has conditions.
+  Session watcher;                // Has the keys that the client has watched on this node.
   std::shared_ptr<const Permissions> permissions;
   std::shared_ptr<Transaction> transaction;
   bool takes_turn = false;
@@ -186,11 +211,12 @@ void CrossOwner::run_command(const Client& client, const CommandSpec& spec, Args
   begin(job);
 }
 
-void CrossOwner::run_transaction(Client& client, RoutedRequest request, Then then) {
+void CrossOwner::run_transaction(Client& client, RoutedRequest request, Then then, Args exec) {
   Job& job = add_job(client, std::move(request), std::move(then));
-  if (const CommandSpec* exec = executor_.commands().find_name("EXEC")) {
-    CrossingCounts::locked().add(executor_.commands().index_of(*exec));
+  if (const CommandSpec* spec = executor_.commands().find_name("EXEC")) {
+    CrossingCounts::locked().add(executor_.commands().index_of(*spec));
   }
+  if (exec.size() > 1) job.exec.assign(exec.begin(), exec.end());
   job.is_multi = true;
   job.commands = std::exchange(client.queue, {});
   job.watcher.watched = std::exchange(client.watched, {});
@@ -206,7 +232,7 @@ void CrossOwner::begin(Job& job) {
       job.is_multi ? std::ranges::none_of(job.commands,
                                           [this](const auto& each) { return needs_steps(each); })
                    : ScatterGather::may_scatter(*job.commands.front().spec);
-  if (may_prepare && !job.request.keys.empty()) {
+  if (may_prepare && job.exec.empty() && !job.request.keys.empty()) {
     job.prepared.emplace(job.commands, job.is_multi, planner_);
     const auto runner = [&](Token token) { return host_.runner_of(token, job.request.level); };
     if (!job.prepared->fit(runner)) job.prepared.reset();
@@ -327,6 +353,10 @@ void CrossOwner::run_steps(Job& job) {
 void CrossOwner::run_program(Job& job, StepWorkers::Worker& worker) const {
   LockedSteps steps(step_context_, worker, *job.transaction, job.request.level, *job.session);
   StepProgram program(steps, specials_);
+  if (!job.exec.empty() && !(job.reply = check_conditions(steps, job.exec)).empty()) {
+    job.failure = steps.failure();
+    return;
+  }
   std::vector<std::string> replies;
   for (const QueuedCommand& command : job.commands) {
     const std::string refusal = !job.is_multi

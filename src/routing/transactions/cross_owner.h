@@ -49,8 +49,8 @@ class CrossOwner {
   // level, and whether it only reads.
   void run_command(const Client& client, const CommandSpec& spec, Args args, RoutedRequest request,
                    Then then);
-  // Takes the queue and the watches from the client.
-  void run_transaction(Client& client, RoutedRequest request, Then then);
+  // Takes the queue and the watches from the client. `exec` is its EXEC, if that has conditions.
+  void run_transaction(Client& client, RoutedRequest request, Then then, Args exec = {});
 
   [[nodiscard]] LaneTransactions& timers() { return host_; }
   [[nodiscard]] const LaneTransactions& timers() const { return host_; }

@@ -6,11 +6,13 @@
 #include <utility>
 #include <vector>
 
+#include "engine/commands/exec_conditions.h"
 #include "engine/execution/blocking.h"
 #include "engine/execution/named_databases.h"
 #include "engine/replica/key_export.h"
 #include "engine/replica/replica.h"
 #include "engine/script/script_keys.h"
+#include "engine/types/hash/commands/fieldsets.h"
 #include "protocol/number.h"
 #include "src/acl/acl.h"
 #include "src/peers/serving/request_text.h"
@@ -36,13 +38,27 @@ bool is_of_node(const QueuedCommand& queued) {
   const bool is_of_indexes = name.starts_with("FT.CURSOR") ||
                              (name.starts_with("FT.") && (queued.spec->flags & kWrite) != 0);
   return (queued.spec->flags & kAdmin) != 0 || is_of_scripts || is_of_indexes ||
-         name == "ACL|WHOAMI" || name == "LASTSAVE" ||
+         name == "ACL|WHOAMI" || name.starts_with("HIMPORT|DISCARD") || name == "LASTSAVE" ||
          (queued.spec->group == CommandGroup::kConnection && !is_anywhere);
 }
 
 std::string why_not_elsewhere(const QueuedCommand& of_node) {
   return std::string(of_node.spec->name) +
          " is for this node and connection, and the ring runs the rest";
+}
+
+// For a transaction that runs in another session: the client gets the fieldsets that it prepares,
+// and its commands get their portable names.
+void carry_fieldsets(Client& client) {
+  for (QueuedCommand& queued : client.queue) {
+    if (queued.spec->name == "HIMPORT|PREPARE") {
+      auto portable = Fieldsets::portable_name(Args(queued.args).subspan(3));
+      if (portable) Fieldsets::of(client).put(queued.args[2], std::move(*portable));
+    } else if (client.fieldsets != nullptr && queued.spec->name == "HIMPORT|SET") {
+      queued.storage[3] = std::string(client.fieldsets->resolve(queued.args[3]));
+      queued.args[3] = queued.storage[3];
+    }
+  }
 }
 
 std::string null_array_for(const Client& client) {
@@ -104,7 +120,8 @@ bool TransactionRouter::selects_too_much(const QueuedCommand& queued) const {
          !executor_.refuse_databases(*queued.spec, queued.args).empty();
 }
 
-bool TransactionRouter::append_transaction(const Client& client, std::string* out) const {
+bool TransactionRouter::append_transaction(const Client& client, Args exec,
+                                           std::string* out) const {
   SentScripts sent;
   std::vector<int> indexes;
   append_request(out, {"MULTI"});
@@ -120,13 +137,14 @@ bool TransactionRouter::append_transaction(const Client& client, std::string* ou
     append_for_others(out, queued.args, learns ? &sent : nullptr);
     if (out->size() > client.queue_bytes + kScriptBytesMax) return false;
   }
-  append_request(out, {"EXEC"});
+  append_request(out, {exec.begin(), exec.end()});
   return true;
 }
 
 // Collects the keys that a transaction touches, and the database that it leaves selected. Returns
 // why it cannot run on a ring; empty if it can.
-std::string TransactionRouter::exec_keys(Client& client, RoutedRequest* request, int* db) const {
+std::string TransactionRouter::exec_keys(Client& client, Args exec, RoutedRequest* request,
+                                         int* db) const {
   *db = client.db;
   std::vector<int> indexes;
   std::vector<Token> tokens;
@@ -158,6 +176,12 @@ std::string TransactionRouter::exec_keys(Client& client, RoutedRequest* request,
       tokens.push_back(planner_.token_of(queued.args[static_cast<size_t>(at)]));
     planner_.note_streams(client, *queued.spec, tokens);
     request->add_keys(*queued.spec, queued.args, indexes, tokens, *db);
+  }
+  for (const ExecCondition& condition :
+       ExecCondition::read_all(exec).value_or(std::vector<ExecCondition>())) {
+    const std::string_view key = exec[condition.key_at];
+    request->keys.push_back(
+        {static_cast<DatabaseIndex>(client.db), std::string(key), planner_.token_of(key)});
   }
   if (!client.failed_watches.empty()) return "a WATCH has failed";
   request->only_reads = !request->write;
@@ -223,10 +247,11 @@ bool TransactionRouter::may_leave_owner(const Client& client, const QueuedComman
   return uses_locks() && cross_->may_leave_owner(client, *queued.spec, queued.args);
 }
 
-Take TransactionRouter::take_with_locks(Client& client, RoutedRequest request,
+Take TransactionRouter::take_with_locks(Client& client, Args exec, RoutedRequest request,
                                         std::span<const Token> tokens, int db) {
   const auto of_node = std::ranges::find_if(client.queue, is_of_node);
   if (of_node != client.queue.end()) return discard(client, why_not_elsewhere(*of_node));
+  carry_fieldsets(client);
   for (QueuedCommand& queued : client.queue) {
     if (!selects_too_much(queued)) continue;
     for (const NamedDatabase& named : named_databases(*queued.spec, queued.args)) {
@@ -239,7 +264,7 @@ Take TransactionRouter::take_with_locks(Client& client, RoutedRequest request,
   if (db != client.db || may_use_any) hold_pipeline(client);
   InFlightRequests::Then then = selecting(client.id, place, db);
   if (may_use_any) then = noting_script_errors(std::move(then));
-  cross_->run_transaction(client, std::move(request), std::move(then));
+  cross_->run_transaction(client, std::move(request), std::move(then), exec);
   leave_multi(client);
   return Take::kTaken;
 }
@@ -261,7 +286,7 @@ bool TransactionRouter::has_lost_watches(const Client& client) const {
           client.watch_elections != planner_.elections());
 }
 
-Take TransactionRouter::take_exec(Client& client) {
+Take TransactionRouter::take_exec(Client& client, Args exec) {
   if (!client.in_multi || client.multi_failed) {
     if (client.in_multi) client.forget_remote_watches();
     return Take::kHere;
@@ -276,7 +301,7 @@ Take TransactionRouter::take_exec(Client& client) {
   request.facts.is_transaction = true;
   request.facts.user = Acl::describe_for(client);
   int db = 0;
-  if (const std::string why = exec_keys(client, &request, &db); !why.empty())
+  if (const std::string why = exec_keys(client, exec, &request, &db); !why.empty())
     return discard(client, why);
   const bool has_all_keys =
       std::ranges::any_of(client.queue, [this](const auto& queued) { return is_wide(queued); });
@@ -293,7 +318,7 @@ Take TransactionRouter::take_exec(Client& client) {
     const auto stays = [&](const QueuedCommand& each) { return is_wide(each) && !leaves(each); };
     if ((cross_->spans_owners(tokens, route) && std::ranges::none_of(client.queue, stays)) ||
         std::ranges::any_of(client.queue, leaves)) {
-      return take_with_locks(client, std::move(request), tokens, db);
+      return take_with_locks(client, exec, std::move(request), tokens, db);
     }
   }
   const bool has_script = std::ranges::any_of(client.queue, runs_script);
@@ -330,7 +355,8 @@ Take TransactionRouter::take_exec(Client& client) {
   }
   if (const std::string why = is_here ? "" : why_only_here(client, request); !why.empty())
     return discard(client, why);
-  if (!append_transaction(client, &request.command)) {
+  carry_fieldsets(client);
+  if (!append_transaction(client, exec, &request.command)) {
     return discard(client,
                    "the ring would have to carry more than 64 MiB of scripts and libraries");
   }

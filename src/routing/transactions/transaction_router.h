@@ -42,7 +42,7 @@ class TransactionRouter {
 
   // Both REQUIRE that all earlier requests of the client are answered.
   [[nodiscard]] Take take_watch(Client& client, Args args);
-  [[nodiscard]] Take take_exec(Client& client);
+  [[nodiscard]] Take take_exec(Client& client, Args exec);
 
  private:
   [[nodiscard]] bool is_wide(const QueuedCommand& queued) const {
@@ -54,15 +54,16 @@ class TransactionRouter {
   [[nodiscard]] bool has_lost_watches(const Client& client) const;
   void leave_multi(Client& client);
   [[nodiscard]] Take discard(Client& client, const std::string& why);
-  [[nodiscard]] std::string exec_keys(Client& client, RoutedRequest* request, int* db) const;
+  [[nodiscard]] std::string exec_keys(Client& client, Args exec, RoutedRequest* request,
+                                      int* db) const;
   [[nodiscard]] std::string why_only_here(const Client& client, const RoutedRequest& request) const;
   // False if the texts of its scripts make it too large.
-  [[nodiscard]] bool append_transaction(const Client& client, std::string* out) const;
+  [[nodiscard]] bool append_transaction(const Client& client, Args exec, std::string* out) const;
   [[nodiscard]] bool pass_watches(const Client& client, RoutedRequest* request) const;
   [[nodiscard]] bool uses_locks() const;
   [[nodiscard]] bool may_leave_owner(const Client& client, const QueuedCommand& queued) const;
   // `db` is the database that it leaves selected.
-  [[nodiscard]] Take take_with_locks(Client& client, RoutedRequest request,
+  [[nodiscard]] Take take_with_locks(Client& client, Args exec, RoutedRequest request,
                                      std::span<const Token> tokens, int db);
   // Passes the reply on, and leaves the client in the database that its transaction has selected.
   [[nodiscard]] InFlightRequests::Then selecting(uint64_t client, ReplyPlace place, int db);

@@ -96,10 +96,13 @@ class FilesTest(FormatTest):
         data = sample("redis-8.12-new-types")
         self.require_refusals((data, '"array".*type array, which Dyno lacks'))
         for node, told in self.nodes_with(data, skips=True):
-            self.assertEqual(sorted(node.must("KEYS", "*")), [b"kept", b"user:1", b"user:2"])
+            names = [b"kept", b"members", b"user:1", b"user:2"]
+            self.assertEqual(sorted(node.must("KEYS", "*")), names)
             self.assertEqual(node.must("HMGET", "user:2", "name", "town"), [b"b", b"y"])
-            for words in "members.*TTLs of members", "bitmap.*sparse bitmap", "BLESS.*kept":
-                self.assertRegex(told, words)
+            self.assertRegex(told, "bitmap.*sparse bitmap")
+            ends = node.must("SEXPIRETIME", "members", "MEMBERS", 2, "a", "b")
+            self.assertEqual(ends, [-1, 4102444800])
+            self.assertEqual(node.must("BLESS", "GET", "kept"), [b"NO-EVICT"])
         path_hash = b"\x17\x01p\x01\x02/a\x01\x01f\x01v"
         data = rdb(path_hash, string_key(b"k", b"v"), header=VALKEY)
         for node, told in self.nodes_with(data, skips=True):
@@ -263,6 +266,7 @@ class StreamsTest(FormatTest):
         self.resync(sample("redis-8.12-plain"), stream)
         self.await_offset(100 + len(stream))
         self.assertEqual(self.node.must("HPEXPIRETIME", "h", "FIELDS", 2, "a", "bb"), [LATE_MS, -1])
+        self.assertEqual(self.node.must("BLESS", "GET", "h"), [b"NO-EVICT"])
         self.assertEqual(self.node.must("LRANGE", "done", 0, -1), [b"b", b"a"])
         self.assertEqual(self.node.must("ZRANGE", "best", 0, -1), [b"b"])
 

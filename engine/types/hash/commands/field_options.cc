@@ -6,7 +6,6 @@
 
 #include "engine/base/errors.h"
 #include "engine/base/held_deadline.h"
-#include "protocol/check.h"
 #include "protocol/number.h"
 #include "protocol/words.h"
 
@@ -14,6 +13,7 @@ namespace dyno {
 namespace {
 
 std::string_view field_command_name(FieldOptions::Command command) {
+  if (command == FieldOptions::Command::kAdd) return "saddex";
   return command == FieldOptions::Command::kSet ? "hsetex" : "hgetex";
 }
 
@@ -38,17 +38,21 @@ std::string read_field_deadline(std::string_view command, std::string_view text,
 }
 
 std::string FieldOptions::read(Args args, int64_t now_ms) {
+  const std::string_view if_none = command == Command::kAdd ? "MNX" : "FNX";
+  const std::string_view if_all = command == Command::kAdd ? "MXX" : "FXX";
   std::string error;
   for (Args rest = args.subspan(2); !rest.empty() && error.empty();) {
     const std::string_view word = rest.front();
-    if (is_word(word, "FIELDS")) {
+    if (is_word(word, keyword())) {
       error = read_items(&rest);
     } else if (time_option(word) || is_word(word, timeless_option())) {
       error = read_deadline_option(&rest, now_ms);
-    } else if (command == Command::kSet && (is_word(word, "FNX") || is_word(word, "FXX"))) {
-      if (condition != Condition::kNone)
-        return "ERR Only one of FXX or FNX arguments can be specified";
-      condition = is_word(word, "FNX") ? Condition::kNoneExists : Condition::kAllExist;
+    } else if (command != Command::kGet && (is_word(word, if_none) || is_word(word, if_all))) {
+      if (condition != Condition::kNone) {
+        return "ERR Only one of " + std::string(if_all) + " or " + std::string(if_none) +
+               " arguments can be specified";
+      }
+      condition = is_word(word, if_none) ? Condition::kNoneExists : Condition::kAllExist;
       rest = rest.subspan(1);
     } else if (command == Command::kSet && (is_word(word, "NX") || is_word(word, "XX"))) {
       if (key_must_exist) return std::string(errors::kSyntax);
@@ -58,18 +62,17 @@ std::string FieldOptions::read(Args args, int64_t now_ms) {
       error = "ERR unknown argument: " + std::string(echo(word));
     }
   }
-  // The arity of either command leaves no room for options alone.
-  DYNO_CHECK(!error.empty() || !items.empty());
+  if (error.empty() && items.empty()) return "ERR missing " + keyword() + " argument";
   return error;
 }
 
 std::string FieldOptions::read_items(Args* rest) {
-  if (!items.empty()) return "ERR FIELDS keyword specified multiple times";
+  if (!items.empty()) return "ERR " + keyword() + " keyword specified multiple times";
   if (rest->size() < 2)
     return "ERR wrong number of arguments for '" + std::string(field_command_name(command)) +
            "' command";
   const int64_t count = parse_int64((*rest)[1]).value_or(0);
-  if (count < 1 || count > INT_MAX) return "ERR invalid number of fields";
+  if (count < 1 || count > INT_MAX) return "ERR invalid number of " + to_lower(keyword());
   const size_t size = static_cast<size_t>(count) * step();
   if (size > rest->size() - 2) return "ERR wrong number of arguments";
   items = rest->subspan(2, size);
@@ -85,7 +88,7 @@ std::string FieldOptions::read_deadline_option(Args* rest, int64_t now_ms) {
   const std::optional<TimeUnit> unit = time_option(rest->front());
   *rest = rest->subspan(1);
   if (!unit) {
-    deadline = command == Command::kSet ? Deadline::kKeep : Deadline::kPersist;
+    deadline = command == Command::kGet ? Deadline::kPersist : Deadline::kKeep;
     return {};
   }
   if (rest->empty()) return "ERR missing expire time";

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The arguments of HGETEX and HSETEX, and deadlines of fields. Reading them needs no key, so that
+// The arguments of HGETEX, HSETEX and SADDEX, and deadlines of fields. Reading them needs no key, so that
 // the pages of a paged hash can be chosen before the command runs.
 #pragma once
 
@@ -20,7 +20,7 @@ namespace dyno {
                                               TimeUnit unit, int64_t now_ms, int64_t* deadline_ms);
 
 struct FieldOptions {
-  enum class Command : uint8_t { kGet, kSet };
+  enum class Command : uint8_t { kGet, kSet, kAdd };
   // What happens to the deadlines of the fields.
   enum class Deadline : uint8_t { kUnsaid, kAt, kPersist, kKeep };
   enum class Condition : uint8_t { kNone, kNoneExists, kAllExist };
@@ -42,7 +42,10 @@ struct FieldOptions {
   [[nodiscard]] std::string read_items(Args* rest);
   [[nodiscard]] std::string read_deadline_option(Args* rest, int64_t now_ms);
   [[nodiscard]] std::string_view timeless_option() const {
-    return command == Command::kSet ? "KEEPTTL" : "PERSIST";
+    return command == Command::kGet ? "PERSIST" : "KEEPTTL";
+  }
+  [[nodiscard]] std::string keyword() const {
+    return command == Command::kAdd ? "MEMBERS" : "FIELDS";
   }
 };
 

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The hash commands, except for those about deadlines of fields (hash_expiry.cc).
+// The hash commands, except for those about deadlines of fields (element_expiry.cc).
 #include <algorithm>
 #include <cmath>
 #include <limits>
@@ -345,7 +345,7 @@ void hscan(Context& context) {
     context.reply.array(0);
     return;
   }
-  if (!scan.read_options(context, /*allows_no_values=*/true)) return;
+  if (!scan.read_options(context, "NOVALUES")) return;
   if (key.is_cold()) scan.set_window(Hash(key).size());
   HashFields fields = Hash(key).fields();
   scan.reply_to(context.reply, [&](uint32_t from, uint32_t wanted, size_t* written) {

@@ -73,7 +73,7 @@ std::optional<Counting> read_counting(Context& context, bool takes_approx = fals
 // A set in which many members will be looked up.
 class Lookup {
  public:
-  Lookup(Entry* entry, size_t searches) : members_(entry) {
+  Lookup(Entry* entry, size_t searches, int64_t now_ms) : members_(entry, now_ms) {
     // Building an index takes about as long as this many comparisons per member.
     constexpr size_t kComparisonsPerMember = 8;
     if (members_.encoding() == Encoding::kPacked && searches >= kComparisonsPerMember) {
@@ -96,22 +96,22 @@ class Lookup {
   std::optional<PackedIndex> index_;
 };
 
-std::vector<Lookup> lookups(std::span<Entry* const> entries, size_t searches) {
+std::vector<Lookup> lookups(std::span<Entry* const> entries, size_t searches, int64_t now_ms) {
   std::vector<Lookup> made;
   made.reserve(entries.size());
-  for (Entry* entry : entries) made.emplace_back(entry, searches);
+  for (Entry* entry : entries) made.emplace_back(entry, searches, now_ms);
   return made;
 }
 
 // Calls visit(const packed::Item&) for each member that all sources have, until it returns false.
 // Changes `sources`. REQUIRES: no source is missing.
 template <class Visit>
-void intersect(std::vector<Entry*>& sources, Visit&& visit) {
+void intersect(std::vector<Entry*>& sources, int64_t now_ms, Visit&& visit) {
   std::ranges::stable_sort(sources, SetSource::is_smaller);
   Entry* smallest = sources.front();
   std::erase(sources, smallest);
-  std::vector<Lookup> others = lookups(sources, SetMembers(smallest).count());
-  SetMembers(smallest).for_each([&](const packed::Item& item) {
+  std::vector<Lookup> others = lookups(sources, SetMembers(smallest).count(), now_ms);
+  SetMembers(smallest, now_ms).for_each([&](const packed::Item& item) {
     for (const Lookup& other : others) {
       if (!other.contains(item)) return true;
     }
@@ -124,13 +124,13 @@ bool any_missing(const std::vector<Entry*>& sources) {
 }
 
 // Adds the members of every source to `result`, until it has `limit`, if that is not 0.
-void unite(const std::vector<Entry*>& sources, const Limits& limits, SetMembers* result,
+void unite(const std::vector<Entry*>& sources, const Context& context, SetMembers* result,
            uint64_t limit = 0) {
   const auto has_room = [&] { return limit == 0 || result->count() < limit; };
   for (Entry* source : sources) {
     if (source == nullptr || !has_room()) continue;
-    SetMembers(source).for_each([&](const packed::Item& item) {
-      result->add(item, limits);
+    SetMembers(source, context.now_ms).for_each([&](const packed::Item& item) {
+      result->add(item, context.limits);
       return has_room();
     });
   }
@@ -140,7 +140,7 @@ void unite(const std::vector<Entry*>& sources, const Limits& limits, SetMembers*
 // returns false. Looks up each member in the other sources or, if that takes more steps, removes
 // the members of the other sources from a copy.
 template <class Visit>
-void subtract(const std::vector<Entry*>& sources, Visit&& visit) {
+void subtract(const std::vector<Entry*>& sources, int64_t now_ms, Visit&& visit) {
   Entry* first = sources.front();
   if (first == nullptr) return;
   std::vector<Entry*> others;
@@ -156,8 +156,8 @@ void subtract(const std::vector<Entry*>& sources, Visit&& visit) {
     std::stable_sort(others.begin(), others.end(), [](Entry* a, Entry* b) {
       return SetMembers(a).count() > SetMembers(b).count();
     });
-    std::vector<Lookup> excluded = lookups(others, SetMembers(first).count());
-    SetMembers(first).for_each([&](const packed::Item& item) {
+    std::vector<Lookup> excluded = lookups(others, SetMembers(first).count(), now_ms);
+    SetMembers(first, now_ms).for_each([&](const packed::Item& item) {
       for (const Lookup& other : excluded) {
         if (other.contains(item)) return true;
       }
@@ -165,14 +165,14 @@ void subtract(const std::vector<Entry*>& sources, Visit&& visit) {
     });
     return;
   }
-  SetMembers rest(kSetOps.copy(first, first->db(), first->key()));
+  SetMembers rest(kSetOps.copy(first, first->db(), first->key()), now_ms);
   for (Entry* other : others) {
-    SetMembers(other).for_each([&](const packed::Item& item) {
+    SetMembers(other, now_ms).for_each([&](const packed::Item& item) {
       packed::Item::Buffer buffer;
       rest.erase(item.view(&buffer));
-      return rest.count() != 0;
+      return SetMembers(rest.entry()).count() != 0;
     });
-    if (rest.count() == 0) break;
+    if (SetMembers(rest.entry()).count() == 0) break;
   }
   rest.for_each(visit);
   destroy_entry(rest.entry());
@@ -194,7 +194,7 @@ void sinter(Context& context) {
   if (any_missing(*sources)) return context.reply.set(0);
   size_t begun = context.reply.begin();
   size_t count = 0;
-  intersect(*sources, [&](const packed::Item& item) {
+  intersect(*sources, context.now_ms, [&](const packed::Item& item) {
     reply_item(context.reply, item);
     ++count;
     return true;
@@ -214,7 +214,7 @@ void sinterstore(Context& context) {
   SetMembers result(starts_as_integers ? SetMembers::make_integers(context.db, name)
                                        : SetMembers::make_packed(context.db, name));
   bool only_integers = true;
-  intersect(*sources, [&](const packed::Item& item) {
+  intersect(*sources, context.now_ms, [&](const packed::Item& item) {
     int64_t integer;
     if (item.kind == packed::Item::Kind::kText) {
       only_integers = only_integers && is_canonical_int64(item.text, &integer);
@@ -231,7 +231,8 @@ void sintercard(Context& context) {
   if (!counting) return;
   uint64_t count = 0;
   if (!any_missing(counting->sources)) {
-    intersect(counting->sources, [&](const packed::Item&) { return ++count != counting->limit; });
+    intersect(counting->sources, context.now_ms,
+              [&](const packed::Item&) { return ++count != counting->limit; });
   }
   context.reply.integer(static_cast<int64_t>(count));
 }
@@ -240,7 +241,7 @@ void sunioncard(Context& context) {
   const std::optional<Counting> counting = read_counting(context, /*takes_approx=*/true);
   if (!counting) return;
   SetMembers result(SetMembers::make_large(context.db, {}));
-  unite(counting->sources, context.limits, &result, counting->limit);
+  unite(counting->sources, context, &result, counting->limit);
   context.reply.integer(static_cast<int64_t>(result.count()));
   destroy_entry(result.entry());
 }
@@ -249,7 +250,8 @@ void sdiffcard(Context& context) {
   const std::optional<Counting> counting = read_counting(context);
   if (!counting) return;
   uint64_t count = 0;
-  subtract(counting->sources, [&](const packed::Item&) { return ++count != counting->limit; });
+  subtract(counting->sources, context.now_ms,
+           [&](const packed::Item&) { return ++count != counting->limit; });
   context.reply.integer(static_cast<int64_t>(count));
 }
 
@@ -263,7 +265,7 @@ void sunion(Context& context) {
   // For a result that is read only once, a table is the fastest to build.
   SetMembers result(all_integers ? SetMembers::make_integers(context.db, {})
                                  : SetMembers::make_large(context.db, {}));
-  unite(*sources, context.limits, &result);
+  unite(*sources, context, &result);
   context.reply.set(result.count());
   result.for_each([&](const packed::Item& item) {
     reply_item(context.reply, item);
@@ -276,7 +278,7 @@ void sunionstore(Context& context) {
   std::optional<std::vector<Entry*>> sources = find_sources(context, context.args.subspan(2));
   if (!sources) return;
   SetMembers result(SetMembers::make_integers(context.db, context.args[1]));
-  unite(*sources, context.limits, &result);
+  unite(*sources, context, &result);
   store(context, result.entry());
 }
 
@@ -285,7 +287,7 @@ void sdiff(Context& context) {
   if (!sources) return;
   size_t begun = context.reply.begin();
   size_t count = 0;
-  subtract(*sources, [&](const packed::Item& item) {
+  subtract(*sources, context.now_ms, [&](const packed::Item& item) {
     reply_item(context.reply, item);
     ++count;
     return true;
@@ -297,7 +299,7 @@ void sdiffstore(Context& context) {
   std::optional<std::vector<Entry*>> sources = find_sources(context, context.args.subspan(2));
   if (!sources) return;
   SetMembers result(SetMembers::make_integers(context.db, context.args[1]));
-  subtract(*sources, [&](const packed::Item& item) {
+  subtract(*sources, context.now_ms, [&](const packed::Item& item) {
     result.add(item, context.limits);
     return true;
   });

@@ -3,7 +3,9 @@
 // The set commands. The bodies of those that combine several sets are in set_algebra.cc.
 #include <algorithm>
 #include <optional>
+#include <string>
 #include <unordered_set>
+#include <vector>
 
 #include "engine/base/errors.h"
 #include "engine/execution/command.h"
@@ -14,6 +16,7 @@
 #include "engine/types/shared/element_scan.h"
 #include "engine/types/shared/item_reply.h"
 #include "protocol/number.h"
+#include "protocol/words.h"
 
 namespace dyno {
 namespace {
@@ -21,6 +24,7 @@ namespace {
 void sadd(Context& context) {
   Key key(context, context.args[1], Key::Use::kWrite);
   if (!key.allows(Type::kSet)) return;
+  Set(key).drop_due();
   int64_t added = Set(key).add_all(context.args.subspan(2));
   if (added != 0) key.changed();
   context.reply.integer(added);
@@ -30,6 +34,7 @@ void srem(Context& context) {
   Key key(context, context.args[1], Key::Use::kWrite);
   if (!key.allows(Type::kSet)) return;
   Set set(key);
+  set.drop_due();
   int64_t removed = 0;
   for (std::string_view member : context.args.subspan(2)) {
     if (!key.exists()) break;
@@ -50,10 +55,19 @@ void smove(Context& context) {
   if (source.name() == destination.name()) {
     return context.reply.integer(Set(source).contains(member));
   }
-  if (!Set(source).erase(member)) return context.reply.integer(0);
+  const std::optional<int64_t> deadline_ms = Set(source).members().deadline(member);
+  if (!deadline_ms) return context.reply.integer(0);
+  Set(source).erase(member);
   source.changed(events::kSetRemove);
   destination.find();
-  if (Set(destination).add(member)) destination.changed(events::kSetAdd);
+  Set target(destination);
+  target.drop_due();
+  if (target.add(member)) destination.changed(events::kSetAdd);
+  const bool is_timed = *deadline_ms != kNoDeadline;
+  if (is_timed || (target.is_timed() && target.members().deadline(member) != kNoDeadline)) {
+    target.set_deadline(member, *deadline_ms);
+    destination.changed({is_timed ? "sexpire" : "spersist", kSetEvent});
+  }
   context.reply.integer(1);
 }
 
@@ -64,8 +78,13 @@ void scard(Context& context) {
 }
 
 void sismember(Context& context) {
+  const bool tells_missing = context.args.size() > 3;
+  if (tells_missing && (context.args.size() > 4 || !is_word(context.args[3], "XX"))) {
+    return context.error(errors::kSyntax);
+  }
   Key key(context, context.args[1], Key::Use::kRead);
   if (!key.allows(Type::kSet)) return;
+  if (tells_missing && !key.exists()) return context.reply.integer(-1);
   context.reply.integer(Set(key).contains(context.args[2]));
 }
 
@@ -98,6 +117,48 @@ void reply_drawn(Context& context, Key& key, bool pops) {
   for (const std::string& member : Draws::take(key)) {
     context.reply.bulk(member);
     if (pops) Set(key).erase(member);
+  }
+}
+
+// Then most draws would be in vain. `size` members are not due.
+bool is_mostly_due(const SetMembers& members, size_t size) {
+  return members.is_large() && size * 2 < members.large().members.size();
+}
+
+// Calls visit(const packed::Item&) for `count` different members of the `size` that the set has.
+template <class Visit>
+void for_distinct(Context& context, const SetMembers& members, size_t size, size_t count,
+                  Visit&& visit) {
+  // A few of many members are drawn one by one; otherwise, each member is selected or skipped in
+  // turn (selection sampling, Knuth 3.4.2 S).
+  constexpr size_t kDrawsPerPass = 3;
+  if (members.is_large() && count * kDrawsPerPass < size && !is_mostly_due(members, size)) {
+    std::unordered_set<const char*> drawn;
+    drawn.reserve(count);
+    while (drawn.size() < count) {
+      packed::Item item = members.draw([&] { return context.random(); });
+      if (drawn.insert(item.text.data()).second) visit(item);
+    }
+    return;
+  }
+  size_t unseen = size;
+  members.for_each([&](const packed::Item& item) {
+    if (context.random() % unseen-- < count) {
+      visit(item);
+      --count;
+    }
+    return count != 0;
+  });
+}
+
+// Pops `count` of the `size` members of a set that is timed.
+void pop_timed(Context& context, Set& set, size_t size, size_t count) {
+  std::vector<std::string> popped;
+  for_distinct(context, set.members(), size, count,
+               [&](const packed::Item& item) { popped.emplace_back(item.text); });
+  for (const std::string& member : popped) {
+    context.reply.bulk(member);
+    set.erase(member);
   }
 }
 
@@ -137,11 +198,15 @@ void spop_counted(Context& context) {
   if (!key.allows(Type::kSet)) return;
   auto wanted = static_cast<uint64_t>(*count);
   Set set(key);
+  set.drop_due();
   size_t size = set.size();
   if (size == 0 || wanted == 0) return context.reply.set(0);
   if (key.is_cold()) {
     context.reply.set(wanted);
     reply_drawn(context, key, /*pops=*/true);
+  } else if (set.is_timed()) {
+    context.reply.set(std::min(wanted, size));
+    pop_timed(context, set, size, std::min(wanted, size));
   } else if (wanted >= size) {
     context.reply.set(size);
     reply_members(context.reply, set.members());
@@ -166,21 +231,32 @@ void spop(Context& context) {
   if (context.args.size() == 3) return spop_counted(context);
   Key key(context, context.args[1], Key::Use::kWrite);
   if (!key.allows(Type::kSet)) return;
-  if (!key.exists()) return context.reply.null();
+  Set set(key);
+  set.drop_due();
+  const size_t size = set.size();
+  if (size == 0) return context.reply.null();
   if (key.is_cold()) {
     reply_drawn(context, key, /*pops=*/true);
+  } else if (set.is_timed()) {
+    pop_timed(context, set, size, 1);
   } else {
-    Set(key).take_random([&](const packed::Item& item) { reply_item(context.reply, item); });
+    set.take_random([&](const packed::Item& item) { reply_item(context.reply, item); });
   }
   key.changed();
 }
 
-// Replies with `count` independent draws, so members may repeat.
-void reply_repeated(Context& context, const SetMembers& members, uint64_t count) {
+// Replies with `count` independent draws, so members may repeat. The set has `size` members.
+void reply_repeated(Context& context, const SetMembers& members, size_t size, uint64_t count) {
+  std::vector<packed::Item> live;
+  if (is_mostly_due(members, size)) {
+    for_distinct(context, members, size, size,
+                 [&](const packed::Item& item) { live.push_back(item); });
+  }
   size_t begun = context.reply.begin();
   context.reply.array(count);
   for (uint64_t i = 0; i < count; ++i) {
-    reply_item(context.reply, members.draw([&] { return context.random(); }));
+    reply_item(context.reply, live.empty() ? members.draw([&] { return context.random(); })
+                                           : live[context.random() % size]);
     if (context.reply.begin() - begun > kRepeatedReplyBytesMax) [[unlikely]] {
       context.reply.rewind(begun);
       return context.error("ERR value is out of range, the reply would be too large");
@@ -188,30 +264,9 @@ void reply_repeated(Context& context, const SetMembers& members, uint64_t count)
   }
 }
 
-// Replies with `count` different members. REQUIRES: the set has at least as many.
-void reply_distinct(Context& context, const SetMembers& members, size_t count) {
-  context.reply.array(count);
-  size_t size = members.count();
-  // A few of many members are drawn one by one; otherwise, each member is selected or skipped in
-  // turn (selection sampling, Knuth 3.4.2 S).
-  constexpr size_t kDrawsPerPass = 3;
-  if (members.is_large() && count * kDrawsPerPass < size) {
-    std::unordered_set<const char*> drawn;
-    drawn.reserve(count);
-    while (drawn.size() < count) {
-      packed::Item item = members.draw([&] { return context.random(); });
-      if (drawn.insert(item.text.data()).second) reply_item(context.reply, item);
-    }
-    return;
-  }
-  size_t unseen = size;
-  members.for_each([&](const packed::Item& item) {
-    if (context.random() % unseen-- < count) {
-      reply_item(context.reply, item);
-      --count;
-    }
-    return count != 0;
-  });
+void reply_distinct(Context& context, const SetMembers& members, size_t size, size_t count) {
+  for_distinct(context, members, size, count,
+               [&](const packed::Item& item) { reply_item(context.reply, item); });
 }
 
 void srandmember_counted(Context& context) {
@@ -227,8 +282,10 @@ void srandmember_counted(Context& context) {
     return reply_drawn(context, key, /*pops=*/false);
   }
   SetMembers members = Set(key).members();
-  if (*count < 0) return reply_repeated(context, members, static_cast<uint64_t>(-*count));
-  reply_distinct(context, members, std::min(static_cast<size_t>(*count), size));
+  if (*count < 0) return reply_repeated(context, members, size, static_cast<uint64_t>(-*count));
+  const size_t wanted = std::min(static_cast<size_t>(*count), size);
+  context.reply.array(wanted);
+  reply_distinct(context, members, size, wanted);
 }
 
 void srandmember(Context& context) {
@@ -236,8 +293,10 @@ void srandmember(Context& context) {
   if (context.args.size() == 3) return srandmember_counted(context);
   Key key(context, context.args[1], Key::Use::kRead);
   if (!key.allows(Type::kSet)) return;
-  if (!key.exists()) return context.reply.null();
+  const size_t size = Set(key).size();
+  if (size == 0) return context.reply.null();
   if (key.is_cold()) return reply_drawn(context, key, /*pops=*/false);
+  if (Set(key).is_timed()) return reply_distinct(context, Set(key).members(), size, 1);
   reply_item(context.reply, Set(key).members().draw([&] { return context.random(); }));
 }
 
@@ -252,7 +311,7 @@ void sscan(Context& context) {
     context.reply.array(0);
     return;
   }
-  if (!scan.read_options(context, /*allows_no_values=*/false)) return;
+  if (!scan.read_options(context, /*no_values_option=*/{})) return;
   if (key.is_cold()) scan.set_window(Set(key).size());
   SetMembers members = Set(key).members();
   scan.reply_to(context.reply, [&](uint32_t from, uint32_t wanted, size_t* written) {
@@ -281,8 +340,8 @@ const CommandSpec kRows[] = {
      "Moves a member from one set to another.", "source destination member", smove},
     {"SCARD", 2, kReadonly | kFast, kOneKey, CommandGroup::kSet, "1.0.0", "O(1)",
      "Counts the members of a set.", "key", scard},
-    {"SISMEMBER", 3, kReadonly | kFast, kOneKey, CommandGroup::kSet, "1.0.0", "O(1)",
-     "Tells whether a set has a member.", "key member", sismember},
+    {"SISMEMBER", -3, kReadonly | kFast, kOneKey, CommandGroup::kSet, "1.0.0", "O(1)",
+     "Tells whether a set has a member.", "key member [XX]", sismember},
     {"SMISMEMBER", -3, kReadonly | kFast, kOneKey, CommandGroup::kSet, "6.2.0",
      "O(N), N members given", "Tells for several members whether a set has them.",
      "key member [member ...]", smismember},

@@ -20,6 +20,7 @@ namespace dyno {
 
 struct SetSource {
   Entry* entry = nullptr;
+  int64_t now_ms = INT64_MIN;  // Members that are due then count only for the size.
 
   [[nodiscard]] static bool is_smaller(const Entry* one, const Entry* other) {
     return other != nullptr && (one == nullptr || element_count(one) < element_count(other));
@@ -33,14 +34,14 @@ struct SetSource {
   [[nodiscard]] std::optional<double> score(std::string_view member) const {
     if (entry == nullptr) return std::nullopt;
     if (entry->type() == Type::kZSet) return ZSetView(entry).score(member);
-    return SetMembers(entry).contains(member) ? std::optional(1.0) : std::nullopt;
+    return SetMembers(entry, now_ms).contains(member) ? std::optional(1.0) : std::nullopt;
   }
   // Calls visit(std::string_view member, double score) until it returns false.
   template <class Visit>
   void for_all(Visit&& visit) const {
     if (entry == nullptr) return;
     if (entry->type() == Type::kZSet) return ZSetView(entry).for_all(visit);
-    SetMembers(entry).for_each([&](const packed::Item& item) {
+    SetMembers(entry, now_ms).for_each([&](const packed::Item& item) {
       packed::Item::Buffer buffer;
       return visit(item.view(&buffer), 1.0);
     });

@@ -82,6 +82,7 @@ bool Combination::read(Context& c, size_t at, bool stores) {
       return false;
     }
     sources[i].entry = key.entry();
+    sources[i].now_ms = c.now_ms;
   }
   return read_options(c, at + 1 + sources.size(), stores);
 }

@@ -87,6 +87,8 @@ std::string_view ZSetQuery::read_options(Args options, bool stores) {
     std::string_view word = options[i];
     if (!stores && is_word(word, "WITHSCORES")) {
       with_scores = true;
+    } else if (!stores && is_word(word, "XX")) {
+      tells_missing = true;
     } else if (is_word(word, "LIMIT") && i + 2 < options.size()) {
       std::optional<int64_t> skipped = parse_int64(options[i + 1]);
       std::optional<int64_t> count = skipped ? parse_int64(options[i + 2]) : std::nullopt;

@@ -22,6 +22,7 @@ struct ZSetQuery {
   bool reverse = false;
   bool is_fixed = true;  // Kind and direction are given by the command's name.
   bool with_scores = false;
+  bool tells_missing = false;  // Valkey's XX.
   int64_t offset = 0;
   int64_t limit = -1;
   // The two ends, according to `by`.

@@ -23,7 +23,7 @@ void range_with(Context& c, ZSetQuery query) {
   if (!read_query(c, 2, &query)) return;
   Key key(c, c.args[1], Key::Use::kRead);
   if (!key.allows(Type::kZSet)) return;
-  if (!key.exists()) return c.reply.array(0);
+  if (!key.exists()) return query.tells_missing ? c.reply.null_array() : c.reply.array(0);
   ZSetView set(key);
   const RankRange ranks = query.find_in(set);
   uint64_t from = query.reverse ? ranks.first + ranks.count - 1 : ranks.first;
@@ -133,22 +133,22 @@ constexpr std::string_view kRemoveTime =
 const CommandSpec kRows[] = {
     {"ZRANGE", -4, kReadonly, kFirstKey, kGroup, "1.2.0", kRangeTime,
      "Returns members of a sorted set within a range of ranks, scores or texts.",
-     "key start stop [BYSCORE | BYLEX] [REV] [LIMIT offset count] [WITHSCORES]", zrange},
+     "key start stop [BYSCORE | BYLEX] [REV] [LIMIT offset count] [WITHSCORES] [XX]", zrange},
     {"ZREVRANGE", -4, kReadonly, kFirstKey, kGroup, "1.2.0", kRangeTime,
      "Returns members of a sorted set within a range of ranks, highest score first.",
-     "key start stop [WITHSCORES]", zrevrange},
+     "key start stop [WITHSCORES] [XX]", zrevrange},
     {"ZRANGEBYSCORE", -4, kReadonly, kFirstKey, kGroup, "1.0.5", kRangeTime,
      "Returns members of a sorted set within a range of scores.",
-     "key min max [WITHSCORES] [LIMIT offset count]", zrangebyscore},
+     "key min max [WITHSCORES] [LIMIT offset count] [XX]", zrangebyscore},
     {"ZREVRANGEBYSCORE", -4, kReadonly, kFirstKey, kGroup, "2.2.0", kRangeTime,
      "Returns members of a sorted set within a range of scores, highest score first.",
-     "key max min [WITHSCORES] [LIMIT offset count]", zrevrangebyscore},
+     "key max min [WITHSCORES] [LIMIT offset count] [XX]", zrevrangebyscore},
     {"ZRANGEBYLEX", -4, kReadonly, kFirstKey, kGroup, "2.8.9", kRangeTime,
      "Returns members of a sorted set of equal scores within a range of texts.",
-     "key min max [LIMIT offset count]", zrangebylex},
+     "key min max [LIMIT offset count] [XX]", zrangebylex},
     {"ZREVRANGEBYLEX", -4, kReadonly, kFirstKey, kGroup, "2.8.9", kRangeTime,
      "Returns members of a sorted set of equal scores within a range of texts, last one first.",
-     "key max min [LIMIT offset count]", zrevrangebylex},
+     "key max min [LIMIT offset count] [XX]", zrevrangebylex},
     {"ZRANGESTORE", -5, kWrite | kDenyOom, kTwoKeys, kGroup, "6.2.0",
      "O(log N + M log M) with N the size of the set and M the members stored",
      "Stores a range of members of a sorted set in another key.",

@@ -327,7 +327,7 @@ void zscan(Context& c) {
     c.reply.bulk("0");
     return c.reply.array(0);
   }
-  if (!scan.read_options(c, false)) return;
+  if (!scan.read_options(c, "NOSCORES")) return;
   ZSetView set(key);
   if (key.is_cold()) scan.set_window(set.size());
   scan.reply_to(c.reply, [&](uint32_t from, uint32_t wanted, size_t* written) -> uint64_t {
@@ -336,15 +336,15 @@ void zscan(Context& c) {
         const Member* member = Table<ZSetTraits>::node(*word);
         if (!scan.matches(member->text())) return;
         c.reply.bulk(member->text());
-        reply_scanned_score(c.reply, member->score);
-        *written += 2;
+        if (!scan.no_values) reply_scanned_score(c.reply, member->score);
+        *written += scan.no_values ? 1 : 2;
       });
     }
     set.for_all([&](std::string_view member, double score) {
       if (!scan.matches(member)) return true;
       c.reply.bulk(member);
-      c.reply.bulk(format_double(score));
-      *written += 2;
+      if (!scan.no_values) c.reply.bulk(format_double(score));
+      *written += scan.no_values ? 1 : 2;
       return true;
     });
     return 0;
@@ -385,7 +385,7 @@ const CommandSpec kRows[] = {
     {"ZSCAN", -3, kReadonly, kFirstKey, kGroup, "2.8.0",
      "O(1) for each call, O(N) for a whole iteration",
      "Iterates over the members and scores of a sorted set.",
-     "key cursor [MATCH pattern] [COUNT count]", zscan},
+     "key cursor [MATCH pattern] [COUNT count] [NOSCORES]", zscan},
 };
 
 }  // namespace

@@ -71,7 +71,8 @@ class Log : public CommandObserver {
   void on_command(Session&, const CommandSpec& spec, Args args, bool) override {
     lines.push_back("runs " + std::string(spec.name) + " " + std::to_string(args.size()));
   }
-  void on_done(const Session&, const CommandSpec& spec, Args, uint64_t, bool failed) override {
+  void on_done(const Session&, const CommandSpec& spec, Args, uint64_t, size_t,
+               bool failed) override {
     lines.push_back((failed ? "failed " : "done ") + std::string(spec.name));
   }
   void on_rejected(const CommandSpec& spec) override {

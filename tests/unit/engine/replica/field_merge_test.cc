@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Deadlines of hash fields among replicas: what a deadline hides, and what brings a field back.
+// Deadlines of fields and members among replicas: what a deadline hides, and what brings an element
+// back. Also blessings, which travel with the deadline of a key.
 #include <doctest/doctest.h>
 
 #include <string>
@@ -121,6 +122,57 @@ TEST_CASE("HSET in time outlives the deadline that it did not know of") {
   Pair::sweep(pair.a);
   pair.share();
   pair.check_both("0 k -1 hash|f=later@-1\n");
+}
+
+TEST_CASE("a member's deadline is like a field's") {
+  Pair pair;
+  pair.a("SADDEX k PX 50 MEMBERS 3 kept ends longer");
+  pair.share();
+  pair.b("SPERSIST k MEMBERS 1 kept");
+  pair.b("SPEXPIREAT k 4102444800000 MEMBERS 1 longer");
+  pair.b("SADD k ends");
+  pair.a.client.now_ms += 100;
+  Pair::sweep(pair.a);
+  CHECK(pair.a("EXISTS k") == ":0\r\n");
+  pair.b.client.now_ms += 100;
+  pair.share();
+  pair.check_both("0 k -1 set|kept|longer@4102444800000\n");
+}
+
+TEST_CASE("a field's deadline does not end a member of that name") {
+  Pair pair;
+  pair.a("HSET k f v");
+  pair.advance(1);
+  pair.b("SADD k f");
+  pair.advance(1);
+  pair.a("HPEXPIRE k 50 FIELDS 1 f");
+  pair.share();
+  pair.advance(100);
+  pair.check_both("0 k -1 set|f\n");
+}
+
+TEST_CASE("a blessing outlasts other values and deadlines, but not its key") {
+  Pair pair;
+  for (const char* line : {"SET k v EX 100", "BLESS SET k NO-EVICT", "SET k w", "COPY k gone",
+                           "DEL gone", "SET gone x"})
+    pair.a(line);
+  pair.share();
+  pair.b("EXPIRE k 100");
+  pair.b("PERSIST k");
+  pair.share();
+  pair.check_both("0 gone -1 string|x\n0 k -1 blessed string|w\n");
+}
+
+TEST_CASE("deadlines of members and blessings wait until all nodes know them") {
+  ReplicaNode node(1);
+  node.replica.version_refusal = [](uint16_t, std::string_view) { return "ERR upgrade"; };
+  node("SADD k a");
+  for (const char* line :
+       {"SEXPIRE k 9 MEMBERS 1 a", "SADDEX k EX 9 MEMBERS 1 b", "BLESS SET k NO-EVICT"})
+    CHECK(node(line) == "-ERR upgrade\r\n");
+  CHECK(node("SADDEX k MEMBERS 1 c") == ":1\r\n");
+  CHECK(node.describe() == "0 k -1 set|a|c\n");
+  CHECK(node.replica.peer_version() == 0);
 }
 
 // Node a forgets what has expired before b does, and then writes.

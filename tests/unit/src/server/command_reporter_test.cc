@@ -22,9 +22,9 @@ struct Reported {
 
 TEST_CASE_FIXTURE(Reported, "every command is counted, and only a slow one is logged") {
   engine.limits().slowlog_slower_us = 10'000;
-  reporter.note_done(client, spec, args, 1, /*failed=*/true);
+  reporter.note_done(client, spec, args, 1, /*reply_bytes=*/5, /*failed=*/true);
   CHECK(reporter.slow_log().size() == 0);
-  reporter.note_done(client, spec, args, uint64_t{1} << 34, /*failed=*/false);
+  reporter.note_done(client, spec, args, uint64_t{1} << 34, /*reply_bytes=*/5, /*failed=*/false);
   REQUIRE(reporter.slow_log().size() == 1);
   CHECK(reporter.slow_log().newest(1)[0].address == "10.0.0.1:5");
   CHECK(reporter.stats().sum(spec, false).calls == 2);

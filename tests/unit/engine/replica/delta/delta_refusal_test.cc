@@ -140,14 +140,14 @@ TEST_CASE("a delta ends with its last fact") {
   CHECK(refusal_of(Bytes().delta(1).fact(Kind::kClear).u8(0)) ==
         "byte 23: expected a stamp; got the end of the frame");
   CHECK(refusal_of(Bytes().delta(2).fact(Kind::kMember).text("ab")) ==
-        "byte 25: expected a fact's kind from 1 to 23; got the end of the frame");
+        "byte 25: expected a fact's kind from 1 to 25; got the end of the frame");
 }
 
 TEST_CASE("kinds and ages") {
   const auto kind = [](unsigned number) { return refusal_of(Bytes().delta(1).u8(number).u8(0)); };
-  CHECK(kind(0) == "byte 20: expected a fact's kind from 1 to 23; got 0");
-  CHECK(kind(24) == "byte 20: expected a fact's kind from 1 to 23; got 24");
-  CHECK(kind(255) == "byte 20: expected a fact's kind from 1 to 23; got 255");
+  CHECK(kind(0) == "byte 20: expected a fact's kind from 1 to 25; got 0");
+  CHECK(kind(26) == "byte 20: expected a fact's kind from 1 to 25; got 26");
+  CHECK(kind(255) == "byte 20: expected a fact's kind from 1 to 25; got 255");
   // The second of two facts, by its age.
   const auto age = [](Stamp base, const Bytes& bytes) {
     return refusal_of(Bytes().delta(2, "k", 0, base).fact(Kind::kClear).u8(1).raw(bytes.str()));

@@ -482,7 +482,7 @@ TEST_CASE_FIXTURE(Hashes, "a large hash is freed in slices, copied and measured"
     CHECK(sampled > used * 8 / 10);
     Entry* copied = kHashOps.copy(key.entry(), 0, "other");
     CHECK(kHashOps.length(copied) == 20000);
-    CHECK(next_field_deadline(copied) == client.now_ms + 100'000);
+    CHECK(next_element_deadline(copied) == client.now_ms + 100'000);
     int slices = 1;
     while (!kHashOps.destroy_some(copied, 100)) ++slices;
     CHECK(slices > 100);

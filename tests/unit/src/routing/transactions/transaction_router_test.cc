@@ -18,7 +18,7 @@ struct Rig : RoutingRig {
   Take exec(const Lines& lines) {
     REQUIRE(run_here("MULTI") == "+OK\r\n");
     for (const std::string& line : lines) REQUIRE(run_here(line) == "+QUEUED\r\n");
-    return transactions.take_exec(client);
+    return transactions.take_exec(client, std::vector<std::string_view>{"EXEC"});
   }
   std::string watch(const std::string& version) {
     respond = [version](NodeIndex, const std::string&) { return version; };

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The fields of one large hash that will expire, soonest first.
+// The elements of one large hash or set that will expire, soonest first.
 //
 // A binary heap of (deadline, node); each node knows its index, so that a deadline can be changed
-// or removed without a search. Guarded, like the whole hash, by the lock of its slot.
+// or removed without a search. Guarded, like the whole value, by the lock of its slot.
 #pragma once
 
 #include <algorithm>
@@ -14,6 +14,14 @@
 #include "engine/memory/memory.h"
 
 namespace dyno {
+
+inline constexpr int64_t kNoDeadline = -1;
+[[nodiscard]] inline bool has_passed(int64_t deadline_ms, int64_t now_ms) {
+  return deadline_ms != kNoDeadline && deadline_ms <= now_ms;
+}
+
+// Elements that one visit of an expiry removes at most: about a tenth of a millisecond.
+inline constexpr int kExpiredAtOnceMax = 1024;
 
 // Node gives: void set_heap_index(uint32_t).
 template <class Node>

@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Deadlines of hash fields, as in Redis 7.4, and HGETEX, HSETEX and HGETDEL of Redis 8. Every
-// command lists its fields after FIELDS and a count.
+// command lists its fields after FIELDS and a count. Likewise for the members of sets, as in Redis
+// 8.12.
 #include <string>
 #include <utility>
 #include <vector>
@@ -11,15 +12,45 @@
 #include "engine/execution/command.h"
 #include "engine/execution/key_events.h"
 #include "engine/types/hash/commands/field_options.h"
-#include "engine/types/hash/hash.h"
+#include "engine/types/hash/timed_elements.h"
 #include "engine/types/shared/item_reply.h"
 #include "protocol/number.h"
+#include "protocol/peer_version.h"
 #include "protocol/words.h"
 
 namespace dyno {
 namespace {
 
-constexpr KeyEvent kRemoved{"hdel", kHashEvent, KeyEvent::Gone::kAlsoDel};
+// How the commands of the two types differ.
+struct Elements {
+  Type type;
+  std::string_view keyword;
+  std::string_view singular;
+  std::string_view count_name;  // As one of Redis' errors spells it.
+  KeyEvent removed;
+  KeyEvent timed;
+  KeyEvent persisted;
+
+  [[nodiscard]] std::string plural() const { return to_lower(keyword); }
+};
+constexpr Elements kFields{Type::kHash,
+                           "FIELDS",
+                           "field",
+                           "numFields",
+                           {"hdel", kHashEvent, KeyEvent::Gone::kAlsoDel},
+                           {"hexpire", kHashEvent},
+                           {"hpersist", kHashEvent}};
+constexpr Elements kMembers{Type::kSet,
+                            "MEMBERS",
+                            "member",
+                            "numMembers",
+                            events::kSetRemove,
+                            {"sexpire", kSetEvent},
+                            {"spersist", kSetEvent}};
+
+const Elements& elements_of(const Context& context) {
+  return context.spec->group == CommandGroup::kSet ? kMembers : kFields;
+}
 
 // Replies for one field.
 constexpr int64_t kNoField = -2;
@@ -30,42 +61,31 @@ constexpr int64_t kFieldRemoved = 2;
 
 // Reads "FIELDS numfields field [field ...]" behind the key; empty after an error.
 Args read_fields(Context& context) {
+  const Elements& of = elements_of(context);
   Args args = context.args;
-  if (!is_word(args[2], "FIELDS")) {
-    context.error("ERR Mandatory argument FIELDS is missing or not at the right position");
+  if (!is_word(args[2], of.keyword)) {
+    context.error("ERR Mandatory argument " + std::string(of.keyword) +
+                  " is missing or not at the right position");
     return {};
   }
   const std::optional<int64_t> count = parse_int64(args[3]);
   if (!count || *count < 1) {
-    context.error("ERR Number of fields must be a positive integer");
+    context.error("ERR Number of " + of.plural() + " must be a positive integer");
     return {};
   }
   Args fields = args.subspan(4);
   if (static_cast<uint64_t>(*count) != fields.size()) {
-    context.error("ERR The `numfields` parameter must match the number of arguments");
+    context.error("ERR The `num" + of.plural() + "` parameter must match the number of arguments");
     return {};
   }
   return fields;
 }
 
-void reply_no_fields(Context& context, size_t count) {
-  context.reply.array(count);
-  for (size_t i = 0; i < count; ++i) context.reply.integer(kNoField);
-}
-
-// How the deadline commands differ.
-struct TimeForm {
-  std::string_view name;
-  bool in_seconds;
-  bool is_relative;
-};
-
 enum class Condition : uint8_t { kNone, kNx, kXx, kGt, kLt };
 
-bool read_deadline(Context& context, const TimeForm& form, int64_t* deadline_ms) {
-  const std::string error =
-      read_field_deadline(form.name, context.args[2], {form.in_seconds, !form.is_relative},
-                          context.now_ms, deadline_ms);
+bool read_deadline(Context& context, TimeUnit unit, int64_t* deadline_ms) {
+  const std::string error = read_field_deadline(to_lower(context.spec->name), context.args[2], unit,
+                                                context.now_ms, deadline_ms);
   if (!error.empty()) context.error(error);
   return error.empty();
 }
@@ -84,10 +104,11 @@ struct ExpireOptions {
   Condition condition = Condition::kNone;
 
   // Returns the error, if there is one.
-  [[nodiscard]] std::string read(Args rest);
+  [[nodiscard]] std::string read(Args rest, const Elements& of);
 };
 
-std::string ExpireOptions::read(Args rest) {
+std::string ExpireOptions::read(Args rest, const Elements& of) {
+  const std::string keyword(of.keyword);
   bool has_several_conditions = false;
   for (size_t at = 0; at < rest.size(); ++at) {
     if (const Condition named = read_condition(rest[at]); named != Condition::kNone) {
@@ -95,17 +116,20 @@ std::string ExpireOptions::read(Args rest) {
       condition = named;
       continue;
     }
-    if (!is_word(rest[at], "FIELDS")) return "ERR unknown argument: " + std::string(echo(rest[at]));
-    if (!fields.empty()) return "ERR FIELDS keyword specified multiple times";
-    if (at + 2 >= rest.size())
-      return "ERR FIELDS requires at least numfields and one field argument";
+    if (!is_word(rest[at], keyword)) return "ERR unknown argument: " + std::string(echo(rest[at]));
+    if (!fields.empty()) return "ERR " + keyword + " keyword specified multiple times";
+    if (at + 2 >= rest.size()) {
+      return "ERR " + keyword + " requires at least num" + of.plural() + " and one " +
+             std::string(of.singular) + " argument";
+    }
     const int64_t count = parse_int64(rest[++at]).value_or(0);
-    if (count < 1 || count > INT32_MAX) return "ERR Parameter `numFields` should be greater than 0";
+    if (count < 1 || count > INT32_MAX)
+      return "ERR Parameter `" + std::string(of.count_name) + "` should be greater than 0";
     if (static_cast<size_t>(count) >= rest.size() - at) return "ERR wrong number of arguments";
     fields = rest.subspan(at + 1, static_cast<size_t>(count));
     at += fields.size();
   }
-  if (fields.empty()) return "ERR missing FIELDS argument";
+  if (fields.empty()) return "ERR missing " + keyword + " argument";
   return has_several_conditions ? "ERR Multiple condition flags specified" : "";
 }
 
@@ -127,28 +151,39 @@ bool holds(Condition condition, int64_t old_ms, int64_t new_ms) {
 }
 
 int64_t expire_field(Key& key, std::string_view field, Condition condition, int64_t deadline_ms) {
-  Hash hash(key);
-  FieldPlace found = hash.find(field);
-  if (!found) return kNoField;
-  if (!holds(condition, found.deadline_ms, deadline_ms)) return kConditionNotMet;
-  if (deadline_ms <= key.context().now_ms) {
-    hash.erase(field);
+  TimedElements elements(key);
+  const int64_t now_ms = key.context().now_ms;
+  const std::optional<int64_t> old_ms = elements.deadline(field, now_ms);
+  if (!old_ms) return kNoField;
+  if (!holds(condition, *old_ms, deadline_ms)) return kConditionNotMet;
+  if (deadline_ms <= now_ms) {
+    elements.erase(field);
     return kFieldRemoved;
   }
-  hash.set_deadline(field, deadline_ms);
+  elements.set_deadline(field, deadline_ms);
   return kDone;
 }
 
-void expire(Context& context, const TimeForm& form) {
+// Reports that elements have got this deadline, or have gone because it has passed.
+void note_deadlines(Key& key, int64_t deadline_ms) {
+  const Elements& of = elements_of(key.context());
+  key.changed(deadline_ms <= key.context().now_ms ? of.removed : of.timed);
+}
+
+// HEXPIRE and related commands.
+template <bool kInSeconds, bool kIsAbsolute>
+void expire(Context& context) {
+  const Elements& of = elements_of(context);
   Key key(context, context.args[1], Key::Use::kWrite);
-  if (!key.allows(Type::kHash)) return;
+  if (!key.allows(of.type)) return;
   int64_t deadline_ms = 0;
-  if (!read_deadline(context, form, &deadline_ms)) return;
+  if (!read_deadline(context, {kInSeconds, kIsAbsolute}, &deadline_ms)) return;
   ExpireOptions options;
-  if (const std::string error = options.read(context.args.subspan(3)); !error.empty()) {
+  if (const std::string error = options.read(context.args.subspan(3), of); !error.empty()) {
     return context.error(error);
   }
-  Hash(key).drop_due();
+  if (of.type == Type::kSet && !may_store(context, kPeerVersion3, kTimedMembers)) return;
+  TimedElements(key).drop_due();
   bool any_done = false;
   context.reply.array(options.fields.size());
   for (std::string_view field : options.fields) {
@@ -156,80 +191,55 @@ void expire(Context& context, const TimeForm& form) {
     any_done |= code > kConditionNotMet;
     context.reply.integer(code);
   }
-  if (any_done) deadline_ms <= context.now_ms ? key.changed(kRemoved) : key.changed();
-}
-
-void hexpire(Context& context) {
-  expire(context, {"hexpire", true, true});
-}
-void hpexpire(Context& context) {
-  expire(context, {"hpexpire", false, true});
-}
-void hexpireat(Context& context) {
-  expire(context, {"hexpireat", true, false});
-}
-void hpexpireat(Context& context) {
-  expire(context, {"hpexpireat", false, false});
+  if (any_done) note_deadlines(key, deadline_ms);
 }
 
 // HTTL and related commands: when each field expires.
-void report_deadlines(Context& context, bool in_seconds, bool is_relative) {
+template <bool kInSeconds, bool kIsAbsolute>
+void report_deadlines(Context& context) {
   Key key(context, context.args[1], Key::Use::kRead);
-  if (!key.allows(Type::kHash)) return;
+  if (!key.allows(elements_of(context).type)) return;
   Args fields = read_fields(context);
   if (fields.empty()) return;
-  if (!key.exists()) return reply_no_fields(context, fields.size());
   context.reply.array(fields.size());
   for (std::string_view field : fields) {
-    FieldPlace found = Hash(key).find(field);
-    if (!found) {
+    const std::optional<int64_t> deadline_ms = TimedElements(key).deadline(field, context.now_ms);
+    if (!deadline_ms) {
       context.reply.integer(kNoField);
-    } else if (found.deadline_ms == kNoDeadline) {
+    } else if (*deadline_ms == kNoDeadline) {
       context.reply.integer(kFieldWithoutDeadline);
     } else {
-      const int64_t at_ms = released_deadline(found.deadline_ms);
-      const int64_t shown = is_relative ? std::max<int64_t>(at_ms - context.now_ms, 0) : at_ms;
-      context.reply.integer(in_seconds ? (shown + 999) / 1000 : shown);
+      const int64_t at_ms = released_deadline(*deadline_ms);
+      const int64_t shown = kIsAbsolute ? at_ms : std::max<int64_t>(at_ms - context.now_ms, 0);
+      context.reply.integer(kInSeconds ? shown / 1000 + (shown % 1000 != 0 ? 1 : 0) : shown);
     }
   }
 }
 
-void httl(Context& context) {
-  report_deadlines(context, true, true);
-}
-void hpttl(Context& context) {
-  report_deadlines(context, false, true);
-}
-void hexpiretime(Context& context) {
-  report_deadlines(context, true, false);
-}
-void hpexpiretime(Context& context) {
-  report_deadlines(context, false, false);
+int64_t persist_field(Key& key, std::string_view field) {
+  const std::optional<int64_t> deadline_ms =
+      TimedElements(key).deadline(field, key.context().now_ms);
+  if (!deadline_ms) return kNoField;
+  if (*deadline_ms == kNoDeadline) return kFieldWithoutDeadline;
+  TimedElements(key).set_deadline(field, kNoDeadline);
+  return kDone;
 }
 
-void hpersist(Context& context) {
+void persist_elements(Context& context) {
+  const Elements& of = elements_of(context);
   Key key(context, context.args[1], Key::Use::kWrite);
-  if (!key.allows(Type::kHash)) return;
+  if (!key.allows(of.type)) return;
   Args fields = read_fields(context);
   if (fields.empty()) return;
-  Hash hash(key);
-  hash.drop_due();
-  if (!key.exists()) return reply_no_fields(context, fields.size());
+  TimedElements(key).drop_due();
   bool any_done = false;
   context.reply.array(fields.size());
   for (std::string_view field : fields) {
-    FieldPlace found = hash.find(field);
-    if (!found) {
-      context.reply.integer(kNoField);
-    } else if (found.deadline_ms == kNoDeadline) {
-      context.reply.integer(kFieldWithoutDeadline);
-    } else {
-      hash.set_deadline(field, kNoDeadline);
-      context.reply.integer(kDone);
-      any_done = true;
-    }
+    const int64_t code = persist_field(key, field);
+    any_done |= code == kDone;
+    context.reply.integer(code);
   }
-  if (any_done) key.changed();
+  if (any_done) key.changed(of.persisted);
 }
 
 // --- Values and deadlines in one command --------------------------------------------------------
@@ -250,12 +260,6 @@ FieldPlace reply_field(Key& key, std::string_view field) {
   return found;
 }
 
-// Reports that fields have got this deadline, or have gone because it has passed.
-void note_deadlines(Key& key, int64_t deadline_ms) {
-  constexpr KeyEvent kTimed{"hexpire", kHashEvent};
-  key.changed(deadline_ms <= key.context().now_ms ? kRemoved : kTimed);
-}
-
 void hgetdel(Context& context) {
   Key key(context, context.args[1], Key::Use::kWrite);
   if (!key.allows(Type::kHash)) return;
@@ -267,11 +271,10 @@ void hgetdel(Context& context) {
   for (std::string_view field : fields) {
     if (reply_field(key, field)) any_done |= Hash(key).erase(field);
   }
-  if (any_done) key.changed(kRemoved);
+  if (any_done) key.changed(kFields.removed);
 }
 
 void hgetex(Context& context) {
-  constexpr KeyEvent kPersisted{"hpersist", kHashEvent};
   Key key(context, context.args[1], Key::Use::kWrite);
   FieldOptions options{FieldOptions::Command::kGet};
   if (!key.allows(Type::kHash) || !read_field_options(context, &options)) return;
@@ -289,14 +292,17 @@ void hgetex(Context& context) {
       any_done = true;
     }
   }
-  if (any_done) persists ? key.changed(kPersisted) : note_deadlines(key, options.deadline_ms);
+  if (any_done)
+    persists ? key.changed(kFields.persisted) : note_deadlines(key, options.deadline_ms);
 }
 
-bool meets_condition(const Hash& hash, const FieldOptions& options) {
+bool meets_condition(Key& key, const FieldOptions& options) {
   if (options.condition == FieldOptions::Condition::kNone) return true;
   const bool must_exist = options.condition == FieldOptions::Condition::kAllExist;
-  for (size_t i = 0; i < options.items.size(); i += 2) {
-    if (static_cast<bool>(hash.find(options.items[i])) != must_exist) return false;
+  for (size_t i = 0; i < options.items.size(); i += options.step()) {
+    const bool exists =
+        TimedElements(key).deadline(options.items[i], key.context().now_ms).has_value();
+    if (exists != must_exist) return false;
   }
   return true;
 }
@@ -320,7 +326,7 @@ void hsetex(Context& context) {
   Hash hash(key);
   hash.drop_due();
   const bool has_wrong_key = options.key_must_exist && *options.key_must_exist != key.exists();
-  if (has_wrong_key || !meets_condition(hash, options)) return context.reply.integer(0);
+  if (has_wrong_key || !meets_condition(key, options)) return context.reply.integer(0);
   if (options.deadline == DeadlineOption::kKeep) {
     set_keeping_deadlines(hash, options.items);
   } else {
@@ -336,6 +342,31 @@ void hsetex(Context& context) {
   context.reply.integer(1);
 }
 
+void saddex(Context& context) {
+  FieldOptions options{FieldOptions::Command::kAdd};
+  if (!read_field_options(context, &options)) return;
+  Key key(context, context.args[1], Key::Use::kWrite);
+  if (!key.allows(Type::kSet)) return;
+  const bool is_timed = options.deadline == DeadlineOption::kAt;
+  if (is_timed && !may_store(context, kPeerVersion3, kTimedMembers)) return;
+  Set set(key);
+  set.drop_due();
+  if (!meets_condition(key, options)) return context.reply.integer(0);
+  if (!is_timed || options.deadline_ms > context.now_ms) {
+    set.add_all(options.items);
+    for (const std::string_view member : options.items) {
+      if (options.deadline == DeadlineOption::kUnsaid && set.is_timed()) persist_field(key, member);
+    }
+    key.changed(events::kSetAdd);
+  }
+  bool any_timed = false;
+  for (const std::string_view member : is_timed ? options.items : Args()) {
+    any_timed |= expire_field(key, member, Condition::kNone, options.deadline_ms) != kNoField;
+  }
+  if (any_timed) note_deadlines(key, options.deadline_ms);
+  context.reply.integer(1);
+}
+
 constexpr KeyRange kOneKey{1, 1, 1};
 constexpr std::string_view kPerField = "O(N), N fields given; O(N log M) with M TTLs set";
 constexpr std::string_view kSecondsSyntax =
@@ -347,28 +378,37 @@ constexpr std::string_view kUnixSecondsSyntax =
 constexpr std::string_view kUnixMillisecondsSyntax =
     "key unix-time-milliseconds [NX | XX | GT | LT] FIELDS numfields field [field ...]";
 constexpr std::string_view kFieldsSyntax = "key FIELDS numfields field [field ...]";
+constexpr std::string_view kPerMember = "O(N), N members given; O(N log M) with M TTLs set";
+constexpr std::string_view kMembersSyntax = "key MEMBERS nummembers member [member ...]";
 
 // clang-format off
 const CommandSpec kRows[] = {
     {"HEXPIRE", -6, kWrite | kDenyOom | kFast, kOneKey, CommandGroup::kHash, "7.4.0", kPerField,
-     "Lets fields expire after some seconds.", kSecondsSyntax, hexpire},
+     "Lets fields expire after some seconds.", kSecondsSyntax,
+     expire<true, false>},
     {"HPEXPIRE", -6, kWrite | kDenyOom | kFast, kOneKey, CommandGroup::kHash, "7.4.0", kPerField,
-     "Lets fields expire after some milliseconds.", kMillisecondsSyntax, hpexpire},
+     "Lets fields expire after some milliseconds.", kMillisecondsSyntax,
+     expire<false, false>},
     {"HEXPIREAT", -6, kWrite | kDenyOom | kFast, kOneKey, CommandGroup::kHash, "7.4.0", kPerField,
-     "Lets fields expire at a time in seconds.", kUnixSecondsSyntax, hexpireat},
+     "Lets fields expire at a time in seconds.", kUnixSecondsSyntax,
+     expire<true, true>},
     {"HPEXPIREAT", -6, kWrite | kDenyOom | kFast, kOneKey, CommandGroup::kHash, "7.4.0", kPerField,
-     "Lets fields expire at a time in milliseconds.", kUnixMillisecondsSyntax, hpexpireat},
+     "Lets fields expire at a time in milliseconds.", kUnixMillisecondsSyntax,
+     expire<false, true>},
     {"HTTL", -5, kReadonly | kFast, kOneKey, CommandGroup::kHash, "7.4.0", "O(N), N fields given",
-     "Tells after how many seconds fields expire.", kFieldsSyntax, httl},
+     "Tells after how many seconds fields expire.", kFieldsSyntax,
+     report_deadlines<true, false>},
     {"HPTTL", -5, kReadonly | kFast, kOneKey, CommandGroup::kHash, "7.4.0", "O(N), N fields given",
-     "Tells after how many milliseconds fields expire.", kFieldsSyntax, hpttl},
+     "Tells after how many milliseconds fields expire.", kFieldsSyntax,
+     report_deadlines<false, false>},
     {"HEXPIRETIME", -5, kReadonly | kFast, kOneKey, CommandGroup::kHash, "7.4.0",
-     "O(N), N fields given", "Tells when fields expire, in seconds.", kFieldsSyntax, hexpiretime},
+     "O(N), N fields given", "Tells when fields expire, in seconds.", kFieldsSyntax,
+     report_deadlines<true, true>},
     {"HPEXPIRETIME", -5, kReadonly | kFast, kOneKey, CommandGroup::kHash, "7.4.0",
      "O(N), N fields given", "Tells when fields expire, in milliseconds.", kFieldsSyntax,
-     hpexpiretime},
+     report_deadlines<false, true>},
     {"HPERSIST", -5, kWrite | kFast, kOneKey, CommandGroup::kHash, "7.4.0", kPerField,
-     "Removes the TTLs of fields.", kFieldsSyntax, hpersist},
+     "Removes the TTLs of fields.", kFieldsSyntax, persist_elements},
     {"HGETDEL", -5, kWrite | kFast, kOneKey, CommandGroup::kHash, "8.0.0", "O(N), N fields given",
      "Returns the values of fields and deletes the fields.", kFieldsSyntax, hgetdel},
     {"HGETEX", -5, kWrite | kFast, kOneKey, CommandGroup::kHash, "8.0.0", kPerField,
@@ -379,6 +419,41 @@ const CommandSpec kRows[] = {
      "Sets the values of fields and when they expire, all at once or none.",
      "key [NX | XX] [FNX | FXX] [EX seconds | PX milliseconds | EXAT unix-time-seconds | PXAT "
      "unix-time-milliseconds | KEEPTTL] FIELDS numfields field value [field value ...]", hsetex},
+
+    {"SEXPIRE", -6, kWrite | kDenyOom | kFast, kOneKey, CommandGroup::kSet, "8.12.0", kPerMember,
+     "Lets members expire after some seconds.",
+     "key seconds [NX | XX | GT | LT] MEMBERS nummembers member [member ...]",
+     expire<true, false>},
+    {"SPEXPIRE", -6, kWrite | kDenyOom | kFast, kOneKey, CommandGroup::kSet, "8.12.0", kPerMember,
+     "Lets members expire after some milliseconds.",
+     "key milliseconds [NX | XX | GT | LT] MEMBERS nummembers member [member ...]",
+     expire<false, false>},
+    {"SEXPIREAT", -6, kWrite | kDenyOom | kFast, kOneKey, CommandGroup::kSet, "8.12.0", kPerMember,
+     "Lets members expire at a time in seconds.",
+     "key unix-time-seconds [NX | XX | GT | LT] MEMBERS nummembers member [member ...]",
+     expire<true, true>},
+    {"SPEXPIREAT", -6, kWrite | kDenyOom | kFast, kOneKey, CommandGroup::kSet, "8.12.0", kPerMember,
+     "Lets members expire at a time in milliseconds.",
+     "key unix-time-milliseconds [NX | XX | GT | LT] MEMBERS nummembers member [member ...]",
+     expire<false, true>},
+    {"STTL", -5, kReadonly | kFast, kOneKey, CommandGroup::kSet, "8.12.0",
+     "O(N), N members given", "Tells after how many seconds members expire.", kMembersSyntax,
+     report_deadlines<true, false>},
+    {"SPTTL", -5, kReadonly | kFast, kOneKey, CommandGroup::kSet, "8.12.0",
+     "O(N), N members given", "Tells after how many milliseconds members expire.", kMembersSyntax,
+     report_deadlines<false, false>},
+    {"SEXPIRETIME", -5, kReadonly | kFast, kOneKey, CommandGroup::kSet, "8.12.0",
+     "O(N), N members given", "Tells when members expire, in seconds.", kMembersSyntax,
+     report_deadlines<true, true>},
+    {"SPEXPIRETIME", -5, kReadonly | kFast, kOneKey, CommandGroup::kSet, "8.12.0",
+     "O(N), N members given", "Tells when members expire, in milliseconds.", kMembersSyntax,
+     report_deadlines<false, true>},
+    {"SPERSIST", -5, kWrite | kFast, kOneKey, CommandGroup::kSet, "8.12.0", kPerMember,
+     "Removes the TTLs of members.", kMembersSyntax, persist_elements},
+    {"SADDEX", -5, kWrite | kDenyOom | kFast, kOneKey, CommandGroup::kSet, "8.12.0", kPerMember,
+     "Adds members and sets when they expire, all at once or none.",
+     "key [MNX | MXX] [EX seconds | PX milliseconds | EXAT unix-time-seconds | PXAT "
+     "unix-time-milliseconds | KEEPTTL] MEMBERS nummembers member [member ...]", saddex},
 };
 // clang-format on
 
