@@ -94,6 +94,9 @@ LOADS = {
         prepare=INDEX,
         instead=Load(["SMEMBERS s:__group__"], SETS, group=10, weight=10),
     ),
+    "TS.ADD to SET": Load(
+        ["TS.ADD t:__group__ * __int__ DUPLICATE_POLICY last"], group=10, instead=Load(STRINGS)
+    ),
     "SET to WAIT 1": Load(
         STRINGS, instead=Load(["SET __key__ __data__ ; WAIT 1 0"]), needs_replicas=True
     ),

@@ -240,6 +240,7 @@ class KeyCommands : public ScriptCommands {
       return "ERR Script attempted to access non declared keys: " + to_lower(spec.name) +
              " looks at all there are";
     }
+    if (spec.follows_links != nullptr && spec.follows_links(args) && leave()) return "";
     indexes_.clear();
     if (!CommandTable::key_indexes(spec, args, &indexes_)) return std::string(errors::kSyntax);
     for (int index : indexes_) {

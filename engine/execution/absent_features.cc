@@ -26,7 +26,6 @@ constexpr AbsentFeature kAbsentFeatures[] = {
      "PHSET"},
     {"sparse bitmaps", "BITCONVERT BITRANGEINTARRAY BITROAROP"},
     {"t-digests", "TDIGEST."},
-    {"time series", "TS."},
     {"top-k sketches", "TOPK."},
     {"vector sets",
      "VADD VCARD VDIM VEMB VGETATTR VINFO VISMEMBER VLINKS VRANDMEMBER VRANGE VREM VSETATTR VSIM"},

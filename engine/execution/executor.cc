@@ -263,6 +263,10 @@ void Executor::call(Context& context) {
           context.effects->commit();
         }
         slot.lock.unlock();
+        if (std::exchange(context.begins_anew, false)) [[unlikely]] {
+          context.session.attempts.told_commands = 1;
+          run_locked(context);
+        }
       }
     } else {
       slot.lock.unlock();

@@ -313,6 +313,7 @@ class Examiner {
     if (has_patterns && (spec->locks_all(args) || concatenates_)) return ScriptKeys::kWide;
     const bool spreads = at(given.back().begin) == "unpack";
     args.resize(std::max(args.size(), static_cast<size_t>(std::abs(spec->arity))), "?");
+    if (spec->follows_links != nullptr && spec->follows_links(args)) return ScriptKeys::kUndeclared;
     std::vector<int> indexes;
     if (!CommandTable::key_indexes(*spec, args, &indexes)) return ScriptKeys::kOpaque;
     ScriptKeys worst = ScriptKeys::kDeclared;

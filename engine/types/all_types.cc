@@ -17,6 +17,7 @@ extern const DataType kHashType;
 extern const DataType kStreamType;
 extern const DataType kJsonType;
 extern const DataType kBloomType;
+extern const DataType kTimeSeriesType;
 
 namespace {
 
@@ -30,6 +31,7 @@ constexpr const DataType* kListed[] = {
     &kStreamType,
     &kJsonType,
     &kBloomType,
+    &kTimeSeriesType,
 };
 // clang-format on
 

@@ -91,6 +91,7 @@ const Row kRows[] = {
     {{from(1, kNotKey)}, "SSUBSCRIBE SUNSUBSCRIBE"},
 
     {{counted(1, kReads)}, "SDIFFCARD SINTERCARD SUNIONCARD ZDIFF ZINTER ZINTERCARD ZUNION"},
+    {{counted(1, kReads)}, "TS.NRANGE TS.NREVRANGE"},
     {{counted(1, kTakes)}, "LMPOP ZMPOP"},
     {{counted(1, kReplaces, 2)}, "MSETEX"},
     {{counted(2, kTakes)}, "BLMPOP BZMPOP"},

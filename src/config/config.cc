@@ -255,7 +255,8 @@ bool ConfigTable::is_shared(std::string_view name) const {
                                                       "sentinel.",
                                                       "server.active_expire_effort",
                                                       "server.hz",
-                                                      "storage.fsync"};
+                                                      "storage.fsync",
+                                                      "timeseries."};
   const ConfigRow* const row = find(name);
   if (row == nullptr || row->change != ConfigChange::kLive || row->sensitive) return false;
   return std::ranges::any_of(kSharedHeads,

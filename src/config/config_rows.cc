@@ -532,7 +532,7 @@ std::vector<ConfigView> config_views() {
 }
 
 std::string_view config_section_doc(std::string_view section) {
-  static constexpr std::array<std::pair<std::string_view, std::string_view>, 19> kDocs = {{
+  static constexpr std::array<std::pair<std::string_view, std::string_view>, 20> kDocs = {{
       {"client", "Connections from clients."},
       {"sentinel", "How the node answers clients of Redis Sentinel."},
       {"peer", "Connections from the other nodes of the ring."},
@@ -550,6 +550,7 @@ std::string_view config_section_doc(std::string_view section) {
       {"latency", "What is recorded about slow commands."},
       {"log", "The log."},
       {"notify", "Keyspace notifications."},
+      {"timeseries", "Time series whose command names no options."},
       {"search", "The defaults and limits of searches."},
       {"bloom", "Bloom filters whose command names no size or error rate."},
   }};

@@ -2,6 +2,7 @@
 //
 // The settings of search and of Bloom filters, under the names that Redis 8 gives them.
 #include "engine/search/settings.h"
+#include "engine/types/timeseries/series.h"
 #include "src/config/config_shapes.h"
 
 namespace dyno {
@@ -44,7 +45,21 @@ void add_module_rows(std::vector<ConfigRow>& rows, ModuleLimits& limits) {
       "A cursor that is not read for this long is closed.");
   add("search.index_cursor_limit", "search-index-cursor-limit", at_most(0, 1024), "1024",
       limits.search_cursors, "Cursors of one index that may be open at a node.");
-  add("bloom.error_rate", "bf-error-rate", {.kind = ConfigKind::kFraction}, "0.01",
+  add("timeseries.retention", "ts-retention-policy", time, "0", limits.series_retention_ms,
+      "A new series drops samples that are this much older than its newest. 0: it keeps all.");
+  add("timeseries.duplicate_policy", "ts-duplicate-policy", one_of(timeseries::kPolicyNames),
+      "block", limits.series_duplicate_policy,
+      "What a new series does with a second sample for one timestamp.");
+  add("timeseries.ignore_max_time_diff", "ts-ignore-max-time-diff", time, "0",
+      limits.series_ignore_ms, "The first number of IGNORE for a new series.");
+  add("timeseries.ignore_max_value_diff", "ts-ignore-max-val-diff", {.kind = ConfigKind::kFraction},
+      "0", limits.series_ignore_bits, "The second number of IGNORE for a new series.");
+  add("timeseries.chunk_size", "ts-chunk-size-bytes", bytes(48, kMegabyte), "4096",
+      limits.series_chunk_bytes, "The bytes of samples in each chunk of a new series.");
+  add("timeseries.encoding", "ts-encoding", one_of(timeseries::kEncodingNames), "compressed",
+      limits.series_is_uncompressed,
+      "The form of a new series in RDB files. In memory, samples are always compressed.");
+  add("bloom.error_rate", "bf-error-rate", {.kind = ConfigKind::kFraction, .max = 1}, "0.01",
       limits.bloom_error_bits, "The error rate of a new filter. Above 0.25, it counts as that.");
   add("bloom.initial_size", "bf-initial-size", integer(1, int64_t{1} << 30), "100",
       limits.bloom_capacity, "The capacity of a new filter.");

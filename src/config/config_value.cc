@@ -7,6 +7,7 @@
 #include <array>
 #include <bit>
 #include <charconv>
+#include <cmath>
 #include <numeric>
 #include <utility>
 
@@ -220,9 +221,17 @@ std::string format_file_mode(int64_t mode) {
   return {digits.data(), std::to_chars(digits.data(), digits.data() + digits.size(), mode, 8).ptr};
 }
 
+// A fraction is a rate if its shape ends at 1, and otherwise any number that is not negative.
+bool is_rate(const ConfigShape& shape) {
+  return shape.max == 1;
+}
+
 ParsedConfigValue parse_fraction(const ConfigShape& shape, std::string_view text) {
-  const double number = parse_double(text).value_or(0);
-  if (number <= 0 || number >= 1) return refuse(shape, "argument must be above 0 and below 1");
+  const double number = parse_double(text).value_or(-1);
+  if (is_rate(shape) && (number <= 0 || number >= 1))
+    return refuse(shape, "argument must be above 0 and below 1");
+  if (number < 0 || !std::isfinite(number))
+    return refuse(shape, "argument must be a number that is not negative");
   return {{std::bit_cast<int64_t>(number), {}}, {}};
 }
 
@@ -387,7 +396,8 @@ std::string describe_config_shape(const ConfigShape& shape) {
     case ConfigKind::kFileMode:
       return "permissions in octal, such as 770";
     case ConfigKind::kFraction:
-      return "a number above 0 and below 1, such as \"0.01\"";
+      return is_rate(shape) ? "a number above 0 and below 1, such as \"0.01\""
+                            : "a number that is not negative, such as \"0.5\"";
     case ConfigKind::kText:
       return "text in quotes";
     case ConfigKind::kList:

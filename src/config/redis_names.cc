@@ -39,7 +39,7 @@ constexpr std::string_view kMeaningless =
     "slot-migration-max-failover-repl-bytes slowlog-entry-max-argc slowlog-entry-max-string-len "
     "stream-idmp-duration stream-idmp-maxsize "
     "tls-auto-reload-interval tls-dh-params-file tls-prefer-server-ciphers tls-session-cache-size "
-    "tls-session-cache-timeout tls-session-caching use-exit-on-panic "
+    "tls-session-cache-timeout tls-session-caching ts-num-threads use-exit-on-panic "
     "vset-force-single-threaded-execution watchdog-period";
 
 // Each follows "search-".
@@ -85,6 +85,7 @@ constexpr UnkeptPromise kUnkeptPromises[] = {
     {"tls-cluster", "no", "use peer.encrypt for the links between nodes"},
     {"tls-key-file-pass", "", kNoPassphrase},
     {"tls-protocols", "TLSv1.2 TLSv1.3", "TLS 1.2 and 1.3 are served; remove the line"},
+    {"ts-compaction-policy", "", "a new series gets no rules by itself; use TS.CREATERULE"},
     {"unixsocketgroup", "", "give the socket's directory that group and the setgid bit"},
 };
 
@@ -102,9 +103,8 @@ bool takes_several_words(std::string_view name) {
 bool is_meaningless_directive(std::string_view name) {
   // A ring has no cluster bus.
   if (name.starts_with("cluster-")) return name != "cluster-enabled" && !find_unkept_promise(name);
-  // Nor are there cuckoo filters or time series. The names search-_* tune Redis' own index.
-  if (name.starts_with("cf-") || name.starts_with("ts-") || name.starts_with("search--"))
-    return true;
+  // Nor are there cuckoo filters. The names search-_* tune Redis' own index.
+  if (name.starts_with("cf-") || name.starts_with("search--")) return true;
   constexpr std::string_view kOfSearch = "search-";
   if (name.starts_with(kOfSearch))
     return is_listed(kMeaninglessForSearch, name.substr(kOfSearch.size()));
@@ -126,6 +126,16 @@ bool names_built_in_module(std::string_view text) {
 std::string_view setting_of_module_argument(std::string_view argument) {
   if (is_word(argument, "ERROR_RATE")) return "bf-error-rate";
   if (is_word(argument, "INITIAL_SIZE")) return "bf-initial-size";
+  static constexpr std::pair<std::string_view, std::string_view> kOfTimeSeries[] = {
+      {"CHUNK_SIZE_BYTES", "ts-chunk-size-bytes"},
+      {"DUPLICATE_POLICY", "ts-duplicate-policy"},
+      {"ENCODING", "ts-encoding"},
+      {"IGNORE_MAX_TIME_DIFF", "ts-ignore-max-time-diff"},
+      {"IGNORE_MAX_VAL_DIFF", "ts-ignore-max-val-diff"},
+      {"RETENTION_POLICY", "ts-retention-policy"}};
+  for (const auto& [word, setting] : kOfTimeSeries) {
+    if (is_word(argument, word)) return setting;
+  }
   return search::setting_of_option(argument);
 }
 

@@ -24,7 +24,8 @@ struct UnkeptPromise {
 // Whether loadmodule with this file asks for nothing more than Dyno has.
 [[nodiscard]] bool names_built_in_module(std::string_view text);
 inline constexpr std::string_view kOnlyBuiltInModules =
-    "modules cannot be loaded; rejson.so, redisbloom.so and redisearch.so are built in";
+    "modules cannot be loaded; rejson.so, redisbloom.so, redisearch.so and redistimeseries.so are "
+    "built in";
 // The setting that an argument of loadmodule stands for; empty if there is none.
 [[nodiscard]] std::string_view setting_of_module_argument(std::string_view argument);
 

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "src/feed/key_commands.h"
 
+#include <cmath>
 #include <utility>
 
 #include "engine/base/held_deadline.h"
@@ -11,6 +12,7 @@
 #include "engine/types/hash/hash.h"
 #include "engine/types/list/list.h"
 #include "engine/types/stream/stream_part.h"
+#include "engine/types/timeseries/entry_form.h"
 #include "protocol/number.h"
 
 namespace dyno {
@@ -198,10 +200,31 @@ void KeyCommands::add_part(const Effect& effect, Key& key) {
   const std::string_view command = command_name_of(key);
   if (effect.type == Type::kStream) return add_to_stream(effect, command);
   is_of_module_ = !data_type(effect.type).module.name.empty();
+  if (effect.type == timeseries::kTimeSeries) return add_to_series(effect, key);
   const bool edits_document = command.starts_with("JSON.") && command != "JSON.MSET";
   const bool fills_filter = command.starts_with("BF.") && effect.count != 0;
   needs_value_ = !edits_document && !fills_filter;
   if (!needs_value_) repeat(key);
+}
+
+// The other server trims the series, and follows its rules, by itself.
+void KeyCommands::add_to_series(const Effect& effect, const Key& key) {
+  using timeseries::Change;
+  const auto change = static_cast<Change>(effect.count);
+  const std::string time = std::to_string(effect.position);
+  if (change == Change::kSample) {
+    // LAST is subject to IGNORE, and keeps a number in place of NaN. No sample may be infinite.
+    const bool may_ignore = timeseries::series_in(key.entry()).settings().ignore_value != 0;
+    needs_value_ =
+        std::isinf(effect.score) || (!effect.is_new && (may_ignore || std::isnan(effect.score)));
+    begin({"TS.ADD", effect.key, time, format_double(effect.score), "ON_DUPLICATE",
+           effect.is_new ? "FIRST" : "LAST"});
+  } else if (change == Change::kErased) {
+    begin({"TS.DEL", effect.key, time, std::to_string(timeseries::range_of(effect).last)});
+  } else if (change != Change::kTrimmed) {
+    needs_value_ = change == Change::kCreated ||
+                   effect.position != static_cast<int64_t>(timeseries::Section::kDebts);
+  }
 }
 
 void KeyCommands::add_to_stream(const Effect& effect, std::string_view command) {

@@ -32,6 +32,7 @@ class KeyCommands {
   void add_patch(const Effect& effect);
   void add_to_list(const Effect& effect, Key& key);
   void add_part(const Effect& effect, Key& key);
+  void add_to_series(const Effect& effect, const Key& key);
   void add_to_stream(const Effect& effect, std::string_view command);
   // The client's own command does it, once for all of its effects.
   void repeat(const Key& key);

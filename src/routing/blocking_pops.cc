@@ -11,9 +11,11 @@
 #include "engine/execution/blocking.h"
 #include "engine/execution/permissions.h"
 #include "engine/types/list/commands/list_move.h"
+#include "engine/types/timeseries/arguments.h"
 #include "engine/types/zset/commands/zset_move.h"
 #include "protocol/check.h"
 #include "protocol/number.h"
+#include "protocol/resp_item.h"
 #include "src/peers/serving/request_text.h"
 #include "src/routing/requests/stream_read.h"
 #include "src/routing/transactions/composed_moves.h"
@@ -51,6 +53,29 @@ std::string blocking_reply(const CommandSpec& spec, std::string_view key, std::s
   const std::string name = "$" + std::to_string(key.size()) + "\r\n" + std::string(key) + "\r\n";
   if (!reply.starts_with(kPair)) return std::string(kPair) + name + reply;
   return "*3\r\n" + name + reply.substr(kPair.size());
+}
+
+// Nothing unless it is a valid TS.READ with BLOCK.
+std::optional<timeseries::TailRead> series_read_of(const CommandSpec& spec, Args args) {
+  timeseries::TailRead read;
+  const bool waits = is_series_read(spec) && read.read(args).empty() && read.block_ms;
+  return waits ? std::optional(read) : std::nullopt;
+}
+
+// Nothing if the command has no valid one.
+std::optional<double> timeout_s_of(const CommandSpec& spec, Args args) {
+  if (is_stream_read(spec)) return static_cast<double>(StreamRead(args).timeout_ms()) / 1000;
+  if (!is_series_read(spec)) return parse_double(args[timeout_index(spec, args.size())]);
+  const std::optional<timeseries::TailRead> read = series_read_of(spec, args);
+  if (!read) return std::nullopt;
+  return std::min(static_cast<double>(read->block_ms.value_or(0)) / 1000, kEndlessS);
+}
+
+// Of the first sample in an array of them.
+std::optional<int64_t> first_time_in(std::string_view reply) {
+  std::optional<RespItem> item = take_resp_item(&reply);
+  while (item && item->is_aggregate()) item = take_resp_item(&reply);
+  return item ? parse_int64(item->text) : std::nullopt;
 }
 
 }  // namespace
@@ -112,6 +137,7 @@ struct BlockingPops::Blocking {
   // The whole command, for the next slice.
   [[nodiscard]] std::vector<std::string> sliced() const {
     if (streams) return streams->with_timeout(next_slice_ms());
+    if (series) return series->words(next_slice_ms());
     std::vector<std::string> all = args;
     all[timeout_index(*spec, all.size())] = next_slice();
     return all;
@@ -141,6 +167,7 @@ struct BlockingPops::Blocking {
   RoutedRequest request;  // Without a command.
   int64_t end_us = kNever;
   std::optional<StreamRead> streams;
+  std::optional<timeseries::TailRead> series;
   int64_t began_us = monotonic_us();
   int64_t refused_us = kNever;  // Since then the ring has refused all its slices.
   Phase phase = Phase::kDeciding;
@@ -154,8 +181,7 @@ void BlockingPops::begin(Client& client, const CommandSpec& spec, Args args,
                          RoutedRequest request) {
   std::optional<StreamRead> streams;
   if (is_stream_read(spec)) streams.emplace(args);
-  const auto timeout_s = streams ? static_cast<double>(streams->timeout_ms()) / 1000
-                                 : parse_double(args[timeout_index(spec, args.size())]);
+  const std::optional<double> timeout_s = timeout_s_of(spec, args);
   ReplyPlace place = replies_.add_place(client, request.write, {});
   // The rest of the client's pipeline waits, as on a node without a ring.
   hold_pipeline(client);
@@ -174,9 +200,14 @@ void BlockingPops::begin(Client& client, const CommandSpec& spec, Args args,
   // A client that has sent all gets only what is there.
   if (client.has_sent_all) end_us = 0;
   request.command.clear();
-  Blocking blocking{
-      client.id,         place, &spec, {args.begin(), args.end()}, std::move(request), end_us,
-      std::move(streams)};
+  Blocking blocking{client.id,
+                    place,
+                    &spec,
+                    {args.begin(), args.end()},
+                    std::move(request),
+                    end_us,
+                    std::move(streams),
+                    series_read_of(spec, args)};
   blocking.needs_several = needs_several(spec, args);
   blocking.place_id = blocking.needs_several ? 0 : places_() | 1;
   begin_slice(client, std::make_shared<Blocking>(std::move(blocking)));
@@ -209,6 +240,8 @@ bool BlockingPops::may_wait_here(const Client& client) const {
 }
 
 std::vector<std::string> BlockingPops::rest_of(const Waiter& waiter) {
+  // It comes here only when its time is up.
+  if (const auto series = series_read_of(*waiter.spec, waiter.args)) return series->words({});
   std::vector<std::string> words(waiter.args.begin(), waiter.args.end());
   if (waiter.deadline_ms == 0) return words;
   const int64_t left_ms = std::max<int64_t>(waiter.deadline_ms - unix_time_ms(), 1);
@@ -228,6 +261,7 @@ void BlockingPops::begin_slice(const Client& client, const Blocked& blocked) {
     blocked->request.level = route.level;
     return read_streams(blocked);
   }
+  if (blocked->series) return read_series(blocked);
   if (takes) blocked->request.level = planner_.level_of(client, true);
   if (takes && spans_owners(*blocked)) {
     return try_sources(blocked, 0, blocked->sources().size());
@@ -269,8 +303,28 @@ void BlockingPops::wait_at_owner(const Blocked& blocked) {
   begin_taking(blocked, std::move(request), [this, blocked](std::string reply) {
     if (!is_null_reply(reply)) return answer(*blocked, std::move(reply));
     blocked->refused_us = kNever;
-    wait_again(blocked);
+    if (!blocked->series || monotonic_us() < blocked->end_us)
+      return wait_again(blocked, !blocked->series);
+    look_at_series(blocked, blocked->series->words({}),
+                   [this, blocked](std::string rest) { answer(*blocked, std::move(rest)); });
   });
+}
+
+void BlockingPops::read_series(const Blocked& blocked) {
+  if (blocked->series->is_resolved()) return wait_at_owner(blocked);
+  look_at_series(blocked, {"TS.READ", blocked->series->key, "+"},
+                 [this, blocked](std::string last) {
+                   if (is_error_reply(last)) return answer(*blocked, std::move(last));
+                   blocked->series->resolve(first_time_in(last));
+                   wait_again(blocked, /*has_looked=*/false);
+                 });
+}
+
+void BlockingPops::look_at_series(const Blocked& blocked, const std::vector<std::string>& words,
+                                  InFlightRequests::Then then) {
+  RoutedRequest request = blocked->request;
+  append_request(&request.command, {words.begin(), words.end()});
+  begin_taking(blocked, std::move(request), std::move(then));
 }
 
 void BlockingPops::begin_taking(const Blocked& blocked, RoutedRequest request,

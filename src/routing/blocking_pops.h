@@ -16,7 +16,8 @@
 // waits with RING AWAIT, which takes nothing: at their leaders, or else at a replica of all
 // sources. A move then takes its element under locks (cross_owner.h).
 //
-// Reads of streams differ in their requests: see stream_read.h.
+// Reads of streams differ in their requests: see stream_read.h. TS.READ first resolves its cursor,
+// and takes what there is when its time is up.
 #pragma once
 
 #include <cstddef>
@@ -91,6 +92,11 @@ class BlockingPops {
   void run_under_locks(const Blocked& blocked, InFlightRequests::Then then);
   void wait_for_source(const Blocked& blocked);
   void look_later(const Blocked& blocked);
+
+  void read_series(const Blocked& blocked);
+  // Asks for what the series has, without waiting.
+  void look_at_series(const Blocked& blocked, const std::vector<std::string>& words,
+                      InFlightRequests::Then then);
 
   void read_streams(const Blocked& blocked);
   // Asks the owner of each of the streams. `command` makes the request for one.

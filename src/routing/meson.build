@@ -2,6 +2,7 @@ dyno_routing_sources = files(
   'blocking_pops.cc',
   'moved_requests.cc',
   'request_router.cc',
+  'ring_compactions.cc',
   'ring_gate.cc',
   'stale_reads.cc',
 )

@@ -45,7 +45,8 @@ bool is_alike_at_replicas(const CommandSpec& spec) {
 Take RequestRouter::take(Client& client, const KeyedCommand& command) {
   const uint32_t flags = command.spec.flags;
   if (!client.pending.empty() && may_block(command.spec, command.args)) return park(client);
-  if ((flags & kRunsScript) != 0 && may_leave_owner(client, command)) {
+  const bool finds_keys = (flags & kRunsScript) != 0 || command.spec.follows_links != nullptr;
+  if (finds_keys && may_leave_owner(client, command)) {
     return take_with_any_locks(client, command);
   }
   return (flags & kRunsScript) != 0 && planner_.scripts_reach_keys(client)

@@ -12,6 +12,7 @@
 #include "src/peers/members/cluster_map.h"
 #include "src/peers/news/change_feeds.h"
 #include "src/peers/serving/request_text.h"
+#include "src/routing/ring_compactions.h"
 #include "src/routing/scatter/ring_searches.h"
 #include "src/routing/transactions/cross_owner.h"
 #include "src/routing/transactions/ring_snapshot.h"
@@ -44,7 +45,12 @@ RingGate::RingGate(const RingState& ring, Replica& replica, Executor& executor,
       waits_(ring, lane, replica.clock(), planner_, writers_, replies_, in_flight_),
       wide_(ring, executor, config, planner_, replies_, in_flight_, waits_) {
   in_flight_.set_rerouter(moved_);
-  if (cross_) stale_.emplace(home, executor.commands(), planner_, replies_, *cross_);
+  if (cross_) {
+    stale_.emplace(home, executor.commands(), planner_, replies_, *cross_);
+    compactions_ =
+        std::make_unique<RingCompactions>(home, executor.commands(), planner_, replies_, *cross_);
+    in_flight_.set_compactor(*compactions_);
+  }
   if (search == nullptr) return;
   searches_ = std::make_unique<RingSearches>(RingSearches::Parts{
       *search, ring, config, home, planner_, replies_, in_flight_, waits_.alarms()});
@@ -57,6 +63,7 @@ Take RingGate::take(Client& client, Args args, std::string_view bytes, const Key
   // The last command has had to wait, and comes again.
   if (client.led.is_on && client.led.is_speculative) client.pending.speculative.drop_last();
   client.led.is_on = false;
+  client.is_routed = true;
   const bool is_for_leader = std::exchange(client.read_permit, nullptr) != nullptr &&
                              client.awaits_lock == ReadPermit::kRefused;
   if (is_closed_ || client.pending.speculative.are_stale()) [[unlikely]]
@@ -196,6 +203,10 @@ std::string RingGate::redirection(const Client& client, const CommandSpec& spec,
   const uint16_t port = shown->clients.port_for(client.tls != nullptr);
   if (port == 0 || monotonic_us() - map->since_us < kSettleUs) return {};
   return "MOVED " + std::to_string(slot) + " " + shown->clients.host + ":" + std::to_string(port);
+}
+
+void RingGate::compact_for(Client& client) {
+  compactions_ ? compactions_->compact_for(client) : client.due_compactions.clear();
 }
 
 void RingGate::take_waiter(Client& client, const Waiter& waiter) {

@@ -12,6 +12,7 @@
 //   ReplicaWaits         WAIT and WAITAOF
 //   ClusterWideCommands  commands over all keys or all nodes, and cursors
 //   RingSearches         FT.*
+//   RingCompactions      what the rules of time series owe to other tokens
 //
 // HeldReplies has those of the commands that run here at a leader. The other parts
 // ask the RoutePlanner where a request runs, begin it through InFlightRequests, and put its
@@ -43,6 +44,7 @@ namespace dyno {
 
 class ChangeFeeds;
 class NodeLocks;
+class RingCompactions;
 class RingSearches;
 class SearchHost;
 
@@ -61,6 +63,9 @@ class RingGate final : public LaneGate {
 
   // See HeldReplies::hold().
   [[nodiscard]] bool hold_reply(Client& client) { return held_.hold(client); }
+
+  // See RingCompactions::compact_for().
+  void compact_for(Client& client);
 
   // Whether the blocking command that a client waits in would still run here.
   [[nodiscard]] bool may_wait_here(const Client& client) const {
@@ -117,8 +122,9 @@ class RingGate final : public LaneGate {
   ClientReplies replies_;
   InFlightRequests in_flight_;
   HeldReplies held_;
-  std::unique_ptr<CrossOwner> cross_;  // May be null.
-  std::optional<StaleReads> stale_;    // Likewise.
+  std::unique_ptr<CrossOwner> cross_;             // May be null.
+  std::optional<StaleReads> stale_;               // Likewise.
+  std::unique_ptr<RingCompactions> compactions_;  // Likewise.
   MovedRequests moved_;
   RequestBatcher batcher_;
   BlockingPops pops_;

@@ -11,8 +11,8 @@ J = R.json()
 
 
 def detection():
-    assert {module["name"] for module in R.module_list()} == {"ReJSON", "bf", "search"}
-    assert {module["name"] for module in R.info("modules")["modules"]} == {"ReJSON", "bf", "search"}
+    assert {module["name"] for module in R.module_list()} >= {"ReJSON", "bf", "search"}
+    assert {module["name"] for module in R.info("modules")["modules"]} >= {"ReJSON", "bf", "search"}
     assert R.command()["json.set"]["first_key_pos"] == 1
 
 

@@ -68,6 +68,7 @@ foreach name : [
   'metrics',
   'metrics_page',
   'migrate',
+  'time_series',
   'module_types',
   'search',
   'search_answers',

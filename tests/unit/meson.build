@@ -104,6 +104,7 @@ unit_names = [
   'engine/types/string/commands/bitmap',
   'engine/types/string/commands/hyperloglog',
   'engine/types/string/commands/lcs',
+  'engine/types/timeseries/timeseries',
   'engine/types/toy_type',
   'engine/types/zset/commands/geo',
   'engine/types/zset/zset',

@@ -39,6 +39,8 @@ class RingHandoff {
   // The client's command has run here, and its reply is the last in the output. It is taken back
   // if it has to wait: for a majority, for the catalog, or for earlier replies.
   void place_reply(Client& client) {
+    if (!client.due_compactions.empty()) [[unlikely]]
+      parts_.gate.compact_for(client);
     const bool is_held = client.led.is_on && parts_.gate.hold_reply(client);
     if (std::exchange(client.has_changed_catalog, false) && !client.close_after_reply) {
       await_catalog(client);

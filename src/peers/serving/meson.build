@@ -1,4 +1,5 @@
 dyno_server_sources += files(
+  'due_compactions.cc',
   'held_watches.cc',
   'kept_places.cc',
   'node_locks.cc',

@@ -14,6 +14,7 @@
 #include "src/clients/key_slots.h"
 #include "src/clients/long_commands.h"
 #include "src/os/event_loop.h"
+#include "src/peers/serving/due_compactions.h"
 #include "src/peers/serving/held_watches.h"
 #include "src/peers/serving/node_locks.h"
 #include "src/peers/serving/request_text.h"
@@ -348,6 +349,7 @@ void RemoteRuns::try_current(bool is_late) {
   }
   made.is_logged = position != WriteLog::position_of_thread();
   made.attempts = session.attempts;
+  made.due_compactions = std::exchange(session.due_compactions, {});
   if (attempt.ran == Ran::kAwaitsDisk) {
     made.lock_epoch = session.awaits_lock;
     if (made.lock_epoch == 0) made.awaited = Spill::wanted_by_thread();
@@ -395,6 +397,7 @@ bool RemoteRuns::conclude(Job& job, Attempt attempt, std::unique_ptr<Client>& se
   if (made.receipt.tenures() == nullptr) made.receipt.begin(job.run.tenures);
   if (earlier.receipt.tenures() != nullptr) made.receipt.add(earlier.receipt);
   made.uses_any_key |= earlier.uses_any_key;
+  std::ranges::move(earlier.due_compactions, std::back_inserter(made.due_compactions));
   if (attempt.ran == Ran::kDone) {
     if (job.wait.id != 0)
       places_.note_visit(job.wait.id, job.wait.step == WaitPlace::Step::kLeaves);
@@ -403,6 +406,7 @@ bool RemoteRuns::conclude(Job& job, Attempt attempt, std::unique_ptr<Client>& se
       made.replies =
           order->conclude(order_place(), job.run, made.replies, &made.receipt, &made.frames);
     }
+    append_due_compactions(made.due_compactions, &made.replies);
     lane_.ran(ring_now(), job.run.run,
               {std::move(made.replies), std::move(made.frames), made.is_logged ? log_->end() : 0,
                std::move(made.receipt), made.uses_any_key, /*was_served=*/false, quiet});
@@ -471,7 +475,7 @@ void RemoteRuns::prepare(Client& session, const SessionFacts& facts, const Outbo
   session.id = facts.writer;
   session.authenticated = true;
   session.awaits_disk = false;
-  session.is_forwarded = true;
+  session.is_forwarded = session.is_routed = true;
   session.is_reported_elsewhere = facts.is_reported;
   session.read_permit = session.led.permit_for(run);
   session.takes_only_local = run.tenures != nullptr;

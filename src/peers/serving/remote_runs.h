@@ -113,6 +113,7 @@ class RemoteRuns {
     std::string replies;
     std::vector<Frame> frames;
     Receipt receipt;
+    std::vector<DueCompaction> due_compactions;
     bool uses_any_key = false;
     bool is_logged = false;  // They have written to the log.
     Stamp before = 0;        // All their writes have later stamps; 0: they have no frames.

@@ -72,7 +72,8 @@ std::optional<std::vector<std::string_view>> elements_of_reply(std::string_view 
   for (int64_t i = 0; i < head->count; ++i) {
     const std::string_view from = reply;
     const auto item = take_resp_item(&reply);
-    if (!item || (item->kind != '$' && item->kind != ':' && item->kind != '_')) return std::nullopt;
+    if (!item || std::string_view("$:_-").find(item->kind) == std::string_view::npos)
+      return std::nullopt;
     elements.push_back(from.substr(0, from.size() - reply.size()));
   }
   return elements;

@@ -38,8 +38,8 @@ void for_each_request(std::string_view bytes, auto visit) {
 [[nodiscard]] bool is_null_reply(std::string_view reply);
 // Of a pop, blocking or not, that has found nothing.
 [[nodiscard]] bool is_empty_pop(std::string_view reply);
-// The elements of an array of bulk strings, nulls and integers, each with its header and line ends;
-// nothing if the reply is something else.
+// The elements of an array of bulk strings, nulls, integers and errors, each with its header and
+// line ends; nothing if the reply is something else.
 [[nodiscard]] std::optional<std::vector<std::string_view>> elements_of_reply(
     std::string_view reply);
 // The size of the first of several replies, in any version of RESP; 0 if it is incomplete.

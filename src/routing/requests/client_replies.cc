@@ -42,7 +42,18 @@ void ClientReplies::settle(uint64_t client, const ReplyPlace& place, std::string
   if (bytes.starts_with('-') && bytes.find("-UNKNOWN") != bytes.npos) [[unlikely]] {
     if (Client* found = find_client(client)) found->has_unlogged_writes = true;
   }
+  if (!held_back_.empty() && held_back_.contains(client)) [[unlikely]] {
+    held_back_[client].replies.emplace_back(place, std::move(bytes));
+    return;
+  }
   place->settle(std::move(bytes));
+  note_ready(client);
+}
+
+void ClientReplies::release(uint64_t client) {
+  if (--held_back_.at(client).holds != 0) return;
+  auto held = held_back_.extract(client);
+  for (auto& [place, bytes] : held.mapped().replies) place->settle(std::move(bytes));
   note_ready(client);
 }
 

@@ -10,6 +10,7 @@
 #include <span>
 #include <string>
 #include <string_view>
+#include <unordered_map>
 #include <vector>
 
 #include "src/clients/client.h"
@@ -66,6 +67,9 @@ class ClientReplies {
   [[nodiscard]] ReplyPlace add_held(Client& client);
   // Once for each place. `is_counted`: an error has already been counted where it occurred.
   void settle(uint64_t client, const ReplyPlace& place, std::string bytes, bool is_counted = false);
+  // The client's places are not settled until each call of the first has had one of the second.
+  void hold_back(uint64_t client) { ++held_back_[client].holds; }
+  void release(uint64_t client);
   // Answers with an error, given without '-' and line end.
   [[nodiscard]] Take refuse(Client& client, std::string_view error);
   // See SpeculativeReads::note_seen(). Without a place, the request is before all.
@@ -85,10 +89,16 @@ class ClientReplies {
   [[nodiscard]] int64_t& bytes() const { return home_.pending_reply_bytes(); }
 
  private:
+  struct HeldBack {
+    size_t holds = 0;
+    std::vector<std::pair<ReplyPlace, std::string>> replies;
+  };
+
   ClientHome& home_;
   const RoutePlanner& planner_;
   std::vector<uint64_t> answered_;  // Clients with replies to be handed over.
   std::vector<uint64_t> with_stale_reads_;
+  std::unordered_map<uint64_t, HeldBack> held_back_;  // By client.
 };
 
 }  // namespace dyno

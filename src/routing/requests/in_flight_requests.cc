@@ -9,6 +9,7 @@
 
 #include "engine/base/system_clock.h"
 #include "protocol/check.h"
+#include "src/peers/serving/due_compactions.h"
 #include "src/peers/serving/request_text.h"
 #include "src/routing/requests/merged_replies.h"
 
@@ -122,6 +123,10 @@ void InFlightRequests::withdraw(uint64_t id) {
 void InFlightRequests::answer(Outbox::Answer& answer, int64_t now_us) {
   const Unanswered* unanswered = unanswered_.find(answer.request);
   if (unanswered == nullptr) return;
+  if (auto due = take_due_compactions(&answer.bytes); !due.empty() && compactor_ != nullptr) {
+    compactor_->compact(std::move(due), clients_of(unanswered->receiver));
+    unanswered = unanswered_.find(answer.request);
+  }
   if (answer.returned != nullptr && rerouter_ != nullptr) [[unlikely]] {
     const auto* step = std::get_if<Step>(&unanswered->receiver);
     if (unanswered->kind != RoutedRequest::Kind::kPop && (step == nullptr || !step->is_plain)) {
@@ -241,6 +246,16 @@ void InFlightRequests::note_seen(const Receiver& receiver, int64_t written_us) {
   } else {
     replies_.note_seen(std::get<Step>(receiver).client, nullptr, written_us);
   }
+}
+
+std::vector<uint64_t> InFlightRequests::clients_of(const Receiver& receiver) {
+  if (const auto* owed = std::get_if<OwedReply>(&receiver)) return {owed->client};
+  if (const auto* step = std::get_if<Step>(&receiver)) return {step->client};
+  std::vector<uint64_t> clients;
+  for (const OwedReply& each : std::get<std::vector<OwedReply>>(receiver)) {
+    if (clients.empty() || clients.back() != each.client) clients.push_back(each.client);
+  }
+  return clients;
 }
 
 void InFlightRequests::note_writer(uint64_t client, NodeIndex writer) {

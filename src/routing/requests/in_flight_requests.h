@@ -43,11 +43,22 @@ class InFlightRequests {
     ~Rerouter() = default;
   };
 
+  // Takes the compactions that requests have left undone, before their replies are passed on.
+  class Compactor {
+   public:
+    // REQUIRES: neither is empty.
+    virtual void compact(std::vector<DueCompaction> due, std::span<const uint64_t> clients) = 0;
+
+   protected:
+    ~Compactor() = default;
+  };
+
   InFlightRequests(Lane& lane, const Config& config, ClientReplies& replies,
                    const ClientWriters& writers)
       : lane_(lane), config_(config), replies_(replies), writers_(writers) {}
 
   void set_rerouter(Rerouter& rerouter) { rerouter_ = &rerouter; }
+  void set_compactor(Compactor& compactor) { compactor_ = &compactor; }
 
   // None of these is answered before it returns.
   // The reply goes to its place as it is.
@@ -116,6 +127,7 @@ class InFlightRequests {
   void reroute(const std::vector<OwedReply>& group, RoutedRequest request);
   // Tells the clients' speculative reads of the last atomic write that the request may have seen.
   void note_seen(const Receiver& receiver, int64_t written_us);
+  [[nodiscard]] static std::vector<uint64_t> clients_of(const Receiver& receiver);
   void note_writer(uint64_t client, NodeIndex writer);
 
   Lane& lane_;
@@ -123,6 +135,7 @@ class InFlightRequests {
   ClientReplies& replies_;
   const ClientWriters& writers_;
   Rerouter* rerouter_ = nullptr;
+  Compactor* compactor_ = nullptr;
   Pool<Unanswered> unanswered_;  // By the id of the request.
   RequestTimes times_;
 };

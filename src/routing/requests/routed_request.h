@@ -53,6 +53,10 @@ struct RoutedRequest {
 [[nodiscard]] inline bool is_read_only(const CommandSpec& spec) {
   return (spec.flags & (kWrite | kPubSub)) == 0;
 }
+// It runs by steps, wherever its own keys are.
+[[nodiscard]] inline bool follows_links(const CommandSpec& spec, Args args) {
+  return spec.follows_links != nullptr && spec.follows_links(args);
+}
 // As an MSET whose last value is missing: it fails on any node, and touches no key.
 [[nodiscard]] inline bool lacks_last_value(const CommandSpec& spec, Args args) {
   return spec.keys.step > 1 && (args.size() - 1) % static_cast<size_t>(spec.keys.step) != 0;

@@ -53,6 +53,11 @@ SpecialCommands::SpecialCommands(const CommandTable& commands)
       {"FT.HYBRID", Special::kSearch},
       {"FT.INFO", Special::kSearch},
       {"FT.TAGVALS", Special::kSearch},
+      {"TS.QUERYINDEX", Special::kLabels},
+      {"TS.QUERYLABELS", Special::kLabels},
+      {"TS.MGET", Special::kLabels},
+      {"TS.MRANGE", Special::kLabels},
+      {"TS.MREVRANGE", Special::kLabels},
   };
   for (const auto& [name, special] : kSpecials) {
     const CommandSpec* spec = commands.find_name(name);

@@ -34,6 +34,7 @@ enum class Special : uint8_t {
   kHotKeys,
   kFeed,
   kSearch,
+  kLabels,
   kSnapshot,
 };
 

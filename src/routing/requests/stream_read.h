@@ -25,8 +25,14 @@ namespace dyno {
   return spec.group == CommandGroup::kStream && (spec.flags & kBlocking) != 0;
 }
 [[nodiscard]] bool has_block_option(Args stream_read);
+[[nodiscard]] inline bool is_series_read(const CommandSpec& spec) {
+  return spec.name == "TS.READ";
+}
 [[nodiscard]] inline bool may_block(const CommandSpec& spec, Args args) {
-  return (spec.flags & kBlocking) != 0 && (!is_stream_read(spec) || has_block_option(args));
+  if ((spec.flags & kBlocking) == 0) return false;
+  // MAX_COUNT has one argument, and BLOCK two.
+  if (is_series_read(spec)) return args.size() > 5;
+  return !is_stream_read(spec) || has_block_option(args);
 }
 
 // Streams are given by their index among the command's keys.

@@ -11,6 +11,7 @@
 #include "engine/commands/cluster_cursor.h"
 #include "engine/types/shared/element_cursor.h"
 #include "engine/types/shared/scan_cursor.h"
+#include "engine/types/timeseries/label_search.h"
 #include "protocol/contains.h"
 #include "protocol/words.h"
 #include "ring/membership/failure_detector.h"
@@ -76,6 +77,7 @@ struct ClusterWideCommands::Wide {
   int64_t moved_us = kNever;         // When a node first had another layout.
   std::string own_info = {};         // Of INFO: this node's reply.
   bool drops_indexes = false;
+  std::shared_ptr<timeseries::LabelSearch> labels = {};
 };
 
 Take ClusterWideCommands::take_wide(Client& client, Special special, Args args) {
@@ -85,7 +87,8 @@ Take ClusterWideCommands::take_wide(Client& client, Special special, Args args) 
   const bool catches_up =
       special != Special::kFlush && cursor == 0 && planner_.may_be_behind(client);
   // Clients of Redis Cluster ask each node for the keys that it shows (Keyspace::is_hidden()).
-  if (config_.ring.redis_cluster && special != Special::kFlush && !client.is_transfer) {
+  if (config_.ring.redis_cluster && special != Special::kFlush && special != Special::kLabels &&
+      !client.is_transfer) {
     if (!planner_.may_ask(ring_.self(), /*write=*/true)) {
       return replies_.refuse(client, "CLUSTERDOWN this node serves no slots at present");
     }
@@ -140,6 +143,7 @@ NodeSpan ClusterWideCommands::rack_to_ask(Special special, NodeSpan away) const 
 
 void ClusterWideCommands::ask_rack(const Client& client, NodeSpan rack, Wide wide) {
   if (wide.special == Special::kScan) return scan(client, rack, std::move(wide));
+  if (wide.special == Special::kLabels) return search_labels(client, rack, std::move(wide));
   const Merging merging = wide.special == Special::kCount    ? Merging::kSum
                           : wide.special == Special::kNames  ? Merging::kConcatenate
                           : wide.special == Special::kRandom ? Merging::kFirstFound
@@ -160,6 +164,27 @@ void ClusterWideCommands::ask_rack(const Client& client, NodeSpan rack, Wide wid
         if (repeats(wide, is_info ? NodeSpan() : nodes, replies)) return;
         settle(wide,
                is_info ? with_keyspace_of(wide.own_info, replies) : merged_reply(merging, replies));
+      });
+}
+
+void ClusterWideCommands::search_labels(const Client& client, NodeSpan rack, Wide wide) {
+  if (wide.labels == nullptr) {
+    const std::vector<std::string_view> words = wide.words();
+    wide.labels = std::make_shared<timeseries::LabelSearch>(*executor_.commands().find(words),
+                                                            words, executor_.limits());
+  }
+  if (wide.labels->is_done()) return settle(wide, wide.labels->reply_for(client, client.protocol));
+  std::vector<RoutedRequest> requests;
+  for (const NodeIndex node : rack) {
+    requests.push_back(planner_.request_for_keys_of(node, client, wide.labels->request(), false));
+  }
+  in_flight_.ask_all(
+      client.id, std::move(requests),
+      [this, wide, nodes = std::vector(rack.begin(), rack.end())](const auto& replies) {
+        if (repeats(wide, nodes, replies)) return;
+        wide.labels->take(replies);
+        const Client* found = replies_.find_client(wide.client);
+        found == nullptr ? settle(wide, {}) : search_labels(*found, nodes, wide);
       });
 }
 

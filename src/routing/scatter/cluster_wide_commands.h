@@ -62,7 +62,7 @@ class ClusterWideCommands {
   // A flush that has succeeded then drops the indexes.
   void set_searches(RingSearches& searches) { searches_ = &searches; }
 
-  // DBSIZE, KEYS, SCAN, RANDOMKEY and the flushes.
+  // DBSIZE, KEYS, SCAN, RANDOMKEY, the flushes, and queries by label.
   [[nodiscard]] Take take_wide(Client& client, Special special, Args args);
   [[nodiscard]] Take take_pubsub(Client& client, Special special, Args args);
   // CLIENT LIST, KILL, UNBLOCK, PAUSE, UNPAUSE and TRACKING.
@@ -98,6 +98,8 @@ class ClusterWideCommands {
                              const std::vector<std::string>& replies);
   void begin_again(Wide wide);
   void settle(const Wide& wide, std::string reply);
+  // Begins the next round of a query by label, or answers it.
+  void search_labels(const Client& client, NodeSpan rack, Wide wide);
   void scan_by_slots(const Client& client, NodeSpan rack, Wide wide, uint64_t cursor);
   void scan(const Client& client, NodeSpan rack, Wide wide);
   // The node that goes on with a cursor of the ring; kNoNode: none can.

@@ -95,7 +95,7 @@ uint64_t ScatterGather::split_commands() {
 bool ScatterGather::may_scatter(const CommandSpec& spec) {
   return spec.name == "MGET" || spec.name == "MSET" || spec.name == "DEL" ||
          spec.name == "UNLINK" || spec.name == "EXISTS" || spec.name == "TOUCH" ||
-         spec.name == "JSON.MGET";
+         spec.name == "JSON.MGET" || spec.name == "TS.MADD";
 }
 
 std::vector<RoutedRequest> ScatterGather::parts_of(const CommandSpec& spec, Args args,

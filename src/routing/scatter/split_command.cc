@@ -23,7 +23,7 @@ std::vector<std::string_view> part_of_command(const CommandSpec& spec, Args args
 
 std::string reply_of_parts(std::string_view command, const KeyGroups& groups,
                            const std::vector<std::string>& replies) {
-  if (command.ends_with("MGET")) return interleaved_reply(groups, replies);
+  if (command.ends_with("MGET") || command == "TS.MADD") return interleaved_reply(groups, replies);
   return merged_reply(command.ends_with("MSET") ? Merging::kAllOk : Merging::kSum, replies);
 }
 

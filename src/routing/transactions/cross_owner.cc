@@ -132,7 +132,7 @@ bool CrossOwner::may_leave_owner(const Client& client, const CommandSpec& spec, 
     return !planner_.scripts_reach_keys(client);
   }
   const Special special = specials_.of(spec);
-  if (special == Special::kSearch) return true;
+  if (special == Special::kSearch || follows_links(spec, args)) return true;
   if (!planner_.has_divided_rack()) return false;
   if (special == Special::kSort) return spec.locks_all(args);
   // Clients of Redis Cluster ask each node for the keys that it shows.
@@ -142,6 +142,7 @@ bool CrossOwner::may_leave_owner(const Client& client, const CommandSpec& spec, 
 
 bool CrossOwner::needs_steps(const QueuedCommand& command) const {
   const CommandSpec& spec = *command.spec;
+  if (follows_links(spec, command.args)) return true;
   if ((spec.flags & kRunsScript) == 0) return specials_.is_wide(spec, command.args);
   const auto script = script_of(spec, command.args, executor_.commands());
   return script != nullptr && script->keys_used.load() != ScriptKeys::kDeclared;

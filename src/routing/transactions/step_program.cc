@@ -25,6 +25,10 @@ std::string StepProgram::run(const CommandSpec& spec, Args args) {
   if (special == Special::kSwap) return resp_error("ERR SWAPDB is not possible on a ring");
   if (is_of_whole_database(special)) return run_on_whole_database(steps_, special, args);
   if (special == Special::kSearch) return run_search(steps_, spec, args);
+  if (spec.follows_links != nullptr &&
+      (spec.follows_links(args) || steps_.keys_of(spec, args).size() > 1)) {
+    return run_body(spec, args);
+  }
   const std::string refusal = steps_.executor().refuse_databases(spec, args);
   return refusal.empty() ? run_composed(steps_, spec, args) : resp_error(refusal);
 }
@@ -39,21 +43,27 @@ std::string StepProgram::select(std::string_view index) {
   return "+OK\r\n";
 }
 
-std::string StepProgram::run_script(const CommandSpec& spec, Args args) {
+std::string StepProgram::run_body(const CommandSpec& spec, Args args) {
   Executor& executor = steps_.executor();
   Client& session = steps_.session();
-  const std::shared_ptr<const Script> script = script_of(spec, args, executor.commands());
-  tokens_.clear();
-  was_wide_ = false;
   ByteBuffer buffer;
   Reply reply(&buffer, session.protocol);
   Context context{executor, executor.keyspace(), executor.limits(), session, reply};
   context.spec = &spec;
   context.args = args;
   context.now_ms = unix_time_ms();
+  RemoteCalls* const outer = session.remote_calls;
   session.remote_calls = this;
   spec.body(context);
-  session.remote_calls = nullptr;
+  session.remote_calls = outer;
+  return std::string(buffer.view());
+}
+
+std::string StepProgram::run_script(const CommandSpec& spec, Args args) {
+  const std::shared_ptr<const Script> script = script_of(spec, args, steps_.executor().commands());
+  tokens_.clear();
+  was_wide_ = false;
+  std::string reply = run_body(spec, args);
 
   std::vector<RequestKey> used;
   for (const Token token : tokens_) used.push_back({0, {}, token});
@@ -62,11 +72,11 @@ std::string StepProgram::run_script(const CommandSpec& spec, Args args) {
     key_across_ = first_key_;
   for (const RequestKey& key : steps_.keys_of(spec, args)) tokens_.erase(key.token);
   // A run that has ended early shows only what the script may use.
-  const bool is_complete = steps_.failure().empty() && !is_error_reply(buffer.view());
+  const bool is_complete = steps_.failure().empty() && !is_error_reply(reply);
   if (script != nullptr && (is_complete || was_wide_ || !tokens_.empty())) {
     note_run(*script, !tokens_.empty(), was_wide_);
   }
-  return std::string(buffer.view());
+  return reply;
 }
 
 bool StepProgram::call(const CommandSpec& spec, Args args, Reply& reply) {

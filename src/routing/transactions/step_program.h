@@ -25,6 +25,8 @@ class StepProgram final : private RemoteCalls {
 
  private:
   [[nodiscard]] std::string run_script(const CommandSpec& spec, Args args);
+  // Runs the command's body here, and its calls at their owners.
+  [[nodiscard]] std::string run_body(const CommandSpec& spec, Args args);
   [[nodiscard]] std::string select(std::string_view index);
   [[nodiscard]] bool call(const CommandSpec& spec, Args args, Reply& reply) override;
 

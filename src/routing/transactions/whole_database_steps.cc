@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "src/routing/transactions/whole_database_steps.h"
 
+#include "engine/types/timeseries/label_search.h"
 #include "src/peers/serving/request_text.h"
 #include "src/routing/requests/merged_replies.h"
 #include "src/routing/scatter/ring_cursor.h"
@@ -33,6 +34,34 @@ std::string scan_nodes(LockedSteps& steps, const LockedSteps::Nodes& nodes,
   return joined_page(pages, kSlotCursorEnd, steps.executor().keyspace(), steps.session().db);
 }
 
+// The same for an array of names that are each followed by something.
+std::string own_pairs(LockedSteps& steps, NodeIndex node, const std::string& reply) {
+  const std::optional<StepWords> all = elements_of_reply(reply);
+  if (!all) return reply;
+  StepWords names;
+  for (size_t i = 0; i + 1 < all->size(); i += 2) names.push_back((*all)[i]);
+  steps.keep_keys_of(node, &names);
+  std::string array = "*" + std::to_string(2 * names.size()) + "\r\n";
+  for (size_t i = 0, kept = 0; kept < names.size(); i += 2) {
+    if ((*all)[i].data() == names[kept].data()) array.append(names[kept++]).append((*all)[i + 1]);
+  }
+  return array;
+}
+
+std::string search_labels(LockedSteps& steps, const LockedSteps::Nodes& nodes, Args args) {
+  const Executor& executor = steps.executor();
+  timeseries::LabelSearch search(*executor.commands().find(args), args, executor.limits());
+  while (!search.is_done()) {
+    std::vector<std::string> replies;
+    for (const Owner& owner : nodes.owners) {
+      const std::string reply = steps.run_at(owner, search.request(), /*writes=*/false);
+      replies.push_back(nodes.overlap ? own_pairs(steps, owner.node, reply) : reply);
+    }
+    search.take(replies);
+  }
+  return search.reply_for(steps.session(), steps.session().protocol);
+}
+
 }  // namespace
 
 std::string run_on_whole_database(LockedSteps& steps, Special special, Args args) {
@@ -47,6 +76,7 @@ std::string run_on_whole_database(LockedSteps& steps, Special special, Args args
   if (writes && nodes.are_moving) {
     return steps.give_up("-TRYAGAIN a script or a transaction cannot flush while keys move\r\n");
   }
+  if (special == Special::kLabels) return search_labels(steps, nodes, args);
   const StepWords words(args.begin(), args.end());
   if (special == Special::kScan) return scan_nodes(steps, nodes, words);
   const bool counts_names = special == Special::kCount && nodes.overlap;

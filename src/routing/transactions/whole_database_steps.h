@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// KEYS, SCAN, DBSIZE, RANDOMKEY and the flushes inside a script or a transaction over several
-// owners. They lock the nodes that run the ring's writes, and ask each for the keys that it runs:
-// only there are the transaction's own writes sure to be.
+// KEYS, SCAN, DBSIZE, RANDOMKEY, the flushes and queries by label inside a script or a transaction
+// over several owners. They lock the nodes that run the ring's writes, and ask each for the keys
+// that it runs: only there are the transaction's own writes sure to be.
 #pragma once
 
 #include <string>
@@ -14,7 +14,7 @@ namespace dyno {
 
 [[nodiscard]] inline bool is_of_whole_database(Special special) {
   return special == Special::kCount || special == Special::kNames || special == Special::kScan ||
-         special == Special::kRandom || special == Special::kFlush;
+         special == Special::kRandom || special == Special::kFlush || special == Special::kLabels;
 }
 // REQUIRES: is_of_whole_database().
 [[nodiscard]] std::string run_on_whole_database(LockedSteps& steps, Special special, Args args);

@@ -119,7 +119,7 @@ class OneNode(ModuleTest):
     def test_loadmodule_names_only_what_is_built_in(self):
         with Dyno("--loadmodule", "/opt/lib/rejson.so", "--loadmodule", "redisbloom.so") as node:
             self.assertEqual(node.must("JSON.SET", "k", "$", 1), b"OK")
-        words = [*local_ring.SERVER, "--check-config", "--loadmodule", "redistimeseries.so"]
+        words = [*local_ring.SERVER, "--check-config", "--loadmodule", "redisgears.so"]
         done = subprocess.run(words, capture_output=True, text=True, timeout=PATIENCE, check=False)
         self.assertEqual(done.returncode, 2)
         self.assertIn("are built in", done.stdout + done.stderr)

@@ -158,7 +158,7 @@ class SingleNodeTest(unittest.TestCase):
             return node.info()["import_error"]
 
         empty = b"$18\r\nREDIS0009\xff" + bytes(8)
-        commands = b"*2\r\n$7\r\nTS.INFO\r\n$3\r\ndoc\r\n*2\r\n$4\r\nINCR\r\n$1\r\nn\r\n"
+        commands = b"*2\r\n$7\r\nRG.DUMP\r\n$3\r\ndoc\r\n*2\r\n$4\r\nINCR\r\n$1\r\nn\r\n"
         with socket.create_server(("127.0.0.1", 0)) as listener, Dyno() as node:
             listener.settimeout(PATIENCE)
             start = "REPLICAOF", "127.0.0.1", listener.getsockname()[1]
@@ -168,7 +168,7 @@ class SingleNodeTest(unittest.TestCase):
             self.assertRegex(node.call("REPLICAOF", "NO", "ONE"), b"^ERR .*incomplete")
             node.must(*start)
             serve(listener, empty + commands)
-            await_true(error, lambda: '"TS.INFO" "doc"' in error())
+            await_true(error, lambda: '"RG.DUMP" "doc"' in error())
             node.must("CONFIG", "SET", "import-skip-unknown", "yes")
             node.must(*start)
             serve(listener, empty + commands)

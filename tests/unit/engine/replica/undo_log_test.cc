@@ -225,6 +225,8 @@ TEST_CASE("each type gets its facts back, with their timestamps") {
         "XREADGROUP GROUP g c COUNT 1 STREAMS k >"},
        {"XADD k MAXLEN 2 3-1 f v", "XREADGROUP GROUP g d STREAMS k >", "XACK k g 1-1", "XDEL k 2-1",
         "XGROUP DESTROY k g"}},
+      {{"TS.ADD k 1 1", "TS.CREATE other", "TS.CREATERULE k other AGGREGATION sum 2", "TS.ADD k 2 2"},
+       {"TS.ADD k 9 9", "TS.ADD k 1 5 ON_DUPLICATE sum", "TS.DEL k 2 3", "TS.ALTER k LABELS a b"}},
       {{"JSON.SET k $ '{\"a\":[1,2]}'"}, {"JSON.ARRAPPEND k $.a 3", "JSON.DEL k $.a[0]"}},
       {{"BF.RESERVE k 0.01 2", "BF.ADD k a"}, {"BF.MADD k b c d e f g h", "BF.ADD k a"}},
       {{"SET k v", "HSET other f v", "FLUSHALL", "RPUSH k a", "SADD other m"},
