@@ -20,6 +20,11 @@ class Load(NamedTuple):
     needs_replicas: bool = False
 
 
+def filled_by(request: str, creation: str, instead: str) -> Load:
+    """For a sketch, which must be created. The peer counts exactly."""
+    return Load([request], [request], prepare=[creation], instead=Load([instead], [instead]))
+
+
 STRINGS = ["SET __key__ __data__"]
 HASHES = ["HSET h:__group__ f__member__ __data__"]
 LISTS = ["RPUSH l:__group__ __data__"]
@@ -86,6 +91,21 @@ LOADS = {
     "GET over TLS": Load(["GET __key__"], STRINGS, is_tls=True),
     "JSON.SET to SET": Load(DOCUMENTS, instead=Load(TEXTS)),
     "JSON.GET to GET": Load(["JSON.GET __key__"], DOCUMENTS, instead=Load(["GET __key__"], TEXTS)),
+    "CF.ADD, CF.DEL to SADD, SREM": Load(
+        ["CF.ADD c m__id__ ; CF.DEL c m__id__"],
+        ["CF.ADD c f__id__"],
+        prepare=["CF.RESERVE c 1000000"],
+        instead=Load(["SADD c m__id__ ; SREM c m__id__"], ["SADD c f__id__"]),
+    ),
+    "CMS.INCRBY to HINCRBY": filled_by(
+        "CMS.INCRBY c m__id__ 1", "CMS.INITBYDIM c 2000 5", "HINCRBY c m__id__ 1"
+    ),
+    "TOPK.ADD to ZINCRBY": filled_by(
+        "TOPK.ADD t m__id__", "TOPK.RESERVE t 50 2000 5 0.9", "ZINCRBY t 1 m__id__"
+    ),
+    "TDIGEST.ADD to ZADD": filled_by(
+        "TDIGEST.ADD t __int__", "TDIGEST.CREATE t", "ZADD t __int__ m__id__"
+    ),
     "FT.SEARCH to SMEMBERS": Load(
         ["FT.SEARCH i @tag:{t__group__} NOCONTENT"],
         TAGGED,

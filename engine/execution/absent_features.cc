@@ -19,14 +19,10 @@ constexpr AbsentFeature kAbsentFeatures[] = {
     {"arrays",
      "ARCOUNT ARDEL ARDELRANGE ARGET ARGETRANGE ARGREP ARINFO ARINSERT ARLASTITEMS ARLEN ARMGET "
      "ARMSET ARNEXT AROP ARRING ARSCAN ARSEEK ARSET"},
-    {"count-min sketches", "CMS."},
-    {"cuckoo filters", "CF."},
     {"path hashes",
      "PHCARD PHDEL PHDELPREFIX PHEXISTS PHGET PHGETALL PHLONGEST PHMGET PHMSET PHPREFIXES PHSCAN "
      "PHSET"},
     {"sparse bitmaps", "BITCONVERT BITRANGEINTARRAY BITROAROP"},
-    {"t-digests", "TDIGEST."},
-    {"top-k sketches", "TOPK."},
     {"vector sets",
      "VADD VCARD VDIM VEMB VGETATTR VINFO VISMEMBER VLINKS VRANDMEMBER VRANGE VREM VSETATTR VSIM"},
     {kAbsentPartOfSearch, "FT."},

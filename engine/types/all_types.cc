@@ -18,6 +18,10 @@ extern const DataType kStreamType;
 extern const DataType kJsonType;
 extern const DataType kBloomType;
 extern const DataType kTimeSeriesType;
+extern const DataType kCuckooType;
+extern const DataType kCountMinType;
+extern const DataType kTopKType;
+extern const DataType kTDigestType;
 
 namespace {
 
@@ -32,6 +36,10 @@ constexpr const DataType* kListed[] = {
     &kJsonType,
     &kBloomType,
     &kTimeSeriesType,
+    &kCuckooType,
+    &kCountMinType,
+    &kTopKType,
+    &kTDigestType,
 };
 // clang-format on
 

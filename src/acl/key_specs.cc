@@ -111,6 +111,7 @@ const Row kRows[] = {
     {{at(1, kReplaces), counted(2, kReads)}, "ZDIFFSTORE ZINTERSTORE ZUNIONSTORE"},
     {{at(2, kReplaces), from(3, kReads)}, "BITOP"},
     {{at(1, kRw | kAccess | kInsert), from(2, kReads)}, "PFMERGE"},
+    {{at(1, kReadsAndUpdates), counted(2, kReads)}, "CMS.MERGE TDIGEST.MERGE"},
     {{at(3, kTakes), after("KEYS", -2, kTakes | kIncomplete, -1)}, "MIGRATE"},
     {{at(1, kReads), after("STORE", 6, kReplaces), after("STOREDIST", 6, kReplaces)}, "GEORADIUS"},
     {{at(1, kReads), after("STORE", 5, kReplaces), after("STOREDIST", 5, kReplaces)},

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "src/commands/modules.h"
 
+#include <algorithm>
 #include <vector>
 
 #include "engine/search/search_module.h"
@@ -14,7 +15,9 @@ namespace {
 std::vector<Module> built_in_modules() {
   std::vector<Module> modules;
   for (const DataType* type : all_types()) {
-    if (!type->module.name.empty()) modules.push_back(type->module);
+    const std::string_view name = type->module.name;
+    const bool is_listed = std::ranges::find(modules, name, &Module::name) != modules.end();
+    if (!name.empty() && !is_listed) modules.push_back(type->module);
   }
   modules.push_back(search::kSearchModule);
   return modules;

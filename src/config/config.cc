@@ -240,6 +240,7 @@ bool ConfigTable::is_shared(std::string_view name) const {
                                                       "client.tcp_keepalive",
                                                       "client.timeout",
                                                       "client.tracked_keys_limit",
+                                                      "cuckoo.",
                                                       "encoding.",
                                                       "latency.",
                                                       "memory.lfu_",

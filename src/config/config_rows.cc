@@ -553,6 +553,7 @@ std::string_view config_section_doc(std::string_view section) {
       {"timeseries", "Time series whose command names no options."},
       {"search", "The defaults and limits of searches."},
       {"bloom", "Bloom filters whose command names no size or error rate."},
+      {"cuckoo", "Cuckoo filters: the options of new ones, and how far all may grow."},
   }};
   for (const auto& [name, doc] : kDocs) {
     if (name == section) return doc;

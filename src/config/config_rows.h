@@ -84,7 +84,7 @@ void add_sentinel_rows(std::vector<ConfigRow>& rows, Config::Sentinel& sentinel)
 void add_ring_config_rows(std::vector<ConfigRow>& rows, Config& config);
 // Those of the sections rdb and import.
 void add_transfer_rows(std::vector<ConfigRow>& rows, Config& config);
-// Those of the sections search and bloom.
+// Those of the sections search, bloom and cuckoo.
 void add_module_rows(std::vector<ConfigRow>& rows, ModuleLimits& limits);
 // Those that only Redis has, which are all fixed.
 void add_redis_rows(std::vector<ConfigRow>& rows);

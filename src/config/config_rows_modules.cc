@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The settings of search and of Bloom filters, under the names that Redis 8 gives them.
+// The settings of search and of filters, under the names that Redis 8 gives them.
 #include "engine/search/settings.h"
 #include "engine/types/timeseries/series.h"
+#include "engine/types/cuckoo/cuckoo_filter.h"
 #include "src/config/config_shapes.h"
 
 namespace dyno {
@@ -66,6 +67,18 @@ void add_module_rows(std::vector<ConfigRow>& rows, ModuleLimits& limits) {
   add("bloom.expansion_factor", "bf-expansion-factor", integer(0, 32768), "2",
       limits.bloom_expansion,
       "By this factor each layer of a filter exceeds the last. 0: it has only one.");
+  add("cuckoo.initial_size", "cf-initial-size", integer(2, int64_t{1} << 30), "1024",
+      limits.cuckoo_capacity,
+      "The capacity of a new cuckoo filter. At least twice the bucket size.");
+  add("cuckoo.bucket_size", "cf-bucket-size", integer(1, cuckoo::kBucketSizeMax), "2",
+      limits.cuckoo_bucket_size, "The fingerprints in each bucket of a new cuckoo filter.");
+  add("cuckoo.max_iterations", "cf-max-iterations", integer(1, cuckoo::kIterationsMax), "20",
+      limits.cuckoo_iterations, "A new cuckoo filter grows if moving so many items makes no room.");
+  add("cuckoo.expansion_factor", "cf-expansion-factor", integer(0, cuckoo::kExpansionMax), "1",
+      limits.cuckoo_expansion,
+      "By this factor each layer of a new cuckoo filter exceeds the last. 0: it has only one.");
+  add("cuckoo.max_expansions", "cf-max-expansions", integer(1, cuckoo::kLayersMax), "32",
+      limits.cuckoo_layers, "A cuckoo filter with so many layers refuses additions.");
 }
 
 }  // namespace dyno

@@ -103,8 +103,8 @@ bool takes_several_words(std::string_view name) {
 bool is_meaningless_directive(std::string_view name) {
   // A ring has no cluster bus.
   if (name.starts_with("cluster-")) return name != "cluster-enabled" && !find_unkept_promise(name);
-  // Nor are there cuckoo filters. The names search-_* tune Redis' own index.
-  if (name.starts_with("cf-") || name.starts_with("search--")) return true;
+  // The names search-_* tune Redis' own index.
+  if (name.starts_with("search--")) return true;
   constexpr std::string_view kOfSearch = "search-";
   if (name.starts_with(kOfSearch))
     return is_listed(kMeaninglessForSearch, name.substr(kOfSearch.size()));

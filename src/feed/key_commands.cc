@@ -11,6 +11,7 @@
 #include "engine/types/data_type.h"
 #include "engine/types/hash/hash.h"
 #include "engine/types/list/list.h"
+#include "engine/types/redis_bloom.h"
 #include "engine/types/stream/stream_part.h"
 #include "engine/types/timeseries/entry_form.h"
 #include "protocol/number.h"
@@ -194,15 +195,15 @@ void KeyCommands::add_to_list(const Effect& effect, Key& key) {
   if (effect.count > 1) extend({std::to_string(effect.count)});
 }
 
-// Only its type can read such an effect, but the commands of modules are deterministic. A new
-// filter is not: its shape may come from settings.
+// Only its type can read such an effect, so the command is repeated, as Redis does. But not for a new
+// filter or sketch: it may come from settings, or from other keys.
 void KeyCommands::add_part(const Effect& effect, Key& key) {
   const std::string_view command = command_name_of(key);
   if (effect.type == Type::kStream) return add_to_stream(effect, command);
   is_of_module_ = !data_type(effect.type).module.name.empty();
   if (effect.type == timeseries::kTimeSeries) return add_to_series(effect, key);
   const bool edits_document = command.starts_with("JSON.") && command != "JSON.MSET";
-  const bool fills_filter = command.starts_with("BF.") && effect.count != 0;
+  const bool fills_filter = is_of_redis_bloom(effect.type) && effect.count != 0;
   needs_value_ = !edits_document && !fills_filter;
   if (!needs_value_) repeat(key);
 }

@@ -72,6 +72,7 @@ foreach name : [
   'module_types',
   'search',
   'search_answers',
+  'sketch_types',
   'newer_commands',
   'newest_commands',
   'newer_formats',

@@ -53,7 +53,8 @@ ORDER = """
     engine/paging engine/script engine/replica/delta engine/replica/record engine/replica
     engine/disk/log engine/disk
     engine/types/string/commands engine/types/list/commands engine/types/set/commands
-    engine/types/zset/commands engine/types/hash/commands engine/commands engine/types/*
+    engine/types/zset/commands engine/types/hash/commands engine/commands
+    engine/types/sketches engine/types/*
     engine/search engine/maintenance
     ring/core ring/replication ring/membership ring/repair ring/consensus ring/change
     ring/transactions ring/coordinator ring/links ring
@@ -295,7 +296,7 @@ def rule_includes(tree):
                 yield path, number, "%s must not include %s" % (own, name)
             elif room in ORDER and room_of(name) in ORDER[ORDER.index(room) + 1 :]:
                 yield path, number, "%s must not include %s, which is above it" % (room, name)
-            if room == PLUG_IN:
+            if room in (PLUG_IN, "engine/types/sketches"):
                 if room_of(name) == PLUG_IN and os.path.dirname(name) != os.path.dirname(path):
                     yield path, number, "a type must not include another: %s" % name
                 continue

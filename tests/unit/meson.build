@@ -99,6 +99,7 @@ unit_names = [
   'engine/types/shared/btree',
   'engine/types/shared/packed',
   'engine/types/shared/page_directory',
+  'engine/types/sketches/sketches',
   'engine/types/stream/id_log',
   'engine/types/stream/stream_merge',
   'engine/types/string/commands/bitmap',

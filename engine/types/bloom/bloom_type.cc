@@ -13,6 +13,7 @@
 #include "engine/types/bloom/parts.h"
 #include "engine/types/byte_reader.h"
 #include "engine/types/data_type.h"
+#include "engine/types/redis_bloom.h"
 #include "protocol/words.h"
 
 namespace dyno::bloom {
@@ -413,7 +414,7 @@ extern const DataType kBloomType{.type = bloom::kBloom,
                                  .rdb = &bloom::kRdbOps,
                                  .format = &bloom::kPartFormat,
                                  .parts = &bloom::kPartOps,
-                                 .module = {"bf", 20816, "redisbloom.so"},
+                                 .module = kRedisBloom,
                                  .peer_version = kPeerVersion2};
 
 }  // namespace dyno

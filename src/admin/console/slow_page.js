@@ -56,11 +56,13 @@ function hot_keys(ring, { hot, has_sampled }) {
   ], hot, has_sampled ? 'No key stands out.' : 'Sampling…');
 }
 
+const UNCOUNTED_TYPES = ['string', 'MBbloomCF', 'CMSk-TYPE', 'TopK-TYPE', 'TDIS-TYPE'];
+
 function large_keys(ring, { large, searched_share }) {
   const progress = `${percent(searched_share)} of the keys searched`;
   return ranking('Largest keys', searched_share < 1 ? progress : 'By memory, on one replica', [
     ['Key', key => key_cell(ring, key), 'lead'],
-    ['Type', key => [key.kind, key.kind !== 'string' &&
+    ['Type', key => [key.kind, !UNCOUNTED_TYPES.includes(key.kind) &&
       h('small', counted(key.length, key.kind === 'MBbloom--' ? 'layer' : 'element'))], 'tight'],
     ['Size', key => with_meter(bytes(key.size), key.size / large[0].size), 'number'],
   ], large, searched_share < 1 ? 'Searching…' : 'There are no keys in memory.');

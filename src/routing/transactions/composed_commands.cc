@@ -326,7 +326,8 @@ class Composer {
   }
 
   std::string compute() {
-    const bool is_merge = spec_.name == "PFMERGE";
+    const bool keeps_deadline = spec_.name == "PFMERGE" || spec_.name == "CMS.MERGE";
+    const bool is_merge = keeps_deadline || spec_.name == "TDIGEST.MERGE";
     const int stored = is_merge ? 1 : ScatterGather::destination_of(spec_, indexes_);
     std::set<std::string> sources;
     for (const int at : indexes_) {
@@ -339,7 +340,7 @@ class Composer {
     const std::string_view name = args_[static_cast<size_t>(stored)];
     const std::optional<std::string> value = copies().dump(name);
     if (is_error_reply(reply)) return reply;
-    const std::string deadline = is_merge ? steps_.run({"PEXPIRETIME", name}) : "";
+    const std::string deadline = keeps_deadline ? steps_.run({"PEXPIRETIME", name}) : "";
     std::string written = value ? restore(name, *value, deadline, true) : steps_.run({"DEL", name});
     return is_error_reply(written) ? written : reply;
   }

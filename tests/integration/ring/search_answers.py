@@ -502,7 +502,7 @@ class Starts(unittest.TestCase):
 
     def test_the_settings_of_redis_modules_are_read(self):
         lines = "search-timeout 500", "search-default-dialect 2", "bf-error-rate 0.001"
-        ignored = "search-workers 4", "search-_numeric-compress no", "cf-bucket-size 2"
+        ignored = "search-workers 4", "search-_numeric-compress no"
         with tempfile.TemporaryDirectory() as folder:
             path = os.path.join(folder, "redis.conf")
             with open(path, "w") as file:

@@ -229,6 +229,12 @@ TEST_CASE("each type gets its facts back, with their timestamps") {
        {"TS.ADD k 9 9", "TS.ADD k 1 5 ON_DUPLICATE sum", "TS.DEL k 2 3", "TS.ALTER k LABELS a b"}},
       {{"JSON.SET k $ '{\"a\":[1,2]}'"}, {"JSON.ARRAPPEND k $.a 3", "JSON.DEL k $.a[0]"}},
       {{"BF.RESERVE k 0.01 2", "BF.ADD k a"}, {"BF.MADD k b c d e f g h", "BF.ADD k a"}},
+      {{"CF.RESERVE k 4", "CF.ADD k a"}, {"CF.INSERT k ITEMS b c d e f g h", "CF.DEL k a"}},
+      {{"CMS.INITBYDIM k 9 2", "CMS.INCRBY k a 1", "EXPIRE k 100"},
+       {"CMS.INCRBY k a 1 b 2", "CMS.MERGE k 2 k k", "CMS.INCRBY k a 1"}},
+      {{"TOPK.RESERVE k 2", "TOPK.ADD k a"}, {"TOPK.ADD k b b c c c", "TOPK.ADD k a"}},
+      {{"TDIGEST.CREATE k COMPRESSION 1", "TDIGEST.ADD k 1 2 3 4 5 6 7 8 9", "EXPIRE k 100"},
+       {"TDIGEST.ADD k 1 2 3 4 5 6 7 8 9", "TDIGEST.MERGE k 1 k", "TDIGEST.RESET k"}},
       {{"SET k v", "HSET other f v", "FLUSHALL", "RPUSH k a", "SADD other m"},
        {"RPUSH k b", "FLUSHALL", "SET k v", "FLUSHDB", "SET other w"}},
   };
@@ -264,6 +270,7 @@ TEST_CASE("a rollback costs what the transaction has changed, not the size of it
       {"XADD k #-1 f " + filler, {"XADD k MAXLEN 1999 * f v", "XDEL k 900-1"}},
       {"APPEND k " + filler, {"SETBIT k 900 1", "SETRANGE k 5000 new"}},
       {"BF.INSERT k CAPACITY 2000000 ITEMS #", {"BF.ADD k new"}},
+      {"CF.INSERT k CAPACITY 2000000 ITEMS #", {"CF.ADD k new", "CF.DEL k 7"}},
   };
   for (const auto& [fill, aborted] : cases) {
     const std::string& first = aborted.front();

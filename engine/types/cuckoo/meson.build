@@ -1,0 +1,4 @@
+engine_type_sources += files(
+  'cuckoo_filter.cc',
+  'cuckoo_type.cc',
+)

@@ -1,0 +1,6 @@
+engine_type_sources += files(
+  'editor.cc',
+  'entry_form.cc',
+  'parts.cc',
+  'sketch.cc',
+)

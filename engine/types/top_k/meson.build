@@ -1,0 +1,4 @@
+engine_type_sources += files(
+  'heavy_keeper.cc',
+  'top_k_type.cc',
+)
