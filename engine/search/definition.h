@@ -14,7 +14,7 @@
 #include "engine/execution/session.h"
 #include "engine/search/expression.h"
 #include "engine/search/language.h"
-#include "engine/search/vector_math.h"
+#include "engine/search/vector_names.h"
 #include "engine/types/json/path.h"
 
 namespace dyno::search {

@@ -3,12 +3,12 @@
 
 #include <algorithm>
 
+#include "engine/json/text_reader.h"
 #include "engine/search/arguments.h"
 #include "engine/search/language.h"
 #include "engine/types/hash/hash_fields.h"
 #include "engine/types/json/entry_form.h"
 #include "engine/types/json/path_search.h"
-#include "engine/types/json/text_reader.h"
 #include "engine/types/json/text_writer.h"
 
 namespace dyno::search {

@@ -104,7 +104,7 @@ std::vector<DocId> Finder::list_nearest(size_t count) {
       8 * breadth * static_cast<double>(vectors.linked_count()) / (passing + 1);
   std::optional<std::vector<Neighbour>> found;
   if (!clause.is_exact && passing > kAlwaysScanned && passing > walk_cost) {
-    Graph::Filter filter;
+    VectorField::Filter filter;
     if (!shows_all_ || request_.query.root.kind != Clause::Kind::kAll) {
       filter = [this](DocId doc) { return is_shown(doc) && matcher_->test(doc); };
     }

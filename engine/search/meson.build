@@ -9,7 +9,6 @@ search_sources = files(
   'expression.cc',
   'finder.cc',
   'functions.cc',
-  'graph.cc',
   'highlight.cc',
   'hybrid.cc',
   'index.cc',
@@ -30,6 +29,4 @@ search_sources = files(
   'terms.cc',
   'value.cc',
   'vector_field.cc',
-  'vector_math.cc',
-  'vector_sketch.cc',
 )

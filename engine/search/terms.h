@@ -13,7 +13,7 @@
 #include "engine/memory/containers.h"
 #include "engine/search/definition.h"
 #include "engine/search/sorted_blocks.h"
-#include "engine/search/vector_rows.h"
+#include "engine/search/vector_names.h"
 
 namespace dyno::search {
 

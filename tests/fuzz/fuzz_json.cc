@@ -6,9 +6,9 @@
 #include <string>
 #include <vector>
 
+#include "engine/json/text_reader.h"
 #include "engine/types/json/cbor_reader.h"
 #include "engine/types/json/path_search.h"
-#include "engine/types/json/text_reader.h"
 #include "engine/types/json/text_writer.h"
 #include "protocol/check.h"
 

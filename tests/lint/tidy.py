@@ -29,7 +29,8 @@ DEFINED = re.compile(
     r"\w[\w:<>,&* ]*?(?<![:\w])(\w+)\s*(?:[(={;[]|: |final )"
 )
 # Folders whose files are compiled one by one.
-APART = ("engine/commands/", "engine/types/", "tests/unit/", "tests/support/", "tests/fuzz/")
+APART = ("engine/commands/", "engine/json/", "engine/types/", "engine/vectors/")
+APART += ("tests/unit/", "tests/support/", "tests/fuzz/")
 
 # Which folders a folder may include. Tests may include all, and nothing includes them.
 INCLUDES = {
@@ -49,6 +50,7 @@ INCLUDES_EXTRA = {
 ORDER = """
     protocol
     engine/base engine/memory engine/keyspace engine/execution engine/types/shared engine/types
+    engine/json engine/vectors
     engine/types/string engine/types/list engine/types/set engine/types/zset engine/types/hash
     engine/paging engine/script engine/replica/delta engine/replica/record engine/replica
     engine/disk/log engine/disk

@@ -11,9 +11,9 @@
 #include <cstdint>
 #include <span>
 
+#include "engine/json/packed_value.h"
 #include "engine/memory/containers.h"
 #include "engine/types/json/address.h"
-#include "engine/types/json/packed_value.h"
 
 namespace dyno::json {
 

@@ -4,9 +4,9 @@
 #include <cstring>
 #include <memory>
 
+#include "engine/json/text_reader.h"
 #include "engine/types/json/cbor_reader.h"
 #include "engine/types/json/edit.h"
-#include "engine/types/json/text_reader.h"
 #include "engine/types/json/text_writer.h"
 #include "engine/types/rdb_module.h"
 

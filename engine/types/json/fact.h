@@ -19,10 +19,10 @@
 #include <string>
 #include <string_view>
 
+#include "engine/json/packed_value.h"
 #include "engine/replica/delta/part.h"
 #include "engine/types/json/address.h"
 #include "engine/types/json/counter.h"
-#include "engine/types/json/packed_value.h"
 
 namespace dyno::json {
 

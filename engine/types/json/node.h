@@ -7,11 +7,11 @@
 #include <cstdint>
 #include <memory>
 
+#include "engine/json/packed_value.h"
 #include "engine/memory/containers.h"
 #include "engine/types/json/address.h"
 #include "engine/types/json/counter.h"
 #include "engine/types/json/gap_vector.h"
-#include "engine/types/json/packed_value.h"
 
 namespace dyno::json {
 

@@ -5,7 +5,7 @@
 #include <charconv>
 #include <utility>
 
-#include "engine/types/json/text_reader.h"
+#include "engine/json/text_reader.h"
 #include "protocol/utf8.h"
 
 namespace dyno::json {

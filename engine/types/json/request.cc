@@ -6,9 +6,9 @@
 #include <functional>
 #include <optional>
 
+#include "engine/json/text_reader.h"
 #include "engine/types/json/entry_form.h"
 #include "engine/types/json/path_search.h"
-#include "engine/types/json/text_reader.h"
 #include "protocol/words.h"
 
 namespace dyno::json {

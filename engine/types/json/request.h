@@ -13,7 +13,7 @@
 
 #include "engine/execution/command.h"
 #include "engine/execution/context.h"
-#include "engine/types/json/float_type.h"
+#include "engine/json/float_type.h"
 #include "engine/types/json/path.h"
 #include "engine/types/json/text_writer.h"
 

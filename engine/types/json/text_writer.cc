@@ -5,7 +5,7 @@
 #include <charconv>
 #include <cstring>
 
-#include "engine/types/json/plain_run.h"
+#include "engine/json/plain_run.h"
 
 namespace dyno::json {
 namespace {

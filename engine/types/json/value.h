@@ -9,7 +9,7 @@
 #include <string_view>
 #include <vector>
 
-#include "engine/types/json/builder.h"
+#include "engine/json/builder.h"
 #include "engine/types/json/node.h"
 
 namespace dyno::json {

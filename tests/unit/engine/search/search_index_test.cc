@@ -36,9 +36,9 @@ TEST_CASE("all instruction sets give the same distances, for all types") {
       for (size_t metric = 0; metric < std::size(expected); ++metric) {
         const search::VectorShape shape{dimensions, static_cast<Component>(type),
                                         static_cast<Metric>(metric)};
-        const search::VectorBytes a = search::vector_of(shape, left);
-        const search::VectorBytes b = search::vector_of(shape, right);
-        for (const search::Distance each : search::distances_for(shape)) {
+        const search::VectorBytes a = vectors::vector_of(shape, left);
+        const search::VectorBytes b = vectors::vector_of(shape, right);
+        for (const vectors::Distance each : vectors::distances_for(shape)) {
           CHECK(std::abs(each(a.data(), b.data(), shape.width()) - expected[metric]) < 1e-6);
         }
       }
@@ -57,7 +57,7 @@ TEST_CASE("all instruction sets give the same products of bytes") {
     b.push_back(static_cast<char>(y));
     expected += x * y;
   }
-  for (const search::ByteProduct each : search::byte_products()) {
+  for (const vectors::ByteProduct each : vectors::byte_products()) {
     CHECK(each(a.data(), b.data(), a.size()) == expected);
   }
 }
@@ -67,7 +67,7 @@ TEST_CASE("each float of 16 bits stays as it is, unless it is too large") {
     const int end = type == Component::kFloat16 ? 0x7c00 : 0x5864;
     for (int bits = 0; bits <= 0xffff; bits += bits % 0x400 < 0x300 ? 0x41 : 1) {
       const char blob[] = {static_cast<char>(bits), static_cast<char>(bits >> 8)};
-      const search::VectorBytes vector = search::vector_of({1, type}, std::string_view(blob, 2));
+      const search::VectorBytes vector = vectors::vector_of({1, type}, std::string_view(blob, 2));
       REQUIRE(vector.empty() == ((bits & 0x7fff) >= end));
       if (!vector.empty()) REQUIRE(std::equal(blob, blob + 2, vector.begin()));
     }
@@ -76,8 +76,8 @@ TEST_CASE("each float of 16 bits stays as it is, unless it is too large") {
 
 TEST_CASE("numbers are rounded to their type, or refused") {
   const auto kept = [](Component type, double number) {
-    const search::VectorBytes vector = search::vector_of({1, type}, std::span(&number, 1));
-    return vector.empty() ? HUGE_VAL : search::components_of({1, type}, vector.data()).at(0);
+    const search::VectorBytes vector = vectors::vector_of({1, type}, std::span(&number, 1));
+    return vector.empty() ? HUGE_VAL : vectors::components_of({1, type}, vector.data()).at(0);
   };
   CHECK(kept(Component::kFloat16, -2.5) == -2.5);
   CHECK(kept(Component::kFloat16, 0.1) == 0.0999755859375);
@@ -99,12 +99,12 @@ TEST_CASE("a sketch is near the distance, or leaves it to the vectors") {
     // Far from the origin, a byte cannot tell them apart.
     for (const double offset : {0.0, 1000.0, 1e6}) {
       const search::VectorShape shape{100, Component::kFloat32, metric};
-      search::VectorRows rows(shape, /*has_sketches=*/true);
+      vectors::VectorRows rows(shape, /*has_sketches=*/true);
       for (DocId doc = 0; doc < 50; ++doc) {
         std::vector<double> numbers(shape.dimensions);
         for (double& number : numbers) number = static_cast<double>(random() % 1000) - 500;
         numbers[3] += 10 * offset;
-        rows.set(doc, search::vector_of(shape, numbers));
+        rows.set(doc, vectors::vector_of(shape, numbers));
         if (doc == 0) continue;
         const double exact = rows.distance(rows.at(0), doc);
         const double rough = rows.rough_distance(rows.at(0), doc);
@@ -128,7 +128,7 @@ struct Churn {
   search::VectorBytes vector() {
     std::vector<double> numbers(8);
     for (double& number : numbers) number = static_cast<double>(random() % 1000);
-    return search::vector_of({8}, numbers);
+    return vectors::vector_of({8}, numbers);
   }
   // With `twins`, every other vector is the same, in the middle of the rest.
   void replace_all(bool twins = false) {
@@ -136,7 +136,7 @@ struct Churn {
       search::Document document{std::to_string(i), 0, search::Document::State::kFit};
       document.fields = {{{"dogs w" + std::to_string(random())}, {}, {}}, {{}, {}, vector()}};
       if (twins && i % 2 == 0)
-        document.fields[1].vector = search::vector_of({8}, std::vector(8, 500.0));
+        document.fields[1].vector = vectors::vector_of({8}, std::vector(8, 500.0));
       index.put(document);
       REQUIRE(index.link_vector());
     }
@@ -179,7 +179,7 @@ TEST_CASE_FIXTURE(Churn, "replacing all documents again and again does not wear 
 TEST_CASE_FIXTURE(Churn, "equal vectors do not trap a walk, and all are found") {
   replace_all(/*twins=*/true);
   CHECK(recall() >= 95);
-  const search::VectorBytes same = search::vector_of({8}, std::vector(8, 500.0));
+  const search::VectorBytes same = vectors::vector_of({8}, std::vector(8, 500.0));
   for (DocId i = 0; i < kDocuments; i += 2) {
     const auto walked = index.vectors(1).walk(same, 1, 10, {});
     REQUIRE(walked.has_value());

@@ -10,9 +10,9 @@
 #include <utility>
 #include <vector>
 
+#include "engine/json/text_reader.h"
 #include "engine/types/json/cbor_reader.h"
 #include "engine/types/json/path_search.h"
-#include "engine/types/json/text_reader.h"
 #include "engine/types/json/text_writer.h"
 
 namespace dyno::json::json_text_test {

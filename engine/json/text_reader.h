@@ -6,8 +6,8 @@
 #include <string>
 #include <string_view>
 
-#include "engine/types/json/builder.h"
-#include "engine/types/json/float_type.h"
+#include "engine/json/builder.h"
+#include "engine/json/float_type.h"
 
 namespace dyno::json {
 

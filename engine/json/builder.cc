@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "engine/types/json/builder.h"
+#include "engine/json/builder.h"
 
 #include <algorithm>
 #include <cstring>

@@ -11,24 +11,16 @@
 #include <span>
 
 #include "engine/memory/containers.h"
-#include "engine/search/vector_sketch.h"
+#include "engine/vectors/space.h"
+#include "engine/vectors/vector_sketch.h"
 
-namespace dyno::search {
+namespace dyno::vectors {
 
-// The number of a document in an index. Those of removed documents are used again.
-using DocId = uint32_t;
-
-struct Neighbour {
-  double distance = 0;
-  DocId doc = 0;
-
-  bool operator<(const Neighbour& other) const { return distance < other.distance; }
-};
-
-class VectorRows {
+class VectorRows final : public Space {
  public:
   VectorRows(const VectorShape& shape, bool has_sketches)
-      : width_(shape.width()),
+      : shape_(shape),
+        width_(shape.width()),
         vector_bytes_(shape.vector_bytes()),
         distance_(distances_for(shape).front()),
         sketcher_(has_sketches ? std::optional(Sketcher(shape)) : std::nullopt),
@@ -36,9 +28,10 @@ class VectorRows {
         row_bytes_(sketcher_ ? (vector_bytes_ + sketcher_->sketch_bytes() + 63) / 64 * 64
                              : vector_bytes_) {}
 
+  [[nodiscard]] size_t row_bytes() const { return row_bytes_; }
   [[nodiscard]] bool has_sketches() const { return sketcher_.has_value(); }
   // These two REQUIRE that it is set.
-  [[nodiscard]] const char* at(DocId doc) const { return rows_[doc].get(); }
+  [[nodiscard]] const char* at(DocId doc) const override { return rows_[doc].get(); }
   [[nodiscard]] std::span<const char> vector_at(DocId doc) const {
     return {at(doc), vector_bytes_};
   }
@@ -58,16 +51,23 @@ class VectorRows {
   [[nodiscard]] double distance(const char* vector, DocId doc) const {
     return distance_(vector, at(doc), width_);
   }
-  void prefetch(DocId doc) const { prefetch_bytes(at(doc), vector_bytes_); }
+  [[gnu::always_inline]] void prefetch(DocId doc) const { prefetch_bytes(at(doc), vector_bytes_); }
   // By the sketches, where they will do.
-  [[nodiscard]] double rough_distance(const char* row, DocId doc) const {
+  [[nodiscard]] double rough_distance(const char* row, DocId doc) const override {
     if (!sketcher_) return distance(row, doc);
     const auto rough = sketcher_->distance(row + vector_bytes_, at(doc) + vector_bytes_);
     return rough ? *rough : distance(row, doc);
   }
-  void prefetch_rough(DocId doc) const {
-    if (!sketcher_) return prefetch(doc);
-    prefetch_bytes(at(doc) + vector_bytes_, sketcher_->sketch_bytes());
+  void measure(const char* row, std::span<Neighbour> some) const override {
+    for (const Neighbour& each : some) prefetch_rough(each.doc);
+    for (Neighbour& each : some) each.distance = rough_distance(row, each.doc);
+  }
+
+  [[nodiscard]] uint64_t hash_of(DocId doc) const override {
+    return hash_of_vector(vector_at(doc));
+  }
+  [[nodiscard]] double tolerance_of(const char* row) const override {
+    return rounding_distance(shape_, row);
   }
 
  private:
@@ -75,15 +75,16 @@ class VectorRows {
     void operator()(char* row) const { memory::release(row); }
   };
 
-  static void prefetch_bytes(const char* bytes, size_t size) {
-    constexpr size_t kBytesAhead = 1024;
-    for (size_t i = 0; i < std::min(size, kBytesAhead); i += 64) __builtin_prefetch(bytes + i);
+  [[gnu::always_inline]] void prefetch_rough(DocId doc) const {
+    if (!sketcher_) return prefetch_bytes(at(doc), vector_bytes_);
+    prefetch_bytes(at(doc) + vector_bytes_, sketcher_->sketch_bytes());
   }
   void fill(std::span<const char> vector, char* row) const {
     std::ranges::copy(vector, row);
     if (sketcher_) sketcher_->draw(row, row + vector_bytes_);
   }
 
+  VectorShape shape_;
   size_t width_;
   size_t vector_bytes_;
   Distance distance_;
@@ -92,4 +93,4 @@ class VectorRows {
   memory::Vector<std::unique_ptr<char, Release>> rows_;
 };
 
-}  // namespace dyno::search
+}  // namespace dyno::vectors

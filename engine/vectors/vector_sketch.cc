@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "engine/search/vector_sketch.h"
+#include "engine/vectors/vector_sketch.h"
 
 #include <algorithm>
 #include <cmath>
@@ -8,7 +8,7 @@
 #include <immintrin.h>
 #endif
 
-namespace dyno::search {
+namespace dyno::vectors {
 namespace {
 
 // A fixed count lets the compiler use vector instructions.
@@ -94,4 +94,4 @@ void Sketcher::draw(const char* vector, char* sketch) const {
   std::memcpy(sketch + width_, &measures, sizeof measures);
 }
 
-}  // namespace dyno::search
+}  // namespace dyno::vectors

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "engine/types/json/packed_value.h"
+#include "engine/json/packed_value.h"
 
 #include <algorithm>
 #include <cmath>

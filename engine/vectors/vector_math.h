@@ -10,7 +10,7 @@
 #include <string_view>
 #include <vector>
 
-namespace dyno::search {
+namespace dyno::vectors {
 
 enum class Metric : uint8_t { kL2, kInnerProduct, kCosine };
 inline constexpr std::string_view kMetricNames[] = {"L2", "IP", "COSINE"};
@@ -44,9 +44,13 @@ using VectorBytes = std::vector<char>;
 [[nodiscard]] VectorBytes vector_of(const VectorShape& shape, std::span<const double> numbers);
 [[nodiscard]] std::vector<double> components_of(const VectorShape& shape, const char* vector);
 
+[[nodiscard]] uint64_t hash_of_vector(std::span<const char> vector);
+// The distance from this vector below which another differs only by rounding.
+[[nodiscard]] double rounding_distance(const VectorShape& shape, const char* vector);
+
 // L2 is squared; the others are one minus the similarity.
 using Distance = double (*)(const char* a, const char* b, size_t width);
 // All that this processor can run, the fastest first.
 [[nodiscard]] std::vector<Distance> distances_for(const VectorShape& shape);
 
-}  // namespace dyno::search
+}  // namespace dyno::vectors

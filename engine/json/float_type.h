@@ -5,7 +5,7 @@
 
 #include <string_view>
 
-#include "engine/types/json/builder.h"
+#include "engine/json/builder.h"
 
 namespace dyno::json {
 

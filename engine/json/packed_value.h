@@ -23,8 +23,8 @@
 #include <cstdint>
 #include <string_view>
 
+#include "engine/json/number.h"
 #include "engine/keyspace/entry.h"
-#include "engine/types/json/number.h"
 
 namespace dyno::json {
 

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "engine/types/json/float_type.h"
+#include "engine/json/float_type.h"
 
 #include <algorithm>
 #include <charconv>

@@ -8,7 +8,7 @@
 #include <cstring>
 #include <string_view>
 
-#include "engine/types/json/packed_value.h"
+#include "engine/json/packed_value.h"
 #include "protocol/byte_buffer.h"
 
 namespace dyno::json {

@@ -1,5 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "engine/search/vector_math.h"
+#include "engine/vectors/vector_math.h"
+
+#include <xxhash.h>
 
 #include <algorithm>
 #include <cmath>
@@ -8,7 +10,7 @@
 #include <tuple>
 #include <type_traits>
 
-namespace dyno::search {
+namespace dyno::vectors {
 namespace {
 
 template <class Number, size_t kCount>
@@ -231,6 +233,20 @@ VectorBytes vector_of(const VectorShape& shape, std::span<const double> numbers)
   return vector;
 }
 
+uint64_t hash_of_vector(std::span<const char> vector) {
+  return XXH3_64bits(vector.data(), vector.size());
+}
+
+// A cosine has the rounding errors of a sum near 1. Inner products do not tell that two are near.
+double rounding_distance(const VectorShape& shape, const char* vector) {
+  const bool is_precise = shape.component == Component::kFloat64;
+  if (shape.metric == Metric::kInnerProduct) return -HUGE_VAL;
+  if (shape.metric == Metric::kCosine) return is_precise ? 1e-14 : 1e-6;
+  double squares = 0;
+  for (const double number : components_of(shape, vector)) squares += number * number;
+  return squares * (is_precise ? 1e-24 : 1e-9);
+}
+
 std::vector<Distance> distances_for(const VectorShape& shape) {
   return with_component(shape.component, [&]<Component kEach>() {
     if (shape.metric == Metric::kL2) return runnable_distances<kEach, Metric::kL2>();
@@ -241,4 +257,4 @@ std::vector<Distance> distances_for(const VectorShape& shape) {
   });
 }
 
-}  // namespace dyno::search
+}  // namespace dyno::vectors

@@ -11,9 +11,9 @@
 #include <optional>
 #include <vector>
 
-#include "engine/search/vector_math.h"
+#include "engine/vectors/vector_math.h"
 
-namespace dyno::search {
+namespace dyno::vectors {
 
 // Of bytes from -127 to 127. REQUIRES: `width` is a multiple of 64.
 using ByteProduct = int32_t (*)(const char* a, const char* b, size_t width);
@@ -60,4 +60,4 @@ class Sketcher {
   ByteProduct product_;
 };
 
-}  // namespace dyno::search
+}  // namespace dyno::vectors

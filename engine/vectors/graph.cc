@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "engine/search/graph.h"
+#include "engine/vectors/graph.h"
 
 #include <algorithm>
 #include <cmath>
@@ -9,7 +9,7 @@
 
 #include "protocol/check.h"
 
-namespace dyno::search {
+namespace dyno::vectors {
 namespace {
 
 // The nodes that this thread's present walk has seen.
@@ -185,9 +185,9 @@ void Graph::offer_link(DocId from, DocId to, int level) {
   if (links.size() < links_max(level)) return link(from, to, level);
   const std::vector<DocId> before(links.begin(), links.end());
   const char* row = rows_.at(from);
-  for (const DocId each : before) rows_.prefetch_rough(each);
-  std::vector<Neighbour> kept = {{rows_.rough_distance(row, to), to}};
-  for (const DocId each : before) kept.push_back({rows_.rough_distance(row, each), each});
+  std::vector<Neighbour> kept = {{0, to}};
+  for (const DocId each : before) kept.push_back({0, each});
+  rows_.measure(row, kept);
   std::sort(kept.begin(), kept.end());
   keep_diverse(&kept, links_max(level));
   const auto stays = [&](DocId doc) {
@@ -199,29 +199,43 @@ void Graph::offer_link(DocId from, DocId to, int level) {
   if (stays(to)) link(from, to, level);
 }
 
-std::optional<DocId> Graph::insert(DocId doc, double tolerance) {
-  constexpr int kLevelMax = 16;
-  DYNO_CHECK(!has(doc));
+void Graph::restore(DocId doc, int level) {
+  DYNO_CHECK(!has(doc) && level >= 0 && level <= kLevelMax);
   if (nodes_.size() <= doc) {
     nodes_.resize(size_t{doc} + 1);
     base_.resize(nodes_.size() * (2 * links_ + 1));
   }
+  if (level > top_level()) entry_ = doc;
+  ++size_;
+  nodes_[doc].level = level;
+  nodes_[doc].upper.assign(static_cast<size_t>(level) * (links_ + 1), 0);
+}
+
+void Graph::restore_links(DocId from, int level, std::span<const DocId> targets) {
+  if (level_of(from) < level) return;
+  for (const DocId to : targets) {
+    if (to != from && level_of(to) >= level && !has_link(from, to, level)) {
+      offer_link(from, to, level);
+    }
+  }
+}
+
+std::optional<DocId> Graph::insert(DocId doc, double tolerance, size_t breadth) {
+  breadth = breadth == 0 ? breadth_ : std::max(breadth, links_);
   int level = 0;
   for (; level < kLevelMax; ++level) {
     draws_ = draws_ * 6364136223846793005U + 1442695040888963407U;
     if ((draws_ >> 33) % links_ != 0) break;
   }
-  const int top = size_ == 0 ? -1 : nodes_[entry_].level;
+  const int top = top_level();
   const char* row = rows_.at(doc);
   std::vector<std::vector<Neighbour>> by_level;  // From the top down.
   Neighbour start = top < 0 ? Neighbour() : descend(row, level);
   for (int at = std::min(level, top); at >= 0; --at) {
-    start = by_level.emplace_back(walk(row, start, at, breadth_, {}, SIZE_MAX)).front();
+    start = by_level.emplace_back(walk(row, start, at, breadth, {}, kAnyEffort)).front();
     if (start.distance < tolerance) return start.doc;
   }
-  ++size_;
-  nodes_[doc].level = level;
-  nodes_[doc].upper.assign(static_cast<size_t>(level) * (links_ + 1), 0);
+  restore(doc, level);
   int at = std::min(level, top);
   for (std::vector<Neighbour>& near : by_level) {
     keep_diverse(&near, links_);
@@ -231,7 +245,6 @@ std::optional<DocId> Graph::insert(DocId doc, double tolerance) {
     }
     --at;
   }
-  if (level > top) entry_ = doc;
   return std::nullopt;
 }
 
@@ -275,14 +288,26 @@ void Graph::erase(DocId doc) {
   entry_ = static_cast<DocId>(std::ranges::max_element(nodes_, {}, &Node::level) - nodes_.begin());
 }
 
+size_t Graph::memory_bytes() const {
+  // Lists of sources are about as long as those of links, and have room to grow.
+  return nodes_.capacity() * sizeof(Node) + (base_.capacity() + size_ * 2 * links_) * sizeof(DocId);
+}
+
+bool Graph::destroy_some(size_t count) {
+  nodes_.resize(nodes_.size() - std::min(count, nodes_.size()));
+  return nodes_.empty();
+}
+
 Neighbour Graph::descend(const char* row, int level) const {
   Neighbour best{rows_.rough_distance(row, entry_), entry_};
+  std::vector<Neighbour> near;
+  near.reserve(links_);
   for (int at = nodes_[entry_].level; at > level;) {
     const DocId before = best.doc;
-    for (const DocId each : links_of(before, at)) rows_.prefetch_rough(each);
-    for (const DocId each : links_of(before, at)) {
-      best = std::min(best, {rows_.rough_distance(row, each), each});
-    }
+    near.clear();
+    for (const DocId each : links_of(before, at)) near.push_back({0, each});
+    rows_.measure(row, near);
+    for (const Neighbour& each : near) best = std::min(best, each);
     if (best.doc == before) --at;
   }
   return best;
@@ -291,7 +316,7 @@ Neighbour Graph::descend(const char* row, int level) const {
 // The loops count instead of branching, and each has its reads of memory under way together.
 template <class Front>
 std::vector<Neighbour> Graph::walk_with(Front& front, const char* row, Neighbour start, int level,
-                                        size_t visits_max) const {
+                                        Effort effort) const {
   Visited& visited = Visited::anew(nodes_.size());
   (void)visited.add(start.doc);
   front.add(start);
@@ -303,12 +328,12 @@ std::vector<Neighbour> Graph::walk_with(Front& front, const char* row, Neighbour
       fresh[count].doc = each;
       count += visited.add(each);
     }
-    if ((visits += count) > visits_max) return {};
-    for (size_t i = 0; i < count; ++i) rows_.prefetch_rough(fresh[i].doc);
+    if ((visits += count) > effort.visits_max) return {};
+    rows_.measure(row, std::span(fresh).first(count));
     const double bound = front.bound();
     size_t near = 0;
     for (size_t i = 0; i < count; ++i) {
-      const Neighbour each{rows_.rough_distance(row, fresh[i].doc), fresh[i].doc};
+      const Neighbour each = fresh[i];
       fresh[near] = each;
       near += each.distance < bound;
     }
@@ -318,24 +343,25 @@ std::vector<Neighbour> Graph::walk_with(Front& front, const char* row, Neighbour
       __builtin_prefetch(list + links_);
       front.add(fresh[i]);
     }
+    if (--effort.steps_max == 0) break;
   }
   return front.take_found();
 }
 
 std::vector<Neighbour> Graph::walk(const char* row, Neighbour start, int level, size_t breadth,
-                                   const Filter& filter, size_t visits_max) const {
+                                   const Filter& filter, Effort effort) const {
   if (filter || breadth > NarrowFront::kBreadthMax) {
     WideFront front(breadth, filter);
-    return walk_with(front, row, start, level, visits_max);
+    return walk_with(front, row, start, level, effort);
   }
   NarrowFront front(breadth);
-  return walk_with(front, row, start, level, visits_max);
+  return walk_with(front, row, start, level, effort);
 }
 
 std::vector<Neighbour> Graph::nearest(const char* row, size_t breadth, const Filter& filter,
-                                      size_t visits_max) const {
+                                      Effort effort) const {
   if (size_ == 0 || breadth == 0) return {};
-  return walk(row, descend(row, 0), 0, breadth, filter, visits_max);
+  return walk(row, descend(row, 0), 0, breadth, filter, effort);
 }
 
-}  // namespace dyno::search
+}  // namespace dyno::vectors

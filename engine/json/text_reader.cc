@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "engine/types/json/text_reader.h"
+#include "engine/json/text_reader.h"
 
 #include <algorithm>
 #include <bitset>
@@ -11,7 +11,7 @@
 #include <utility>
 #include <vector>
 
-#include "engine/types/json/plain_run.h"
+#include "engine/json/plain_run.h"
 #include "protocol/utf8.h"
 
 namespace dyno::json {
