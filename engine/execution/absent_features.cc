@@ -23,8 +23,6 @@ constexpr AbsentFeature kAbsentFeatures[] = {
      "PHCARD PHDEL PHDELPREFIX PHEXISTS PHGET PHGETALL PHLONGEST PHMGET PHMSET PHPREFIXES PHSCAN "
      "PHSET"},
     {"sparse bitmaps", "BITCONVERT BITRANGEINTARRAY BITROAROP"},
-    {"vector sets",
-     "VADD VCARD VDIM VEMB VGETATTR VINFO VISMEMBER VLINKS VRANDMEMBER VRANGE VREM VSETATTR VSIM"},
     {kAbsentPartOfSearch, "FT."},
     {"it; see backup.path", "BACKUP"},
 };

@@ -22,6 +22,7 @@ extern const DataType kCuckooType;
 extern const DataType kCountMinType;
 extern const DataType kTopKType;
 extern const DataType kTDigestType;
+extern const DataType kVectorSetType;
 
 namespace {
 
@@ -40,6 +41,7 @@ constexpr const DataType* kListed[] = {
     &kCountMinType,
     &kTopKType,
     &kTDigestType,
+    &kVectorSetType,
 };
 // clang-format on
 

@@ -213,10 +213,17 @@ void Graph::restore(DocId doc, int level) {
 
 void Graph::restore_links(DocId from, int level, std::span<const DocId> targets) {
   if (level_of(from) < level) return;
+  std::vector<Neighbour> kept;
   for (const DocId to : targets) {
-    if (to != from && level_of(to) >= level && !has_link(from, to, level)) {
-      offer_link(from, to, level);
-    }
+    if (to != from && level_of(to) >= level) kept.push_back({0, to});
+  }
+  if (kept.size() > links_max(level)) {
+    rows_.measure(rows_.at(from), kept);
+    std::sort(kept.begin(), kept.end());
+    keep_diverse(&kept, links_max(level));
+  }
+  for (const Neighbour& each : kept) {
+    if (!has_link(from, each.doc, level)) offer_link(from, each.doc, level);
   }
 }
 

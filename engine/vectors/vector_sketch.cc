@@ -22,7 +22,28 @@ int32_t plain_product(const char* a, const char* b, size_t width) {
   return sum;
 }
 
+[[gnu::always_inline]] inline int32_t count_differences(const char* a, const char* b,
+                                                        size_t width) {
+  int32_t count = 0;
+  for (size_t at = 0; at < width; at += sizeof(uint64_t)) {
+    uint64_t x = 0;
+    uint64_t y = 0;
+    std::memcpy(&x, a + at, sizeof x);
+    std::memcpy(&y, b + at, sizeof y);
+    count += __builtin_popcountll(x ^ y);
+  }
+  return count;
+}
+
+int32_t plain_differences(const char* a, const char* b, size_t width) {
+  return count_differences(a, b, width);
+}
+
 #if defined(__x86_64__)
+[[gnu::target("popcnt")]] int32_t popcnt_differences(const char* a, const char* b, size_t width) {
+  return count_differences(a, b, width);
+}
+
 [[gnu::target("avx2")]] inline int32_t sum_of_lanes(__m256i sums) {
   __m128i half = _mm_add_epi32(_mm256_castsi256_si128(sums), _mm256_extracti128_si256(sums, 1));
   half = _mm_add_epi32(half, _mm_shuffle_epi32(half, 0x4e));
@@ -69,6 +90,15 @@ std::vector<ByteProduct> byte_products() {
   if (__builtin_cpu_supports("avx2")) all.push_back(avx2_product);
 #endif
   all.push_back(plain_product);
+  return all;
+}
+
+std::vector<ByteProduct> bit_differences() {
+  std::vector<ByteProduct> all;
+#if defined(__x86_64__)
+  if (__builtin_cpu_supports("popcnt")) all.push_back(popcnt_differences);
+#endif
+  all.push_back(plain_differences);
   return all;
 }
 

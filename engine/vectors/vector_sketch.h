@@ -19,6 +19,8 @@ namespace dyno::vectors {
 using ByteProduct = int32_t (*)(const char* a, const char* b, size_t width);
 // All that this processor can run, the fastest first.
 [[nodiscard]] std::vector<ByteProduct> byte_products();
+// The same for the number of bits that differ. REQUIRES: `width` is a multiple of 8.
+[[nodiscard]] std::vector<ByteProduct> bit_differences();
 
 class Sketcher {
  public:

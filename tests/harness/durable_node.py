@@ -187,6 +187,10 @@ def content(client, key):
         value = client.must("XRANGE", key, "-", "+"), client.must("XINFO", "GROUPS", key)
     elif kind in (b"ReJSON-RL", b"MBbloom--"):
         value = client.must("DUMP", key)
+    elif kind == b"vectorset":  # Its dump has the graph, which differs between replicas.
+        names = client.must("VRANGE", key, "-", "+")
+        reads = [[command, key, name] for name in names for command in ("VEMB", "VGETATTR")]
+        value = names, client.pipeline(reads)
     else:
         value = None
     return kind, value, client.must("PEXPIRETIME", key)

@@ -73,6 +73,7 @@ foreach name : [
   'search',
   'search_answers',
   'sketch_types',
+  'vector_sets',
   'newer_commands',
   'newest_commands',
   'newer_formats',

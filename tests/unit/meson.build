@@ -94,6 +94,7 @@ unit_names = [
   'engine/types/hash/hash',
   'engine/types/json/json_replicas',
   'engine/types/json/json_text',
+  'engine/types/vector_set/vector_set',
   'engine/types/list/list',
   'engine/types/set/set',
   'engine/types/shared/btree',

@@ -4,6 +4,7 @@
 #include <algorithm>
 
 #include "engine/base/system_clock.h"
+#include "engine/types/vector_set/linker.h"
 
 namespace dyno {
 namespace {
@@ -11,6 +12,7 @@ namespace {
 // Time per tick for freeing memory and for expired keys, before the sockets are looked at again.
 constexpr int64_t kReclaimBudgetUs = 500;
 constexpr int64_t kExpireBudgetUs = 500;
+constexpr int64_t kLinkBudgetUs = 500;
 constexpr int64_t kCompactionPeriodMs = 10;
 constexpr int64_t kChoicePeriodMs = 100;  // For choosing the spans that compaction empties.
 
@@ -36,7 +38,12 @@ bool Maintenance::run(int64_t now_ms, size_t threads_in_use) {
   if (now_ms >= next_compaction_ms_) compact(now_ms, threads_in_use);
   bool has_more = executor_.keyspace().reclaimer().keep_up(kReclaimBudgetUs, &reclaimed_);
   if (now_ms >= next_expiry_ms_) has_more |= expire(now_ms);
-  return has_more;
+  if (now_ms != linked_ms_) {
+    has_unlinked_ =
+        vector_set::link_waiting(executor_.keyspace(), begin_slot_, end_slot_, kLinkBudgetUs);
+    linked_ms_ = now_ms;
+  }
+  return has_more || has_unlinked_;
 }
 
 void Maintenance::make_all_due() {

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // The work that a thread does on its share of the slots between requests, and when each piece is
-// due: compacting, ageing access clocks, freeing deleted values, and expiring keys. Each piece
+// due: compacting, ageing access clocks, freeing deleted values, expiring keys, and linking vectors. Each piece
 // takes a fraction of a millisecond.
 #pragma once
 
@@ -59,6 +59,8 @@ class Maintenance {
   int64_t expiry_left_us_ = 0;  // When expire() left work undone; 0: it did not.
   int64_t next_compaction_ms_ = 0;
   int64_t next_choice_ms_ = 0;
+  int64_t linked_ms_ = 0;
+  bool has_unlinked_ = false;
 };
 
 }  // namespace dyno

@@ -235,6 +235,9 @@ TEST_CASE("each type gets its facts back, with their timestamps") {
       {{"TOPK.RESERVE k 2", "TOPK.ADD k a"}, {"TOPK.ADD k b b c c c", "TOPK.ADD k a"}},
       {{"TDIGEST.CREATE k COMPRESSION 1", "TDIGEST.ADD k 1 2 3 4 5 6 7 8 9", "EXPIRE k 100"},
        {"TDIGEST.ADD k 1 2 3 4 5 6 7 8 9", "TDIGEST.MERGE k 1 k", "TDIGEST.RESET k"}},
+      {{"VADD k VALUES 2 1 2 a", "VADD k VALUES 2 3 1 b SETATTR x", "EXPIRE k 100"},
+       {"VADD k VALUES 2 5 5 a", "VSETATTR k b y", "VADD k VALUES 2 0 1 c", "VREM k a"}},
+      {{"VADD k VALUES 2 1 2 a"}, {"VREM k a", "VADD k VALUES 3 1 2 3 a BIN"}},
       {{"SET k v", "HSET other f v", "FLUSHALL", "RPUSH k a", "SADD other m"},
        {"RPUSH k b", "FLUSHALL", "SET k v", "FLUSHDB", "SET other w"}},
   };
@@ -268,6 +271,7 @@ TEST_CASE("a rollback costs what the transaction has changed, not the size of it
       {"ZADD k # #" + filler, {"ZADD k 5 new", "ZPOPMIN k"}},
       {"RPUSH k #" + filler, {"LPUSH k new", "RPOP k", "LSET k 900 v", "LREM k 1 700" + filler}},
       {"XADD k #-1 f " + filler, {"XADD k MAXLEN 1999 * f v", "XDEL k 900-1"}},
+      {"VADD k VALUES 2 1 # # EF 1 SETATTR " + filler, {"VADD k VALUES 2 0 1 new", "VREM k 6"}},
       {"APPEND k " + filler, {"SETBIT k 900 1", "SETRANGE k 5000 new"}},
       {"BF.INSERT k CAPACITY 2000000 ITEMS #", {"BF.ADD k new"}},
       {"CF.INSERT k CAPACITY 2000000 ITEMS #", {"CF.ADD k new", "CF.DEL k 7"}},
