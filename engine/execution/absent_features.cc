@@ -16,13 +16,9 @@ struct AbsentFeature {
 };
 
 constexpr AbsentFeature kAbsentFeatures[] = {
-    {"arrays",
-     "ARCOUNT ARDEL ARDELRANGE ARGET ARGETRANGE ARGREP ARINFO ARINSERT ARLASTITEMS ARLEN ARMGET "
-     "ARMSET ARNEXT AROP ARRING ARSCAN ARSEEK ARSET"},
     {"path hashes",
      "PHCARD PHDEL PHDELPREFIX PHEXISTS PHGET PHGETALL PHLONGEST PHMGET PHMSET PHPREFIXES PHSCAN "
      "PHSET"},
-    {"sparse bitmaps", "BITCONVERT BITRANGEINTARRAY BITROAROP"},
     {kAbsentPartOfSearch, "FT."},
     {"it; see backup.path", "BACKUP"},
 };

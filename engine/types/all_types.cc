@@ -23,6 +23,8 @@ extern const DataType kCountMinType;
 extern const DataType kTopKType;
 extern const DataType kTDigestType;
 extern const DataType kVectorSetType;
+extern const DataType kArrayType;
+extern const DataType kSparseBitmapType;
 
 namespace {
 
@@ -42,6 +44,8 @@ constexpr const DataType* kListed[] = {
     &kTopKType,
     &kTDigestType,
     &kVectorSetType,
+    &kArrayType,
+    &kSparseBitmapType,
 };
 // clang-format on
 

@@ -12,7 +12,6 @@ namespace {
 // order of bytes.
 // clang-format off
 constexpr std::string_view kNames[] = {
-    "@array",
     "acl|delrole", "acl|digest", "acl|getrole", "acl|roles", "acl|setrole",
     "client|import-source",
     "cluster|addslots", "cluster|addslotsrange", "cluster|bumpepoch",

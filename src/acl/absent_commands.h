@@ -8,7 +8,7 @@
 
 namespace dyno {
 
-// `name` in lower case: "failover", "module|load", "@array".
+// `name` in lower case: "failover", "module|load", "cluster|meet".
 [[nodiscard]] bool is_absent_command(std::string_view name);
 
 }  // namespace dyno

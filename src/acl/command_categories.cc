@@ -16,7 +16,7 @@ std::span<const std::string_view> command_categories() {
   static const std::vector<std::string_view> kAll = [] {
     std::vector<std::string_view> all(std::begin(kNames), std::end(kNames));
     for (const DataType* type : all_types()) {
-      if (is_added(type->type)) all.push_back(type->group);
+      if (is_added(type->type) && !contains(all, type->group)) all.push_back(type->group);
     }
     all.emplace_back("search");
     return all;

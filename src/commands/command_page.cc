@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "src/commands/command_page.h"
 
+#include <algorithm>
 #include <array>
 #include <utility>
 
@@ -70,6 +71,7 @@ std::string command_page(const CommandTable& commands) {
       "errors "
       "are those of Redis 7.2; *since* is the version of Redis that introduced a command.\n";
   for (const auto& [group, title] : sections()) {
+    if (std::ranges::count(commands.all(), group, &CommandSpec::group) == 0) continue;
     page.append("\n## ").append(title).append(
         "\n\n| command | what it does | complexity | since |\n|---|---|---|---|\n");
     for (const CommandSpec& spec : commands.all()) {

@@ -304,7 +304,9 @@ void add_encoding_rows(std::vector<ConfigRow>& rows, Limits& limits) {
        threshold("encoding.zset_max_listpack_value", "zset-max-ziplist-value", bytes(0), "64",
                  limits.zset_packed_value_bytes, "Longest member of a compact sorted set."),
        threshold("encoding.hll_sparse_max_bytes", "", bytes(0), "3000",
-                 limits.hyperloglog_sparse_bytes, "Largest HyperLogLog in sparse form.")});
+                 limits.hyperloglog_sparse_bytes, "Largest HyperLogLog in sparse form."),
+       threshold("encoding.bitmap_default_roaring", "", flag(), "no", limits.makes_sparse_bitmaps,
+                 "SETBIT, BITFIELD and BITOP make sparse bitmaps in place of strings.")});
 }
 
 void add_latency_rows(std::vector<ConfigRow>& rows, Config::Latency& latency, Limits& limits) {

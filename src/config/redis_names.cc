@@ -20,7 +20,7 @@ constexpr std::string_view kOfSeveralWords =
 constexpr std::string_view kMeaningless =
     "active-defrag-cycle-us always-show-logo aof-disable-auto-gc aof-load-corrupt-tail-max-size "
     "array-slice-size array-sparse-kmax array-sparse-kmin availability-zone "
-    "bgsave-default-method bitmap-default-roaring forkless-infrastructure-enabled forkless-policy "
+    "bgsave-default-method forkless-infrastructure-enabled forkless-policy "
     "hash-max-template-entries hash-min-template-entries hash-rdb-load-max-template-entries "
     "hash-rdb-load-min-template-entries hash-rdb-load-template-disassembly-threshold "
     "off-cpu-tracking priority-preemptive-poll-interval-us repl-compression "

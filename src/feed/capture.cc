@@ -191,7 +191,7 @@ void Capture::add_value(int db, std::string_view name, std::string* changes) {
   }
   object = value.bytes();
   change.kind = FeedChange::Kind::kValue;
-  change.is_of_module = !data_type(key.type()).module.name.empty();
+  change.is_of_module = is_added(key.type());
   change.body = object;
   change.append_to(changes);
 }

@@ -34,7 +34,7 @@ struct FeedChange {
   [[nodiscard]] static std::optional<FeedChange> take(std::string_view* changes);
 
   Kind kind = Kind::kGone;
-  bool is_of_module = false;  // Redis needs a module for the key.
+  bool is_of_module = false;  // Redis needs a module for the key, or a recent version.
   int db = 0;                 // As clients number it.
   std::string_view key = {};
   std::string_view body = {};

@@ -12,6 +12,7 @@
 #include "engine/types/hash/hash.h"
 #include "engine/types/list/list.h"
 #include "engine/types/redis_bloom.h"
+#include "engine/types/sparse/cell_key.h"
 #include "engine/types/stream/stream_part.h"
 #include "engine/types/timeseries/entry_form.h"
 #include "protocol/number.h"
@@ -200,8 +201,12 @@ void KeyCommands::add_to_list(const Effect& effect, Key& key) {
 void KeyCommands::add_part(const Effect& effect, Key& key) {
   const std::string_view command = command_name_of(key);
   if (effect.type == Type::kStream) return add_to_stream(effect, command);
-  is_of_module_ = !data_type(effect.type).module.name.empty();
+  is_of_module_ = is_added(effect.type);
   if (effect.type == timeseries::kTimeSeries) return add_to_series(effect, key);
+  // A new bitmap is sparse by a setting, which the other server need not have.
+  const bool edits_bitmap =
+      (command == "SETBIT" || command == "BITFIELD") && !sparse::is_creation(effect);
+  if (edits_bitmap || command.starts_with("AR")) return repeat(key);
   const bool edits_document = command.starts_with("JSON.") && command != "JSON.MSET";
   const bool fills_filter = is_of_redis_bloom(effect.type) && effect.count != 0;
   needs_value_ = !edits_document && !fills_filter;

@@ -11,6 +11,7 @@
 #include "engine/types/rdb_load.h"
 #include "engine/types/rdb_module.h"
 #include "engine/types/rdb_save.h"
+#include "engine/types/sparse/rdb_codes.h"
 #include "engine/types/stream/rdb_stream.h"
 #include "protocol/number.h"
 #include "protocol/quote.h"
@@ -32,10 +33,8 @@ constexpr uint8_t kRdbOpIdle = 0xf8;
 constexpr uint8_t kRdbOpFrequency = 0xf9;
 constexpr uint8_t kRdbOpDeadlineSeconds = 0xfd;
 constexpr uint8_t kRdbPathHashOfValkey = 23;
-constexpr uint8_t kRdbArray = 28;
 constexpr uint8_t kRdbHashOfTemplateListpack = 30;
 constexpr uint8_t kRdbHashOfTemplate = 32;
-constexpr uint8_t kRdbSparseBitmap = 33;
 constexpr uint8_t kRdbRateLimiter = 36;
 constexpr int kFirstVersionWithChecksum = 5;
 constexpr uint64_t kRdbStringBytesMax = uint64_t{4} << 30;
@@ -317,9 +316,9 @@ std::string RdbReader::skip_body(uint8_t type) {
     case kRdbZSetText:
       return skip_scored_members(type == kRdbZSet), "";
     case kRdbArray:
-      return skip_array(), "array";
+      return skip_array(), "";
     case kRdbSparseBitmap:
-      return length(), skip_string(), "sparse bitmap";
+      return length(), skip_string(), "";
     case kRdbRateLimiter:
       return length(), "GCRA rate limiter";
     case kRdbSetTimedListpack:

@@ -9,6 +9,7 @@
 #include "engine/types/crc64.h"
 #include "engine/types/dump.h"
 #include "engine/types/rdb_save.h"
+#include "engine/types/sparse/rdb_codes.h"
 #include "engine/types/stream/rdb_stream.h"
 #include "src/transfer/rdb_convert.h"
 #include "src/transfer/rdb_reader.h"
@@ -37,6 +38,8 @@ FeedValue fit_to_format(FeedValue value, RdbFormat format, std::string* converte
     if (type == kRdbStreamReleased) {
       value.object = *converted = convert_stream_for_redis7(value.object).value_or("");
     }
+  } else if (type == kRdbArray || type == kRdbSparseBitmap) {
+    value.version = type == kRdbArray ? kRdbVersionArray : kRdbVersionSparseBitmap;
   } else if (is_timed_hash_type(type)) {
     uint8_t wanted = kRdbHash;
     if (format == RdbFormat::kAuto) {
@@ -95,6 +98,11 @@ std::string RdbWriter::add_key(uint64_t db, std::string_view name, const FeedVal
   std::string converted;
   const FeedValue fitted = fit_to_format(value, format_, &converted);
   if (fitted.object.empty()) return describe_key(db, name) + " cannot be converted";
+  const bool is_of_redis8 =
+      fitted.version >= kRdbVersionArray && fitted.version < kRdbVersionValkey;
+  if (is_of_redis8 && format_ != RdbFormat::kAuto) {
+    return describe_key(db, name) + " has a type of Redis 8, and needs rdb.format = auto";
+  }
   version_ = std::max(version_, fitted.version);
   if (is_timed_hash_type(rdb_type_of(value)) && rdb_type_of(fitted) == kRdbHash) ++untimed_hashes_;
   if (is_timed_set_type(rdb_type_of(value)) && rdb_type_of(fitted) == kRdbSet) ++untimed_sets_;

@@ -234,3 +234,20 @@ SAME_SCORE = [
     [b"m%d" % i for i in range(129)],
     [b"a"],
 ]
+
+# Arrays. A range is either short, or so long that ARGETRANGE refuses it.
+POOLS["index"] = [b"%d" % n for n in [*range(12), 63, 64, 65, 130, 4095, 4096] * 5] + [
+    *(b"%d" % n for n in (2**32, 2**32 + 70, 2**63 - 1, 2**63, 2**64 - 3, 2**64 - 2, 2**64 - 1)),
+    *(b"-1", b"x", b"+2", b"03", b""),
+]
+POOLS["element"] = INTS + WIDE_INTS + FLOATS + [
+    b"", b"a", b"ab", b"Ab ab", b"seven77", b"eight888", b"Error: disk full\n", b"x_y-z", BINARY,
+    b"1.0", b"-0.0", b"1.50", b"inf", b"nan", b" 1", b"0x10", b"%d" % 2**61, b"%d" % -(2**61),
+]  # fmt: skip
+POOLS["needle"] = [b"", b"a", b"AB", b"1", b"error", b"*", b"?b*", b"[0-9]", b"*.*", b"\x00\x01"]
+POOLS["regex"] = rb"""
+    a ^a b$ ^$ ab|1 ^(a|b)+$ ^[0-9]+$ ^-?\d+\.\d{1,2}$ [[:upper:]][[:lower:]] [^[:print:]] \bab\b
+    \Bb \<disk\> ^.{7}$ ^.{,2}$ 8{3,} (?i)ERROR full.$ \x41 \x{fe}\xff \Q.\E5 [\d] []a] [a-] \W\w
+    \s\S (?:ab){1}? a) *a () a| [[:punct:]] ^[^a]*$ ( [ a{1 a{2,1} a{300} a** \ (a)\1
+    [[:foo:]] [z-a]
+""".split() + [b"", b"a" * 2049]

@@ -351,6 +351,37 @@ HGETALL <k> ~ pairs
 DEL <k>
 """
 
+FAMILIES["array"] = r"""
+6* ARSET <k> <index> {<element>}
+3* ARMSET <k> {<index> <element>}
+ARMSET <k> {<index>}
+4* ARINSERT <k> {<element>}
+4* ARRING <k> (3 | 8 | 8 | 8 | 70 | <few> | 0 | x) {<element>}
+ARSEEK <k> <index>
+ARNEXT <k>
+3* ARLASTITEMS <k> (<few> | 100 | 0 | -1 | x) [REV | REV | FOO | REV REV]
+3* ARDEL <k> {<index>}
+2* ARDELRANGE <k> {<index> <index>}
+ARDELRANGE <k> <index> <index> <index>
+2* ARGET <k> <index>
+2* ARMGET <k> {<index>}
+3* ARGETRANGE <k> <index> <index>
+3* ARSCAN <k> <index> <index> [LIMIT (<few> | 0 | x)]
+ARSCAN <k> 0 <index> (LIMIT | FOO 1)
+ARLEN <k>
+ARCOUNT <k>
+8* AROP <k> <index> <index> (SUM | min | MAX | AND | OR | XOR | USED | MATCH <element>)
+AROP <k> <index> <index> (FOO | MATCH | SUM 1)
+6* ARGREP <k> (- | + | <index>) (+ | + | - | <index>) \
+  {((EXACT | MATCH | GLOB) <needle> | RE <regex>)} [AND | OR] [LIMIT <few>] [WITHVALUES] [NOCASE]
+6* ARGREP <k> - + RE <regex> [NOCASE]
+ARGREP <k> - + (NOCASE AND | MATCH a LIMIT 0 | MATCH a LIMIT | FOO a | MATCH a RE)
+ARINFO (nokey | <k> FOO)
+COPY <k> <k> REPLACE
+SET <k> text
+2* DEL <k>
+"""
+
 # No ID is left to the clock, and no trim is approximate unless it is too small to remove anything.
 FAMILIES["stream"] = r"""
 14* XADD <k> 1-* {<field> <v>}

@@ -8,7 +8,7 @@ the shortest sequence of commands found that shows it.  The named differences be
 7.2 are in differential/reply_comparison.py; the commands in differential/command_families.py.
 `--families field_expiry,transaction` needs Redis 7.4 as the reference,
 `--families stream_deletes,transaction` Redis 8.2, and `--families redis_8,transaction` Redis 8.8,
-as does `stream_releases`.
+as do `stream_releases` and `array`.
 With `--ring` the server under test is a ring, whose replicas must be equal after each sequence;
 differential/ring_side.py names the commands that are left out then.
 """
@@ -36,7 +36,7 @@ from server_process import ServerProcess
 SEQUENCE = 2500
 CHUNK = 250
 SHOWN = 60
-AFTER_7_0 = ("field_expiry", "stream_deletes", "stream_releases", "redis_8")
+AFTER_7_0 = ("field_expiry", "stream_deletes", "stream_releases", "redis_8", "array")
 ALL = [name for name in command_families.FAMILIES if name not in AFTER_7_0]
 ALL += ["transaction", "scenes"]
 

@@ -157,6 +157,8 @@ class ServerPair:
             elif kind == b"zset":
                 commands += [of("ZRANGE", key, "0", "-1", "WITHSCORES"), of("ZCARD", key)]
                 commands += [of("ZREVRANGE", key, "0", "-1")]
+            elif kind == b"array":
+                commands += [of("ARSCAN", key, "0", str(2**64 - 2)), of("ARNEXT", key)]
             elif kind == b"stream":
                 commands += [of("XINFO", "STREAM", key, "FULL", "COUNT", "0", mode="xinfo")]
         commands.append(of("DBSIZE"))

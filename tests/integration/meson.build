@@ -30,6 +30,7 @@ foreach name : [
   'acl',
   'acl_databases',
   'admin_access',
+  'arrays_bitmaps',
   'atomicity',
   'backups',
   'busy_scripts',

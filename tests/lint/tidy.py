@@ -53,7 +53,7 @@ ORDER = """
     engine/json engine/vectors
     engine/types/string engine/types/list engine/types/set engine/types/zset engine/types/hash
     engine/paging engine/script engine/replica/delta engine/replica/record engine/replica
-    engine/disk/log engine/disk
+    engine/disk/log engine/disk engine/types/sparse engine/types/bitmap
     engine/types/string/commands engine/types/list/commands engine/types/set/commands
     engine/types/zset/commands engine/types/hash/commands engine/commands
     engine/types/sketches engine/types/*
@@ -268,6 +268,9 @@ def part_of(path):
     """The key of a file in PARTS. The commands of a type may include what other commands may."""
     if path.startswith("engine/types/") and "/commands/" in path:
         return "engine/commands"
+    # These are above the replicas, as the types that plug in are, but commands of strings use them.
+    if path.startswith(("engine/types/sparse/", "engine/types/bitmap/")):
+        return os.path.dirname(path)
     return "/".join(path.split("/")[:2])
 
 

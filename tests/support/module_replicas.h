@@ -25,7 +25,7 @@ inline std::shared_ptr<const CommandTable> commands_with_modules() {
     auto table = std::make_shared<CommandTable>();
     for (const auto& family : kEngineFamilies) table->add(family);
     for (const DataType* type : all_types()) {
-      if (!type->module.name.empty()) type->add_commands(*table);
+      if (is_added(type->type)) type->add_commands(*table);
     }
     return table;
   }();
@@ -102,7 +102,8 @@ struct ModuleReplica {
       if (!key.exists() || !is_added(key.type())) return;
       const RdbOps& rdb = *data_type(key.type()).rdb;
       std::string object;
-      rdb.save_exactly(key.entry(), &object);
+      rdb.save_exactly != nullptr ? rdb.save_exactly(key.entry(), &object)
+                                  : static_cast<void>(rdb.save(key.entry(), &object));
       std::string_view rest = object;
       OwnedEntry loaded = rdb.load(&rest, UINT32_MAX);
       REQUIRE((loaded != nullptr && rest.empty()));

@@ -101,6 +101,7 @@ unit_names = [
   'engine/types/shared/packed',
   'engine/types/shared/page_directory',
   'engine/types/sketches/sketches',
+  'engine/types/sparse/cells',
   'engine/types/stream/id_log',
   'engine/types/stream/stream_merge',
   'engine/types/string/commands/bitmap',

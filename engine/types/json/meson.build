@@ -12,7 +12,6 @@ engine_type_sources += files(
   'parts.cc',
   'path.cc',
   'path_search.cc',
-  'pattern.cc',
   'read_commands.cc',
   'request.cc',
   'text_writer.cc',

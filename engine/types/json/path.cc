@@ -240,7 +240,7 @@ class PathParser {
     if (given.op != Op::kLiteral || Packed(given.literal).kind() != Kind::kString) return true;
     if (++pattern_count_ > kPatternsMax) return expect("at most 64 patterns");
     std::string problem;
-    out->pattern = Pattern::compile(Packed(given.literal).text(), &problem);
+    out->pattern = Regex::compile(Packed(given.literal).text(), &problem);
     return out->pattern || expect("a regular expression, but the one before has " + problem);
   }
 

@@ -3,7 +3,7 @@
 // Paths: JSONPath (RFC 9535) as Redis reads it, and its legacy paths. path_search.h applies them.
 //
 // Beyond the RFC, names after a dot may have most punctuation, a dot may precede a bracket, `=~`
-// searches for a pattern (pattern.h), and any query may be compared: it is enough that one of its
+// searches for a pattern (regex.h), and any query may be compared: it is enough that one of its
 // values passes, and `!=` holds if none is equal. A legacy path lacks the `$`, as in `.a.b`, `a[0]`
 // and `.` for the root.
 #pragma once
@@ -16,7 +16,7 @@
 #include <string_view>
 #include <vector>
 
-#include "engine/types/json/pattern.h"
+#include "engine/types/shared/regex.h"
 
 namespace dyno::json {
 
@@ -63,9 +63,9 @@ struct Expression {
 
   Op op = Op::kLiteral;
   std::vector<Expression> operands;
-  std::vector<Segment> segments = {};   // Of a query.
-  std::string literal = {};             // A packed value.
-  std::optional<Pattern> pattern = {};  // Of kSearch and kMatch, if it is a literal.
+  std::vector<Segment> segments = {};  // Of a query.
+  std::string literal = {};            // A packed value.
+  std::optional<Regex> pattern = {};   // Of kSearch and kMatch, if it is a literal.
 };
 
 // Constant, so threads may share it.

@@ -216,9 +216,9 @@ class PathSearch {
     if (test.pattern) return test.pattern->matches(text.text(), is_whole, &work_);
     // A string of the document that is no pattern matches nothing.
     std::string problem;
-    const std::optional<Pattern> pattern = Pattern::compile(source.text(), &problem);
+    const std::optional<Regex> pattern = Regex::compile(source.text(), &problem);
     const bool may_be_large = source.text().find('{') != std::string_view::npos;
-    spend(source.text().size() * 4 + (may_be_large ? Pattern::kStatesMax / 4 : 0));
+    spend(source.text().size() * 4 + (may_be_large ? Regex::kStatesMax / 4 : 0));
     return pattern && pattern->matches(text.text(), is_whole, &work_);
   }
 

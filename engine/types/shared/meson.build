@@ -4,4 +4,5 @@ engine_type_sources += files(
   'packed.cc',
   'page_directory.cc',
   'pages.cc',
+  'regex.cc',
 )

@@ -23,9 +23,10 @@ std::string CopiedKeys::run(Args args, int protocol) {
 }
 
 // The limit is not for the copies: a value may be older than the node's setting.
-std::string CopiedKeys::run(Args args, int protocol, int64_t bulk_bytes_max) {
+std::string CopiedKeys::run(Args args, int protocol, const Limits& of_node) {
   const int64_t highest = limits_.bulk_bytes_max;
-  limits_.bulk_bytes_max = bulk_bytes_max;
+  limits_.bulk_bytes_max = static_cast<int64_t>(of_node.bulk_bytes_max);
+  limits_.makes_sparse_bitmaps = static_cast<int64_t>(of_node.makes_sparse_bitmaps);
   std::string reply = run(args, protocol);
   limits_.bulk_bytes_max = highest;
   return reply;

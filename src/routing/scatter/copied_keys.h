@@ -29,7 +29,7 @@ class CopiedKeys {
   [[nodiscard]] std::string add(std::string_view name, std::string_view payload);
   // Runs a command and returns its reply, in the client's version of RESP. REQUIRES: keys that the
   // command creates are passed to dump() before clear().
-  [[nodiscard]] std::string run(Args args, int protocol, int64_t bulk_bytes_max);
+  [[nodiscard]] std::string run(Args args, int protocol, const Limits& of_node);
   // The key's value in DUMP's format; nothing if the key does not exist.
   [[nodiscard]] std::optional<std::string> dump(std::string_view name);
   // Deletes all keys.

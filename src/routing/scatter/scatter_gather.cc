@@ -38,6 +38,7 @@ constexpr Gathered kGathered[] = {
     {"ZRANGESTORE", Destination::kFirst}, {"GEOSEARCHSTORE", Destination::kFirst},
     {"BITOP", Destination::kFirst},       {"SORT", Destination::kLast},
     {"GEORADIUS", Destination::kLast},    {"GEORADIUSBYMEMBER", Destination::kLast},
+    {"BITROAROP", Destination::kFirst},
 };
 
 const Gathered* find_gathered(const CommandSpec& spec) {
@@ -263,7 +264,7 @@ void ScatterGather::run_gathered(Gathering& work) {
   }
   if (reply.empty()) {
     const std::vector<std::string_view> args(work.args.begin(), work.args.end());
-    reply = copies_->run(args, work.protocol, executor_.limits().bulk_bytes_max);
+    reply = copies_->run(args, work.protocol, executor_.limits());
   }
   if (work.store) {
     const std::string& name = work.store->keys.front().name;

@@ -81,7 +81,7 @@ class Composer {
   }
 
   std::string run_on_copies(Args args) {
-    return copies().run(args, steps_.session().protocol, steps_.executor().limits().bulk_bytes_max);
+    return copies().run(args, steps_.session().protocol, steps_.executor().limits());
   }
 
   // The reply if no key existed. Errors in the arguments show there.

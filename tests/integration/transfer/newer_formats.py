@@ -92,17 +92,19 @@ class FilesTest(FormatTest):
                 ):
                     self.assertEqual(node.must(*command.split()), reply, (name, command))
 
-    def test_types_that_dyno_lacks_are_named(self):
-        data = sample("redis-8.12-new-types")
-        self.require_refusals((data, '"array".*type array, which Dyno lacks'))
-        for node, told in self.nodes_with(data, skips=True):
-            names = [b"kept", b"members", b"user:1", b"user:2"]
-            self.assertEqual(sorted(node.must("KEYS", "*")), names)
+    def test_the_newer_types_of_redis(self):
+        for node, _ in self.nodes_with(sample("redis-8.12-new-types")):
+            self.assertEqual(node.must("DBSIZE"), 7)
+            self.assertEqual(node.must("ARSCAN", "array", 0, 2**9), [[5, b"five"]])
+            self.assertEqual(node.must("ARGET", "array", 10**6), b"far")
+            self.assertEqual(node.must("BITRANGEINTARRAY", "bitmap", 0, -1), [7, 4 * 10**9])
+            self.assertEqual(node.must("VCARD", "vectors"), 2)
             self.assertEqual(node.must("HMGET", "user:2", "name", "town"), [b"b", b"y"])
-            self.assertRegex(told, "bitmap.*sparse bitmap")
             ends = node.must("SEXPIRETIME", "members", "MEMBERS", 2, "a", "b")
             self.assertEqual(ends, [-1, 4102444800])
             self.assertEqual(node.must("BLESS", "GET", "kept"), [b"NO-EVICT"])
+
+    def test_types_that_dyno_lacks_are_named(self):
         path_hash = b"\x17\x01p\x01\x02/a\x01\x01f\x01v"
         data = rdb(path_hash, string_key(b"k", b"v"), header=VALKEY)
         for node, told in self.nodes_with(data, skips=True):

@@ -4,7 +4,7 @@
 // comes first, as in every bitmap. All operations of a command are checked before the first one
 // runs.
 #include <algorithm>
-#include <cstring>
+#include <array>
 
 #include "engine/types/string/commands/bitmap.h"
 #include "engine/types/string/string.h"
@@ -157,22 +157,80 @@ bool fit(const FieldOperation& operation, __int128* value) {
   return true;
 }
 
-void reply_get(Context& c, std::string_view text, const FieldOperation& operation) {
-  // A copy that is padded with zeros, since the string counts as followed by zeros.
-  uint8_t window[9] = {};
-  size_t first = operation.first_byte();
-  if (first < text.size()) {
-    std::memcpy(window, text.data() + first, std::min(operation.byte_count(), text.size() - first));
-  }
-  uint64_t bits = load_field(window, operation.byte_count(), operation);
-  c.reply.integer(static_cast<int64_t>(meaning(bits, operation)));
-}
+// The bytes of a field.
+using Window = std::array<uint8_t, 9>;
 
-// SET and INCRBY. Returns whether the field changed. REQUIRES: the string is long enough.
-bool write_field(Context& c, String& string, uint8_t* bytes, const FieldOperation& operation) {
-  uint8_t* at = bytes + operation.first_byte();
-  uint64_t old_bits = load_field(at, operation.byte_count(), operation);
+// The fields of a key that is missing or a string.
+class StringFields {
+ public:
+  // `size_wanted` is 0 if nothing is written.
+  StringFields(Key& key, size_t size_wanted) : key_(key), string_(key) {
+    if (size_wanted != 0) {
+      is_changed_ = !key.exists() || string_.size() < size_wanted;
+      bytes_ = string_.edit(size_wanted);
+      if (is_changed_) string_.patched(string_.size(), 0);
+    }
+    text_ = string_.view(&buffer_);
+  }
+
+  // The string counts as followed by zeros.
+  [[nodiscard]] Window read(size_t first, size_t count) const {
+    Window window{};
+    if (first < text_.size()) text_.copy(reinterpret_cast<char*>(window.data()), count, first);
+    return window;
+  }
+  void write(size_t first, std::span<const uint8_t> bytes) {
+    string_.will_patch(first, bytes.size());
+    std::ranges::copy(bytes, bytes_ + first);
+    string_.patched(first, bytes.size());
+    is_changed_ = true;
+  }
+  void finish() {
+    if (is_changed_) key_.changed();
+  }
+
+ private:
+  Key& key_;
+  String string_;
+  String::Buffer buffer_;
+  std::string_view text_;
+  uint8_t* bytes_ = nullptr;
+  bool is_changed_ = false;
+};
+
+// The same for a sparse bitmap.
+class SparseFields {
+ public:
+  SparseFields(Key& key, size_t size_wanted)
+      : key_(key), writer_(key), is_changed_(writer_.grow(size_wanted)) {}
+
+  [[nodiscard]] Window read(size_t first, size_t count) const {
+    Window window{};
+    bitmap::SparseBitmap(sparse::cells_in(key_.entry())).read(first, {window.data(), count});
+    return window;
+  }
+  void write(size_t first, std::span<const uint8_t> bytes) {
+    writer_.write(first, bytes);
+    is_changed_ = true;
+  }
+  void finish() {
+    if (is_changed_) key_.changed(kSparseBitsSet);
+  }
+
+ private:
+  Key& key_;
+  bitmap::BitmapWriter writer_;
+  bool is_changed_;
+};
+
+// Replies, and returns whether the window has changed.
+bool run_operation(Context& c, const FieldOperation& operation, Window* window) {
+  const uint64_t old_bits = load_field(window->data(), operation.byte_count(), operation);
   __int128 old_value = meaning(old_bits, operation);
+  if (operation.kind == FieldOperation::Kind::kGet) {
+    c.reply.integer(static_cast<int64_t>(old_value));
+    return false;
+  }
   bool is_set = operation.kind == FieldOperation::Kind::kSet;
   // A value for an unsigned field is taken as unsigned, so that -1 is larger than any field can
   // hold.
@@ -185,33 +243,24 @@ bool write_field(Context& c, String& string, uint8_t* bytes, const FieldOperatio
   }
   c.reply.integer(static_cast<int64_t>(is_set ? old_value : value));
   if (value == old_value) return false;
-  string.will_patch(operation.first_byte(), operation.byte_count());
-  store_field(at, operation.byte_count(), operation, static_cast<uint64_t>(value));
-  string.patched(operation.first_byte(), operation.byte_count());
+  store_field(window->data(), operation.byte_count(), operation, static_cast<uint64_t>(value));
   return true;
 }
 
+template <class Fields>
 void run_fields(Context& c, Key& key, size_t size_wanted) {
-  String string(key);
-  bool writes = size_wanted != 0;
-  bool grew = writes && (!key.exists() || string.size() < size_wanted);
-  uint8_t* bytes = writes ? string.edit(size_wanted) : nullptr;
-  if (grew) string.patched(string.size(), 0);
-  String::Buffer buffer;
-  std::string_view text = string.view(&buffer);
-  bool changed = grew;
+  Fields fields(key, size_wanted);
   size_t count = 0;
   size_t begun = c.reply.begin();
   FieldReader reader(c);
   for (FieldOperation operation; reader.read(&operation); ++count) {
-    if (operation.kind == FieldOperation::Kind::kGet) {
-      reply_get(c, text, operation);
-    } else {
-      changed |= write_field(c, string, bytes, operation);
+    Window window = fields.read(operation.first_byte(), operation.byte_count());
+    if (run_operation(c, operation, &window)) {
+      fields.write(operation.first_byte(), {window.data(), operation.byte_count()});
     }
   }
   c.reply.finish_array(begun, count);
-  if (changed) key.changed();
+  fields.finish();
 }
 
 void bitfield_command(Context& c, bool readonly) {
@@ -226,7 +275,9 @@ void bitfield_command(Context& c, bool readonly) {
     return c.error("ERR BITFIELD_RO only supports the GET subcommand");
   }
   Key key(c, c.args[1], size_wanted == 0 ? Key::Use::kRead : Key::Use::kWrite);
-  if (key.allows(Type::kString)) run_fields(c, key, size_wanted);
+  if (!(size_wanted == 0 ? allows_bits(key) : prepare_bits(key))) return;
+  key.is(bitmap::kSparseBitmap) ? run_fields<SparseFields>(c, key, size_wanted)
+                                : run_fields<StringFields>(c, key, size_wanted);
 }
 
 }  // namespace

@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Bitmaps: SETBIT, BITCOUNT, BITOP, BITFIELD and related commands. A bitmap is not a type of its
-// own but a string seen as bits: bit 0 is the highest bit of byte 0, and the string counts as
-// followed by infinitely many zeros. A write extends the string to include the bits that it
-// addresses.
+// Bitmaps: SETBIT, BITCOUNT, BITOP, BITFIELD and related commands. A bitmap is a string seen as
+// bits: bit 0 is the highest bit of byte 0, and the string counts as followed by infinitely many
+// zeros. A write extends the string to include the bits that it addresses. The commands treat a
+// sparse bitmap (bitmap/sparse_bitmap.h) as the string that it stands for.
 //
-// Concurrent writes on replicas: as for strings, the later write wins as a whole. Effects are
+// Concurrent writes of a string on replicas: the later write wins as a whole. Effects are
 // patches with the bytes that a command wrote; BITOP's result is a whole string.
 #include "engine/types/string/commands/bitmap.h"
 
@@ -15,11 +15,16 @@
 #include <vector>
 
 #include "engine/execution/command.h"
+#include "engine/types/data_type.h"
 #include "engine/types/string/string.h"
 #include "protocol/words.h"
 
 namespace dyno {
 namespace {
+
+using bitmap::kBlockBits;
+using bitmap::kBlockBytes;
+using bitmap::kSparseBitmap;
 
 constexpr std::string_view kBitOffsetError = "ERR bit offset is not an integer or out of range";
 constexpr std::string_view kBitError = "ERR bit is not an integer or out of range";
@@ -147,7 +152,122 @@ const uint8_t* as_bytes(std::string_view text) {
   return reinterpret_cast<const uint8_t*>(text.data());
 }
 
+// The same for BITCOUNT. If both are negative and in the wrong order, the range is empty; clamping
+// would hide that.
+BitRange resolve_counted_range(int64_t start, int64_t end, bool in_bits, size_t size) {
+  if (start < 0 && end < 0 && start > end) return {0, -1};
+  return resolve_range(start, end, in_bits, size);
+}
+
+// --- Both kinds of bitmaps ----------------------------------------------------------------------
+
+// The bits of a key that allows_bits(), until that changes.
+class Bits {
+ public:
+  Bits(Key& key, String::Buffer* buffer) {
+    if (key.is(kSparseBitmap)) {
+      sparse_.emplace(sparse::cells_in(key.entry()));
+    } else {
+      text_ = String(key).view(buffer);
+    }
+  }
+
+  [[nodiscard]] bool is_sparse() const { return sparse_.has_value(); }
+  // Of a string.
+  [[nodiscard]] std::string_view text() const { return text_; }
+  [[nodiscard]] size_t size() const { return sparse_ ? sparse_->size() : text_.size(); }
+
+  [[nodiscard]] bool test(int64_t bit) const {
+    if (sparse_) return sparse_->test(static_cast<uint64_t>(bit));
+    const auto at = static_cast<size_t>(bit >> 3);
+    return at < text_.size() && (as_bytes(text_)[at] >> (7 - (bit & 7)) & 1) != 0;
+  }
+  // The first block from that one on that may have ones; UINT64_MAX if there is none.
+  [[nodiscard]] uint64_t next_block(uint64_t from) const {
+    if (sparse_) return sparse_->next_block(from).value_or(UINT64_MAX);
+    return from * kBlockBytes < text_.size() ? from : UINT64_MAX;
+  }
+  // Its bytes, of which zeros at the end may be left out.
+  [[nodiscard]] std::string_view block(uint64_t number, bitmap::BlockBytes* room) const {
+    if (!sparse_) return text_.substr(std::min(number * kBlockBytes, text_.size()), kBlockBytes);
+    const bool has_ones = sparse_->decode(number, room->data());
+    return {reinterpret_cast<const char*>(room->data()), has_ones ? room->size() : 0};
+  }
+
+  // The ranges of the next two lie within the size.
+  [[nodiscard]] int64_t count(BitRange range) const {
+    int64_t ones = 0;
+    const auto add_ones = [&](BitRange part) {
+      for_each_stretch(part, true, [&ones](const uint8_t* bytes, BitRange inner, int64_t) {
+        ones += count_ones_in(bytes, inner);
+        return true;
+      });
+    };
+    // Whole blocks need not be decoded.
+    const int64_t first = range.first / kBlockBits + 1;
+    const int64_t last = range.last / kBlockBits - 1;
+    if (!sparse_ || first > last) return add_ones(range), ones;
+    add_ones({range.first, first * kBlockBits - 1});
+    add_ones({(last + 1) * kBlockBits, range.last});
+    const sparse::Span whole{static_cast<uint64_t>(first), static_cast<uint64_t>(last)};
+    return ones + static_cast<int64_t>(sparse_->count(whole));
+  }
+  // Calls visit(position) for the bits that equal `bit`, until that returns false.
+  template <class Visit>
+  void for_each(BitRange range, bool bit, const Visit& visit) const {
+    for_each_stretch(range, bit, [&](const uint8_t* bytes, BitRange inner, int64_t base) {
+      while (!inner.empty()) {
+        const int64_t found = find_bit(bytes, inner, bit);
+        if (found < 0) break;
+        if (!visit(base + found)) return false;
+        inner.first = found + 1;
+      }
+      return true;
+    });
+  }
+
+ private:
+  // Calls visit(bytes, range in them, position of their first bit) for what may have such bits.
+  template <class Visit>
+  void for_each_stretch(BitRange range, bool bit, const Visit& visit) const {
+    if (range.empty()) return;
+    if (!sparse_) return static_cast<void>(visit(as_bytes(text_), range, 0));
+    for (auto block = static_cast<uint64_t>(range.first) / kBlockBits;; ++block) {
+      if (bit) block = next_block(block);
+      if (block > static_cast<uint64_t>(range.last) / kBlockBits) return;
+      if (!bit && sparse_->count({block, block}) == kBlockBits) continue;
+      bitmap::BlockBytes plain;
+      sparse_->decode(block, plain.data());
+      const auto base = static_cast<int64_t>(block * kBlockBits);
+      const BitRange inner{std::max<int64_t>(range.first - base, 0),
+                           std::min<int64_t>(range.last - base, kBlockBits - 1)};
+      if (!visit(plain.data(), inner, base)) return;
+    }
+  }
+
+  std::string_view text_;
+  std::optional<bitmap::SparseBitmap> sparse_;
+};
+
+void bitconvert(Context& c) {
+  Key key(c, c.args[1], Key::Use::kWrite);
+  if (!key.is(kSparseBitmap)) {
+    if (!key.allows(Type::kString) || !bitmap::convert(key)) return;
+    key.changed();
+  }
+  c.reply.ok();
+}
+
 // --- Single bits --------------------------------------------------------------------------------
+
+void set_sparse_bit(Key& key, uint64_t offset, bool bit) {
+  const bool was_set = bitmap::SparseBitmap(sparse::cells_in(key.entry())).test(offset);
+  bitmap::BitmapWriter writer(key);
+  const bool has_grown = writer.grow(offset / 8 + 1);
+  if (was_set != bit) writer.flip(offset);
+  if (has_grown || was_set != bit) key.changed(kSparseBitsSet);
+  key.context().reply.integer(was_set);
+}
 
 void setbit(Context& c) {
   int64_t offset = 0;
@@ -155,7 +275,8 @@ void setbit(Context& c) {
   auto bit = parse_int64(c.args[3]);
   if (!bit || (*bit != 0 && *bit != 1)) return c.error(kBitError);
   Key key(c, c.args[1], Key::Use::kWrite);
-  if (!key.allows(Type::kString)) return;
+  if (!prepare_bits(key)) return;
+  if (key.is(kSparseBitmap)) return set_sparse_bit(key, static_cast<uint64_t>(offset), *bit == 1);
 
   String string(key);
   size_t old_size = string.size();
@@ -177,18 +298,16 @@ void getbit(Context& c) {
   int64_t offset = 0;
   if (!read_bit_offset(c, c.args[2], 0, &offset)) return;
   Key key(c, c.args[1], Key::Use::kRead);
-  if (!key.allows(Type::kString)) return;
+  if (!allows_bits(key)) return;
   String::Buffer buffer;
-  std::string_view text = String(key).view(&buffer);
-  auto at = static_cast<size_t>(offset >> 3);
-  c.reply.integer(at < text.size() ? (as_bytes(text)[at] >> (7 - (offset & 7))) & 1 : 0);
+  c.reply.integer(Bits(key, &buffer).test(offset));
 }
 
 // --- Ranges -------------------------------------------------------------------------------------
 
 void bitcount(Context& c) {
   Key key(c, c.args[1], Key::Use::kRead);
-  if (!key.allows(Type::kString)) return;
+  if (!allows_bits(key)) return;
   if (!key.exists()) return c.reply.integer(0);
   if (c.args.size() == 3 || c.args.size() > 5) return c.error(errors::kSyntax);
   int64_t start = 0;
@@ -203,11 +322,8 @@ void bitcount(Context& c) {
     if (c.args.size() == 5 && !read_range_unit(c, c.args[4], &in_bits)) return;
   }
   String::Buffer buffer;
-  std::string_view text = String(key).view(&buffer);
-  // If both are negative and in the wrong order, the range is empty; clamping would hide that.
-  if (start < 0 && end < 0 && start > end) return c.reply.integer(0);
-  BitRange range = resolve_range(start, end, in_bits, text.size());
-  c.reply.integer(range.empty() ? 0 : count_ones_in(as_bytes(text), range));
+  const Bits bits(key, &buffer);
+  c.reply.integer(bits.count(resolve_counted_range(start, end, in_bits, bits.size())));
 }
 
 void bitpos(Context& c) {
@@ -215,7 +331,7 @@ void bitpos(Context& c) {
   if (!bit) return c.error(errors::kNotInteger);
   if (*bit != 0 && *bit != 1) return c.error("ERR The bit argument must be 1 or 0.");
   Key key(c, c.args[1], Key::Use::kRead);
-  if (!key.allows(Type::kString)) return;
+  if (!allows_bits(key)) return;
   if (!key.exists()) return c.reply.integer(*bit == 1 ? -1 : 0);
   if (c.args.size() > 6) return c.error(errors::kSyntax);
   int64_t start = 0;
@@ -234,13 +350,73 @@ void bitpos(Context& c) {
     end = *last;
   }
   String::Buffer buffer;
-  std::string_view text = String(key).view(&buffer);
-  BitRange range = resolve_range(start, end, in_bits, text.size());
+  const Bits bits(key, &buffer);
+  BitRange range = resolve_range(start, end, in_bits, bits.size());
   if (range.empty()) return c.reply.integer(-1);
-  int64_t found = find_bit(as_bytes(text), range, *bit == 1);
+  int64_t found = -1;
+  bits.for_each(range, *bit == 1, [&found](int64_t position) {
+    found = position;
+    return false;
+  });
   // Without an explicit end, the zeros that follow the string count.
-  if (found < 0 && *bit == 0 && !has_end) found = static_cast<int64_t>(text.size()) * 8;
+  if (found < 0 && *bit == 0 && !has_end) found = static_cast<int64_t>(bits.size()) * 8;
   c.reply.integer(found);
+}
+
+struct OffsetQuery {
+  int64_t start = 0;
+  int64_t end = 0;
+  int64_t limit = INT64_MAX;
+  bool in_bits = false;
+  bool bit = true;
+
+  // False after an error.
+  bool read(Context& c) {
+    if (!read_integer(c, c.args[2], &start) || !read_integer(c, c.args[3], &end)) return false;
+    for (size_t at = 4; at < c.args.size(); ++at) {
+      if (is_word(c.args[at], "ZEROS")) {
+        bit = false;
+      } else if (is_word(c.args[at], "LIMIT") && at + 1 < c.args.size()) {
+        if (!read_integer(c, c.args[++at], &limit)) return false;
+        if (limit < 0) return c.error("ERR LIMIT can't be negative"), false;
+      } else if (!read_range_unit(c, c.args[at], &in_bits)) {
+        return false;
+      }
+    }
+    return true;
+  }
+};
+
+void bitrangeintarray(Context& c) {
+  // A bitmap of a few bytes may have four billion zeros, and each takes 13 bytes of a reply.
+  constexpr int64_t kOffsetsMax = 30'000'000;
+  OffsetQuery query;
+  if (!query.read(c)) return;
+  Key key(c, c.args[1], Key::Use::kRead);
+  if (!allows_bits(key)) return;
+  String::Buffer buffer;
+  const Bits bits(key, &buffer);
+  BitRange range = resolve_counted_range(query.start, query.end, query.in_bits, bits.size());
+  const int64_t length = range.last - range.first + 1;
+  if (std::min(query.limit, length) > kOffsetsMax) {
+    const int64_t ones = bits.count(range);
+    if ((query.bit ? ones : length - ones) > kOffsetsMax) {
+      return c.error("ERR the reply would have more than 30000000 offsets; use LIMIT");
+    }
+  }
+  const size_t begun = c.reply.begin();
+  int64_t found = 0;
+  int64_t last = 0;
+  const auto reply_offset = [&](int64_t position) {
+    c.reply.integer(last = position);
+    return ++found != query.limit;
+  };
+  if (query.limit != 0) bits.for_each(range, query.bit, reply_offset);
+  // A page of bytes ends with a whole one.
+  if (found != 0 && found == query.limit && !query.in_bits) {
+    bits.for_each({last + 1, last | 7}, query.bit, reply_offset);
+  }
+  c.reply.finish_array(begun, static_cast<size_t>(found));
 }
 
 // --- Operations on whole strings ----------------------------------------------------------------
@@ -368,7 +544,45 @@ bool read_operation(std::string_view word, BitOperation* operation) {
   return false;
 }
 
-void bitop(Context& c) {
+void store_as_string(Key& key, size_t size, std::span<const Bits> sources, BitOperation operation) {
+  std::vector<std::string_view> texts;
+  for (const Bits& source : sources) texts.push_back(source.text());
+  Entry* fresh = Entry::make(Type::kString, Encoding::kRawEdited, key.db(), key.name(), false,
+                             varint_bytes(size) + size);
+  combine(write_varint(fresh->value(), size), size, texts, operation);
+  put_result(key, fresh);
+  key.changed();
+}
+
+// Only NOT looks at blocks in which no source has ones.
+void store_as_sparse(Key& key, size_t size, std::span<const Bits> sources, BitOperation operation) {
+  // combine() inverts only the bytes that it is given.
+  static constexpr char kZeros[kBlockBytes] = {};
+  const bool inverts = operation == BitOperation::kNot;
+  bitmap::BitmapBuilder builder(size);
+  std::vector<bitmap::BlockBytes> rooms(sources.size());
+  std::vector<std::string_view> blocks(sources.size());
+  std::vector<uint64_t> next(sources.size());
+  for (size_t i = 0; i < sources.size(); ++i) next[i] = sources[i].next_block(0);
+  for (uint64_t block = 0;; ++block) {
+    if (!inverts) block = std::ranges::min(next);
+    if (block > (size - 1) / kBlockBytes) break;
+    for (size_t i = 0; i < sources.size(); ++i) {
+      blocks[i] = {kZeros, inverts ? kBlockBytes : 0};
+      if (next[i] != block) continue;
+      blocks[i] = sources[i].block(block, &rooms[i]);
+      next[i] = sources[i].next_block(block + 1);
+    }
+    bitmap::BlockBytes plain{};
+    const size_t bytes = std::min<size_t>(kBlockBytes, size - block * kBlockBytes);
+    combine(plain.data(), bytes, blocks, operation);
+    builder.set_block(block, plain);
+  }
+  builder.store(key);
+  key.changed({"set", kBitmapEvent});
+}
+
+void combine_keys(Context& c, bool is_sparse) {
   BitOperation operation;
   if (!read_operation(c.args[1], &operation)) return c.error(errors::kSyntax);
   if (operation == BitOperation::kNot && c.args.size() != 4) {
@@ -380,26 +594,34 @@ void bitop(Context& c) {
   }
   Args names = c.args.subspan(3);
   std::vector<String::Buffer> buffers(names.size());
-  std::vector<std::string_view> sources(names.size());
+  std::vector<Bits> sources;
+  sources.reserve(names.size());
   size_t size = 0;
   for (size_t i = 0; i < names.size(); ++i) {
     Key source(c, names[i], Key::Use::kRead);
-    if (!source.allows(Type::kString)) return;
-    sources[i] = String(source).view(&buffers[i]);
-    size = std::max(size, sources[i].size());
+    if (!allows_bits(source)) return;
+    size = std::max(size, sources.emplace_back(source, &buffers[i]).size());
+    is_sparse |= sources.back().is_sparse();
   }
   Key destination(c, c.args[2], Key::Use::kWrite);
-  if (size != 0) {
-    Entry* fresh = Entry::make(Type::kString, Encoding::kRawEdited, destination.db(),
-                               destination.name(), false, varint_bytes(size) + size);
-    combine(write_varint(fresh->value(), size), size, sources, operation);
-    put_result(destination, fresh);
-    destination.changed();
+  if (size != 0 && is_sparse) {
+    if (!may_create(c, kSparseBitmap)) return;
+    store_as_sparse(destination, size, sources, operation);
+  } else if (size != 0) {
+    store_as_string(destination, size, sources, operation);
   } else if (destination.exists()) {
     destination.erase();
     destination.changed();
   }
   c.reply.integer(static_cast<int64_t>(size));
+}
+
+void bitop(Context& c) {
+  combine_keys(c, c.limits.makes_sparse_bitmaps != 0);
+}
+
+void bitroarop(Context& c) {
+  combine_keys(c, /*is_sparse=*/true);
 }
 
 constexpr KeyRange kFirstKey{1, 1, 1};
@@ -435,9 +657,38 @@ const CommandSpec kRows[] = {
     {"BITFIELD_RO", -2, kReadonly | kFast, kFirstKey, kGroup, "6.0.0", "O(1) for each operation",
      "Reads integers of any width inside a string value.",
      "key [GET encoding offset [GET encoding offset ...]]", bitfield_ro},
+    {"BITRANGEINTARRAY", -4, kReadonly, kFirstKey, kGroup, "8.12.0",
+     "O(N) with N the bytes looked at", "Returns the offsets of the set or clear bits in a range.",
+     "key start end [BYTE | BIT] [LIMIT count] [ZEROS]", bitrangeintarray},
+    // Redis sends these two to its replicas.
+    {"BITCONVERT", 2, kWrite | kDenyOom | kNoScript, kFirstKey, kGroup, "8.12.0",
+     "O(N) with N the bytes of the string", "Turns a string into a sparse bitmap.", "key",
+     bitconvert},
+    {"BITROAROP",
+     -4,
+     kWrite | kDenyOom | kNoScript,
+     {2, -1, 1},
+     kGroup,
+     "8.12.0",
+     "O(N) with N the bytes of the longest source",
+     "Combines bitmaps bit by bit and stores the result as a sparse bitmap.",
+     "(AND | OR | XOR | NOT | DIFF | DIFF1 | ANDOR | ONE) destkey key [key ...]",
+     bitroarop},
 };
 
 }  // namespace
+
+bool prepare_bits(Key& key) {
+  if (key.is(kSparseBitmap)) return true;
+  if (!key.allows(Type::kString)) return false;
+  if (key.context().limits.makes_sparse_bitmaps == 0) [[likely]]
+    return true;
+  const bool existed = key.exists();
+  if (!bitmap::convert(key)) return false;
+  // The write may change no bit. Redis' event for this is of a class that no setting here names.
+  if (existed) key.changed({"type_changed", KeyEventClass{}});
+  return true;
+}
 
 bool read_bit_offset(Context& c, std::string_view text, int multiple, int64_t* offset) {
   bool counted = multiple > 0 && !text.empty() && text[0] == '#';

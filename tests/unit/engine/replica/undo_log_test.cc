@@ -225,7 +225,8 @@ TEST_CASE("each type gets its facts back, with their timestamps") {
         "XREADGROUP GROUP g c COUNT 1 STREAMS k >"},
        {"XADD k MAXLEN 2 3-1 f v", "XREADGROUP GROUP g d STREAMS k >", "XACK k g 1-1", "XDEL k 2-1",
         "XGROUP DESTROY k g"}},
-      {{"TS.ADD k 1 1", "TS.CREATE other", "TS.CREATERULE k other AGGREGATION sum 2", "TS.ADD k 2 2"},
+      {{"TS.ADD k 1 1", "TS.CREATE other", "TS.CREATERULE k other AGGREGATION sum 2",
+        "TS.ADD k 2 2"},
        {"TS.ADD k 9 9", "TS.ADD k 1 5 ON_DUPLICATE sum", "TS.DEL k 2 3", "TS.ALTER k LABELS a b"}},
       {{"JSON.SET k $ '{\"a\":[1,2]}'"}, {"JSON.ARRAPPEND k $.a 3", "JSON.DEL k $.a[0]"}},
       {{"BF.RESERVE k 0.01 2", "BF.ADD k a"}, {"BF.MADD k b c d e f g h", "BF.ADD k a"}},
@@ -238,6 +239,10 @@ TEST_CASE("each type gets its facts back, with their timestamps") {
       {{"VADD k VALUES 2 1 2 a", "VADD k VALUES 2 3 1 b SETATTR x", "EXPIRE k 100"},
        {"VADD k VALUES 2 5 5 a", "VSETATTR k b y", "VADD k VALUES 2 0 1 c", "VREM k a"}},
       {{"VADD k VALUES 2 1 2 a"}, {"VREM k a", "VADD k VALUES 3 1 2 3 a BIN"}},
+      {{"ARINSERT k a b c", "ARDEL k 1", "EXPIRE k 100"},
+       {"ARMSET k 0 x 1 y 0 z", "ARRING k 2 d", "ARDELRANGE k 0 9", "ARSET k 7 e", "ARSEEK k 3"}},
+      {{"BITCONVERT k", "SETBIT k 5000 1", "SET other text"},
+       {"SETBIT k 5000 0", "BITFIELD k SET i64 8170 -1", "BITCONVERT other", "BITOP NOT k other"}},
       {{"SET k v", "HSET other f v", "FLUSHALL", "RPUSH k a", "SADD other m"},
        {"RPUSH k b", "FLUSHALL", "SET k v", "FLUSHDB", "SET other w"}},
   };
@@ -273,6 +278,7 @@ TEST_CASE("a rollback costs what the transaction has changed, not the size of it
       {"XADD k #-1 f " + filler, {"XADD k MAXLEN 1999 * f v", "XDEL k 900-1"}},
       {"VADD k VALUES 2 1 # # EF 1 SETATTR " + filler, {"VADD k VALUES 2 0 1 new", "VREM k 6"}},
       {"APPEND k " + filler, {"SETBIT k 900 1", "SETRANGE k 5000 new"}},
+      {"ARINSERT k " + filler, {"ARSET k 2000 new", "ARDEL k 6"}},
       {"BF.INSERT k CAPACITY 2000000 ITEMS #", {"BF.ADD k new"}},
       {"CF.INSERT k CAPACITY 2000000 ITEMS #", {"CF.ADD k new", "CF.DEL k 7"}},
   };

@@ -220,7 +220,7 @@ TEST_CASE("a path or a pattern that would take long is refused") {
 TEST_CASE("patterns match") {
   const auto matches = [](std::string_view source, std::string_view text) {
     std::string problem;
-    const std::optional<Pattern> pattern = Pattern::compile(source, &problem);
+    const std::optional<Regex> pattern = Regex::compile(source, &problem);
     REQUIRE(problem == "");
     int64_t work = 100000;
     return pattern.value().matches(text, false, &work);
@@ -243,7 +243,7 @@ TEST_CASE("patterns match") {
   for (const char* bad :
        {"(", ")", "[a", "[b-a]", "*", "a{2,1}", "\\p{L}", "(?=a)", "(a{200}){200}"}) {
     std::string problem;
-    CHECK(!Pattern::compile(bad, &problem));
+    CHECK(!Regex::compile(bad, &problem));
   }
 }
 
