@@ -534,7 +534,7 @@ std::vector<ConfigView> config_views() {
 }
 
 std::string_view config_section_doc(std::string_view section) {
-  static constexpr std::array<std::pair<std::string_view, std::string_view>, 20> kDocs = {{
+  static constexpr std::array<std::pair<std::string_view, std::string_view>, 21> kDocs = {{
       {"client", "Connections from clients."},
       {"sentinel", "How the node answers clients of Redis Sentinel."},
       {"peer", "Connections from the other nodes of the ring."},

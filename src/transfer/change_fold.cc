@@ -15,7 +15,10 @@ namespace {
 
 constexpr size_t kHeapCount = 256;
 constexpr size_t kHeapPieceBytes = size_t{16} << 10;
-constexpr int64_t kFoldedBulkBytesMax = int64_t{4} << 30;
+const Limits& folding_limits() {
+  static const Limits limits{.bulk_bytes_max = int64_t{4} << 30};
+  return limits;
+}
 
 size_t name_hash_of(const FeedChange& change) {
   return std::hash<std::string_view>()(change.key) + static_cast<size_t>(change.db) * kHeapCount;
@@ -155,7 +158,7 @@ std::string ChangeFold::run(Args words) {
   if (spec == nullptr || !spec->has_arity(words)) return "expected a command that Dyno knows";
   // Only the changes may remove what has expired.
   const std::string reply = scratch_->run(translator_.translate(spec->name, words, unix_time_ms()),
-                                          /*protocol=*/2, kFoldedBulkBytesMax);
+                                          /*protocol=*/2, folding_limits());
   return is_error_reply(reply) ? std::string(spec->name) + ": " + reply_line(reply) : "";
 }
 
@@ -194,13 +197,13 @@ std::string ChangeFold::take_out(int db, std::string_view key, const Visit* visi
   std::string error = select(db);
   const auto call = [&](std::string_view name) {
     const std::string_view words[] = {name, key};
-    return scratch_->run(words, /*protocol=*/2, kFoldedBulkBytesMax);
+    return scratch_->run(words, /*protocol=*/2, folding_limits());
   };
   const std::string dumped = visit == nullptr ? "" : call("DUMP");
   if (const auto payload = bulk_of_reply(dumped); payload && error.empty()) {
     const std::string_view question[] = {"BLESS", "GET", key};
     const bool is_blessed =
-        scratch_->run(question, /*protocol=*/2, kFoldedBulkBytesMax).starts_with("*1");
+        scratch_->run(question, /*protocol=*/2, folding_limits()).starts_with("*1");
     error =
         (*visit)(db, key,
                  {integer_of_reply(call("PEXPIRETIME")).value_or(-1), version_of_payload(*payload),

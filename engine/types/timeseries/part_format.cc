@@ -52,7 +52,8 @@ void fold_series(PartFold& fold) {
     const auto order = a.identity() <=> b.identity();
     return order != 0 ? order < 0 : a.rank() > b.rank();
   });
-  kept.erase(std::ranges::unique(kept, {}, &Named::identity).begin(), kept.end());
+  const auto are_same = [](const Named& a, const Named& b) { return a.identity() == b.identity(); };
+  kept.erase(std::unique(kept.begin(), kept.end(), are_same), kept.end());
   fold.parts.clear();
   cuts.for_each({}, [&fold](TimeRange range, Stamp stamp) {
     const std::string& name = fold.bytes.emplace_back(PartName{PartName::kCut, range}.text());
