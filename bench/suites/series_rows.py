@@ -47,7 +47,7 @@ class SeriesRows:
         adds = b"".join(request(b"TS.ADD", *sample) for sample in drawn)
         query = b"-", b"+", b"AGGREGATION", b"avg", b"3600000"
         reads = b"".join(request(b"TS.RANGE", b"key:%d" % n, *query) for n in range(SERIES))
-        rounds = []
+        rounds: list[tuple[float, ...]] = []
         for _ in range(self.arguments.rounds):
             with start_node(self.arguments) as server:
                 setting = measure(server, sets, count)
@@ -55,7 +55,8 @@ class SeriesRows:
                 adding = measure(server, adds, count)
                 reading = measure(server, reads * READS, count * READS)
                 rounds.append((setting.cpu_us, adding.cpu_us, adding.bytes_each, reading.cpu_us))
-        set_us, add_us, size, read_us = map(statistics.median, zip(*rounds))
+        medians: list[float] = [statistics.median(column) for column in zip(*rounds)]
+        set_us, add_us, size, read_us = medians
         report = self.comparison.report
         if self.comparison.wanted(ADDING):
             shown = "%.3f us" % set_us, "%.3f us" % add_us

@@ -25,9 +25,11 @@ std::string StepProgram::run(const CommandSpec& spec, Args args) {
   if (special == Special::kSwap) return resp_error("ERR SWAPDB is not possible on a ring");
   if (is_of_whole_database(special)) return run_on_whole_database(steps_, special, args);
   if (special == Special::kSearch) return run_search(steps_, spec, args);
-  if (spec.follows_links != nullptr &&
-      (spec.follows_links(args) || steps_.keys_of(spec, args).size() > 1)) {
-    return run_body(spec, args);
+  if (spec.follows_links != nullptr) {
+    const std::vector<RequestKey> keys = steps_.keys_of(spec, args);
+    // The body may fail before it has used them all, and a script counts on their locks.
+    static_cast<void>(steps_.lock(keys));
+    if (spec.follows_links(args) || keys.size() > 1) return run_body(spec, args);
   }
   const std::string refusal = steps_.executor().refuse_databases(spec, args);
   return refusal.empty() ? run_composed(steps_, spec, args) : resp_error(refusal);

@@ -69,7 +69,8 @@ class Anywhere:
         client = self.connect()
         fill(client)
         source = KEYS[0]
-        self.assertEqual(client.must("TS.MADD", source, 31, 4, "none", 1, 1, source, 3, 3)[::2], [31, 3])
+        added = client.must("TS.MADD", source, 31, 4, "none", 1, 1, source, 3, 3)
+        self.assertEqual(added[::2], [31, 3])
         client.pipeline([["MULTI"], ["TS.INCRBY", source, 1, "TIMESTAMP", 41], ["EXEC"]])
         client.must("EVAL", "return redis.call('TS.ADD', KEYS[1], 51, 6)", 1, source)
         client.must("TS.DEL", source, 10, 19)
@@ -86,6 +87,12 @@ class Anywhere:
         self.assertEqual(samples(client, KEYS[1]), closed)
         rules = client.must("TS.INFO", source)[23]
         self.assertEqual([rule[0].decode() for rule in rules], KEYS[7:])
+
+    def test_a_script_gets_the_error_of_a_rule(self):
+        client = self.connect()
+        script = "return redis.pcall('TS.CREATERULE', ARGV[1], ARGV[1], 'AGGREGATION', 'sum', 1)"
+        for key in KEYS:
+            self.assertIn(b"should be different", client.call("EVAL", script, 0, key))
 
     def test_queries_find_the_series_that_the_user_may_read(self):
         client = self.connect()
@@ -159,7 +166,8 @@ class Settings(SeriesTest):
         with Dyno("--loadmodule", module, "--ts-duplicate-policy", "LAST") as node:
             node.must("CONFIG", "SET", "ts-ignore-max-time-diff", 9, "ts-ignore-max-val-diff", 1.5)
             self.assertIsInstance(node.call("CONFIG", "SET", "ts-ignore-max-val-diff", -1), Error)
-            self.assertEqual([node.must("TS.ADD", "k", time, time) for time in (1, 2, 3)], [1, 1, 3])
+            added = [node.must("TS.ADD", "k", time, time) for time in (1, 2, 3)]
+            self.assertEqual(added, [1, 1, 3])
             self.assertEqual(node.must("TS.INFO", "k")[8:10], [b"retentionTime", 500])
         words = [*local_ring.SERVER, "--check-config", "--ts-compaction-policy", "max:1m:1h"]
         done = subprocess.run(words, capture_output=True, text=True, timeout=PATIENCE, check=False)
@@ -180,7 +188,7 @@ class Faults(SeriesTest):
     @heavy
     def test_old_samples_leave_memory(self):
         count = 400_000
-        with Node("everysec", ["--memory-maxmemory", str(24 << 20)], mode="spill") as node:
+        with Node("everysec", ["--memory-maxmemory", str(24 << 20)]) as node:
             with node.client() as client:
                 for first in range(0, count, 1000):
                     client.pipeline([["TS.ADD", "k", t, t / 7] for t in range(first, first + 1000)])
@@ -193,6 +201,7 @@ class Faults(SeriesTest):
                     lambda: client.must("MEMORY", "USAGE", "k") < held / 2,
                 )
                 client.must("TS.ADD", "k", 7, 100, "ON_DUPLICATE", "sum")
+                client.must("WAITAOF", 1, 0, 0)
             node.kill()
             node.start()
             with node.client() as client:
