@@ -10,7 +10,7 @@
 namespace dyno {
 
 // A version whose commands for the types that Dyno has are all here.
-inline constexpr std::string_view kDefaultRedisVersion = "8.4.0";
+inline constexpr std::string_view kDefaultRedisVersion = "8.12.0";
 
 // "8.4.0" is 0x08'04'00. Nothing unless the text has three numbers of a byte each.
 [[nodiscard]] std::optional<int> redis_version_number(std::string_view text);

@@ -78,7 +78,7 @@ class ReplicaFeed {
 };
 
 inline constexpr char kFollowerLacksModules[] =
-    "the data has JSON documents or Bloom filters: set followers.modules to send if the follower "
-    "has those modules, or to omit";
+    "the data has types that Redis 7 lacks: set followers.modules to send if the follower has "
+    "them, or to omit";
 
 }  // namespace dyno

@@ -169,8 +169,8 @@ void add_backup_rows(std::vector<ConfigRow>& rows, Config& config) {
         .fallback = "refuse",
         .change = ConfigChange::kLive,
         .number = bind(config.followers.modules),
-        .doc = "If the data has JSON documents or Bloom filters: refuse followers, send the keys "
-               "since followers have those modules, or omit the keys."},
+        .doc = "If the data has types that Redis 7 lacks, such as JSON: refuse followers, send the "
+               "keys since followers have those types, or omit the keys."},
        {.name = "followers.buffer",
         .alias = "followers-buffer",
         .shape = bytes(kMegabyte),

@@ -318,7 +318,7 @@ user bob on nopass role=unused role=readers
     def test_the_announced_version(self):
         script = "return {redis.REDIS_VERSION, redis.REDIS_VERSION_NUM}"
         for flags, text, number in (
-            ([], "8.4.0", 0x080400),
+            ([], "8.12.0", 0x080C00),
             (["--redis-version=7.2.4"], "7.2.4", 0x070204),
         ):
             with Dyno(*flags) as node:
