@@ -339,6 +339,7 @@ program_parts = static_library(
     '../../src/os/spare_time.cc',
     '../../src/peers/members/cluster_map.cc',
     '../../src/peers/store/collector.cc',
+    '../../src/peers/serving/due_compactions.cc',
     '../../src/peers/serving/held_watches.cc',
     '../../src/peers/links/busy_signal.cc',
     '../../src/peers/links/link_proof.cc',
