@@ -16,7 +16,7 @@ for (const RESP of [3, 2]) {
     same(await client.vAdd('js', [0, 2], 'north', { QUANT: 'NOQUANT', CAS: true, EF: 50 }), true)
     same([await client.vCard('js'), await client.vDim('js')], [2, 2])
     same(await client.vEmb('js', 'north'), [0, 2])
-    same((await client.vEmbRaw('js', 'north')).l2, 2)
+    same((await client.vEmbRaw('js', 'north')).l2Norm, 2)
     same({ ...(await client.vSimWithScores('js', [0, 1])) }, { north: 1, east: 0.5 })
     same(await client.vSim('js', 'north', { FILTER: '.n == 1' }), ['east'])
     same(await client.vSetAttr('js', 'north', { n: 2 }), true)
