@@ -48,7 +48,7 @@ def measure(server: Contestant, kind: str, vectors: list[bytes]) -> Iterator[tup
     found, exact = (timed(server, searches(*how)[:100])[0] for how in ([], [b"TRUTH"]))
     pages = [slice(at, at + 10) for at in range(0, len(exact), 10)]
     yield "recall", sum(len(set(found[page]) & set(exact[page])) for page in pages) / len(exact)
-    yield "VEMB", cost([command("VEMB s", name) for name in names[: 5 * QUERIES]])
+    yield "VISMEMBER", cost([command("VISMEMBER s", name) for name in names])
     yield "VGETATTR", cost([command("VGETATTR s", name) for name in names])
     yield "VSETATTR", cost([command("VSETATTR s", n, b'{"m":"%s"}' % n) for n in names])
     yield "VREM", cost([command("VREM s k%d" % n) for n in range(0, len(added), 5)])
