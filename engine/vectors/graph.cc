@@ -263,15 +263,25 @@ void Graph::bridge(DocId gone, int level) {
   const std::vector<DocId> sources(nodes_[gone].sources.begin(), nodes_[gone].sources.end());
   constexpr Neighbour kNobody{HUGE_VAL, 0};
   std::vector<Neighbour> best_sources(targets.size(), kNobody);
+  std::vector<Neighbour> lacking(targets.size());
+  for (const DocId source : sources) __builtin_prefetch(list_of(source, 0));
   for (const DocId source : sources) {
     if (nodes_[source].level < level || !has_link(source, gone, level)) continue;
     unlink(source, gone, level);
+    Visited& linked = Visited::anew(nodes_.size());
+    (void)linked.add(source);
+    for (const DocId each : links_of(source, level)) (void)linked.add(each);
+    size_t count = 0;
+    for (const DocId target : targets) {
+      lacking[count].doc = target;
+      count += linked.add(target);
+    }
+    rows_.measure(rows_.at(source), std::span(lacking).first(count));
     Neighbour best = kNobody;
-    for (size_t i = 0; i < targets.size(); ++i) {
-      if (targets[i] == source || has_link(source, targets[i], level)) continue;
-      const double distance = rows_.rough_distance(rows_.at(source), targets[i]);
-      best = std::min(best, {distance, targets[i]});
-      best_sources[i] = std::min(best_sources[i], {distance, source});
+    for (size_t i = 0, next = 0; next < count; ++i) {
+      if (targets[i] != lacking[next].doc) continue;
+      best = std::min(best, lacking[next]);
+      best_sources[i] = std::min(best_sources[i], {lacking[next++].distance, source});
     }
     if (best < kNobody) link(source, best.doc, level);
   }
