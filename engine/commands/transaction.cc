@@ -52,11 +52,15 @@ bool meets_conditions(Context& c) {
 
 void exec(Context& c) {
   Session& session = c.session;
-  if (!session.in_multi) return c.error("ERR EXEC without MULTI");
-  if (session.multi_failed) {
+  if (!ExecCondition::read_all(c.args)) {
+    // No condition is a single word, so that gets the error of Redis.
+    c.error(std::string(kExecAborted) + (c.args.size() == 2
+                                             ? "wrong number of arguments for 'exec' command"
+                                             : "invalid check condition syntax"));
+  } else if (!session.in_multi) {
+    return c.error("ERR EXEC without MULTI");
+  } else if (session.multi_failed) {
     c.error("EXECABORT Transaction discarded because of previous errors.");
-  } else if (!ExecCondition::read_all(c.args)) {
-    c.error(std::string(kExecAborted) + "invalid check condition syntax");
   } else {
     // Reset before the queue runs, since its commands may check this.
     session.in_multi = false;

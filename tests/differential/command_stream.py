@@ -67,6 +67,15 @@ class CommandStream:
     def is_left_out(self, command, is_queued=False):
         return self.is_ring and ring_side.is_left_out(command, is_queued)
 
+    def one(self):
+        """A command without an option that only Valkey has, which an odd argument might be."""
+        while True:
+            command = self.grammar.one()
+            has_third = command.name in (b"MOVE", b"SISMEMBER") and len(command.parts) > 3
+            has_xx = b"RANGE" in command.name and command_grammar.bulk(b"XX") in command.parts[4:]
+            if not has_third and not (has_xx and command.name.startswith(b"Z")):
+                return command
+
     def unit(self):
         chance = self.rand()
         if self.scenes and (0.01 <= chance < 0.016 or not self.grammar.sources):
@@ -76,10 +85,10 @@ class CommandStream:
         if self.transactions and chance < 0.01:
             return self.transaction()
         if chance > 0.995:
-            command = self.grammar.one()
+            command = self.one()
             words = [command_grammar.bulk(b"COMMAND"), command_grammar.bulk(b"GETKEYS")]
             return [Command(words + command.parts, "exact")]
-        command = self.grammar.one()
+        command = self.one()
         if self.is_left_out(command):
             return []
         if command.name in (b"SORT", b"SORT_RO"):
@@ -130,7 +139,7 @@ class CommandStream:
                 unit.append(Command([command_grammar.bulk(touch), watched], "exact"))
         queued = []
         for _ in range(1 + int(rand() * 6)):
-            command = self.grammar.one()
+            command = self.one()
             if ":" in command.mode or command.mode == "spop" or self.is_left_out(command, True):
                 continue
             is_rank = command.name in (b"ZRANK", b"ZREVRANK") and len(command.parts) == 4

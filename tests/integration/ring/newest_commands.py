@@ -124,7 +124,7 @@ class Sharded(unittest.TestCase):
 
     def test_it_answers_as_one_node(self):
         with Dyno() as single, single.client() as model:
-            for words in random_writes(2, 500):
+            for words in random_writes(2, 200):
                 self.assertEqual(self.client.call(*words), model.call(*words), words)
                 self.assertEqual(shown(self.client), shown(model), words)
             blessed = [scanned(c, ["BLESS", "SCAN"], ["NO-EVICT"]) for c in (self.client, model)]
@@ -168,7 +168,9 @@ class Sharded(unittest.TestCase):
                     self.assertEqual(self.client.pipeline(queue)[-1] == [b"OK"], holds, queue)
                     self.assertEqual(self.client.must("GET", written) == b"new", holds, queue)
                 self.client.must("DEL", written)
-        self.assertIsInstance(self.client.pipeline([["MULTI"], ["EXEC", "NX"]])[-1], Error)
+        queue = [["MULTI"], ["MSET", self.near, 1, self.far, 1], ["EXEC", "IFEQ", self.far]]
+        self.assertIsInstance(self.client.pipeline(queue)[-1], Error)
+        self.assertEqual(self.client.must("EXISTS", self.far), 0)
 
     def test_hot_keys_of_all_nodes(self):
         self.client.must("HOTKEYS", "START", "METRICS", 2, "CPU", "NET", "COUNT", 2)

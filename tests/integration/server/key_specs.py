@@ -37,6 +37,7 @@ def compare(ours, theirs, is_old):
     own, wanted = commands_of(ours), commands_of(theirs)
     if is_old:  # 7.0 says that SINTERSTORE does not replace its destination.
         wanted[b"sinterstore"] = wanted[b"sunionstore"]
+    del wanted[b"exec"]  # Its conditions, which only Valkey has, name keys.
     names = sorted(own.keys() & wanted.keys())
     same({name: own[name][1] for name in names if own[name][1] != wanted[name][1]}, {})
     lines = [line.split() for line in LINES.split(";")]

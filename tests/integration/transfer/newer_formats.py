@@ -123,14 +123,15 @@ class FilesTest(FormatTest):
             for key in node.must("KEYS", "*"):
                 self.assertEqual(node.must("HGETALL", key), COMPACT_HASH, key)
 
-    def test_sets_whose_members_have_lost_their_ttls(self):
+    def test_sets_whose_members_have_or_had_ttls(self):
         packed = b"\x22\x01p" + bytes(8) + listpack(b"\x81a", b"\x00", b"\x81b", b"\x00")
         large = b"\x23\x01l" + bytes(8) + b"\x02\x00\x01a\x00\x01b"
         for node, _ in self.nodes_with(rdb(packed, large, header=REDIS)):
             for key in "pl":
                 self.assertEqual(sorted(node.must("SMEMBERS", key)), [b"a", b"b"])
         timed = b"\x23\x01l" + struct.pack("<Q", LATE_MS) + b"\x01\x01\x01a"
-        self.require_refusals((rdb(timed, header=REDIS), '"l".*TTLs of members'))
+        for node, _ in self.nodes_with(rdb(timed, header=REDIS)):
+            self.assertEqual(node.must("SPEXPIRETIME", "l", "MEMBERS", 1, "a"), [LATE_MS])
 
     def test_writes_inside_a_snapshot_of_valkey(self):
         items = [string_key(b"n", b"1"), b"\xf2" + encode(["INCR", "n"]), b"\xfe\x01",
