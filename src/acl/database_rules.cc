@@ -13,9 +13,10 @@ namespace {
 
 constexpr std::string_view kDatabaseList = "db=";
 
-bool uses_own_database(const CommandSpec& spec) {
+bool uses_own_database(const CommandSpec& spec, Args args) {
   // The "keys" of sharded channels belong to no database.
   if (spec.name == "SWAPDB" || spec.group == CommandGroup::kPubSub) return false;
+  if (spec.name == "EXEC") return args.size() > 1;  // Only its conditions have keys.
   const bool has_keys = spec.keys.first != 0 || spec.find_keys != nullptr;
   return has_keys || (spec.flags & (kReadonly | kWrite | kRunsScript)) != 0;
 }
@@ -58,7 +59,8 @@ std::optional<size_t> DatabaseRules::refuse(const CommandSpec& spec, Args args, 
   for (const NamedDatabase& named : named_databases(spec, args)) {
     if (!allows(named.db)) return named.argument;
   }
-  const bool is_refused = uses_all_databases(spec) || (uses_own_database(spec) && !allows(db));
+  const bool is_refused =
+      uses_all_databases(spec) || (uses_own_database(spec, args) && !allows(db));
   return is_refused ? std::optional<size_t>(0) : std::nullopt;
 }
 

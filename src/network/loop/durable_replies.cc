@@ -19,7 +19,9 @@ void DurableReplies::note_seen(Client& client, Args args, const KeyHash* hashed)
   if (spec == nullptr || !spec->has_arity(args) || !log_->replies_wait()) return;
   const bool uses_keys = (spec->flags & (kReadonly | kWrite | kRunsScript)) != 0;
   if (!uses_keys && spec->name != "EXEC") return;
-  const bool may_read_any = (spec->flags & (kLocksAll | kLocksItself | kRunsScript)) != 0 ||
+  // The keys that EXEC names are only those of its conditions.
+  const bool may_read_any = !uses_keys ||
+                            (spec->flags & (kLocksAll | kLocksItself | kRunsScript)) != 0 ||
                             (spec->locks_all != nullptr && spec->locks_all(args));
   keys_.clear();
   if (may_read_any || !CommandTable::key_indexes(*spec, args, &keys_) || keys_.empty()) {

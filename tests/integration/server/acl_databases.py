@@ -54,6 +54,8 @@ class AclDatabasesTest(unittest.TestCase):
         root.must("SET", key, "secret")
         for words in ["GET", key], ["MOVE", key, 1], ["COPY", key, key, "DB", 1], ["SELECT", 3]:
             self.assertEqual(client.call(*words), DENIED, words)
+        asking = [["MULTI"], ["SELECT", 1], ["EXEC", "IFEQ", key, "secret"]]
+        self.assertIn(b"EXECABORT", client.pipeline(asking)[-1])
         replies = client.pipeline([["MULTI"], ["SELECT", 1], ["SET", key, "own"], ["EXEC"]])
         self.assertEqual(replies[-1], [b"OK", b"OK"])
         for words in (
