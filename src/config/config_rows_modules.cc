@@ -2,8 +2,8 @@
 //
 // The settings of search and of filters, under the names that Redis 8 gives them.
 #include "engine/search/settings.h"
-#include "engine/types/timeseries/series.h"
 #include "engine/types/cuckoo/cuckoo_filter.h"
+#include "engine/types/timeseries/series.h"
 #include "src/config/config_shapes.h"
 
 namespace dyno {

@@ -196,8 +196,8 @@ void KeyCommands::add_to_list(const Effect& effect, Key& key) {
   if (effect.count > 1) extend({std::to_string(effect.count)});
 }
 
-// Only its type can read such an effect, so the command is repeated, as Redis does. But not for a new
-// filter or sketch: it may come from settings, or from other keys.
+// Only its type can read such an effect, so the command is repeated, as Redis does. But not for a
+// new filter or sketch: it may come from settings, or from other keys.
 void KeyCommands::add_part(const Effect& effect, Key& key) {
   const std::string_view command = command_name_of(key);
   if (effect.type == Type::kStream) return add_to_stream(effect, command);

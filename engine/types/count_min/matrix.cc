@@ -22,7 +22,8 @@ uint32_t part_bytes_of(const Dimensions& dimensions) {
 uint64_t offset_in_share(uint64_t number, uint32_t part_bytes) {
   const uint32_t per_block = static_cast<uint32_t>(kBlockBytes) / part_bytes;
   const auto narrow = static_cast<uint32_t>(number);
-  return (1 + uint64_t{narrow / per_block}) * kBlockBytes + uint64_t{narrow % per_block} * part_bytes;
+  return (1 + uint64_t{narrow / per_block}) * kBlockBytes +
+         uint64_t{narrow % per_block} * part_bytes;
 }
 
 // Negative if it is out of range.
@@ -72,7 +73,8 @@ int64_t Matrix::value_at(uint64_t offset) const {
   uint64_t sum = 0;
   for (const sketches::Table& share : sketch_.tables()) sum += part_at(share, offset);
   const uint32_t spare_bits = 64 - 8 * part_bytes_;
-  return std::clamp(static_cast<int64_t>(sum << spare_bits) >> spare_bits, int64_t{0}, counter_max_);
+  return std::clamp(static_cast<int64_t>(sum << spare_bits) >> spare_bits, int64_t{0},
+                    counter_max_);
 }
 
 int64_t Matrix::total() const {
@@ -124,7 +126,8 @@ std::unique_ptr<Sketch> sum_of(const sketches::Shape& shape, std::span<const Wei
   if (total < 0) return nullptr;
   sum.add_to_total(total);
   for (uint64_t i = 0; i < sum.counters(); ++i) {
-    const int64_t value = weighted_sum(sources, [i](const Matrix& each) { return each.counter(i); });
+    const int64_t value =
+        weighted_sum(sources, [i](const Matrix& each) { return each.counter(i); });
     if (value < 0 || value > sum.counter_max()) return nullptr;
     if (value != 0) sum.add_to_counter(i, value);
   }

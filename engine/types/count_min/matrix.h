@@ -4,7 +4,8 @@
 //
 // A counter is the sum of what each rack has added to it. A rack may subtract what another has
 // added, and together they may exceed the counter's range. So a rack's part of a counter has one
-// byte more than the counter, up to 8, and wraps around. The sum is signed, and is cut to the range.
+// byte more than the counter, up to 8, and wraps around. The sum is signed, and is cut to the
+// range.
 //
 //   share := total:i64 0:24 block+        a block has as many whole counters as fit
 #pragma once

@@ -185,7 +185,8 @@ FilterWriter::Outcome FilterWriter::add(Item item) {
   bool is_placed = false;
   for (uint64_t layer = layers(); layer-- > 0 && !is_placed;) is_placed = place(item, layer);
   for (uint64_t last = layers() - 1; !is_placed && !displace(item, last);) {
-    if (++last == layers_max_) return geometry_.expansion == 0 ? Outcome::kFull : Outcome::kTooLarge;
+    if (++last == layers_max_)
+      return geometry_.expansion == 0 ? Outcome::kFull : Outcome::kTooLarge;
     editor_.put(kSharedTable, kMoreLayersAt, last);
     is_placed = place(item, last);
   }

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// A cuckoo filter (Fan et al. 2014) that grows by layers. Its hashes, and the slots that it chooses,
-// are those of Redis: after the same commands, both have the same bytes.
+// A cuckoo filter (Fan et al. 2014) that grows by layers. Its hashes, and the slots that it
+// chooses, are those of Redis: after the same commands, both have the same bytes.
 //
 // Buckets cannot be joined, so all racks write the same ones. Only the counts are in shares.
 //

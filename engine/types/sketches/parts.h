@@ -4,7 +4,8 @@
 //
 // A part (replica/delta/part.h) is born with its sketch. Its name is the shape, as four varints, so
 // it creates the sketch if need be. Its value is a list of cells (cell_list.h), whose base is the
-// part's timestamp. The sketch that was created last wins, and within it the last write of each cell.
+// part's timestamp. The sketch that was created last wins, and within it the last write of each
+// cell.
 #pragma once
 
 #include <string_view>

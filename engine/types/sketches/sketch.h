@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The value of a cuckoo filter, a count-min sketch, a top-k sketch or a t-digest: a shape that never
-// changes, and *cells* whose bytes only the type reads. The last write to a cell wins (parts.h).
+// The value of a cuckoo filter, a count-min sketch, a top-k sketch or a t-digest: a shape that
+// never changes, and *cells* whose bytes only the type reads. The last write to a cell wins
+// (parts.h).
 //
 //   table 0          blocks of 32 bytes that all racks write
 //   tables 1 to 255  blocks that only the rack of that number writes: its *share*

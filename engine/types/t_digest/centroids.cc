@@ -24,7 +24,8 @@ void absorb(Centroid* into, const Centroid& next) {
   into->mean = between(into->mean, next.mean, rough, added / both);
 }
 
-// A centroid may be the larger the nearer it is to the median. So the first and the last stay single.
+// A centroid may be the larger the nearer it is to the median. So the first and the last stay
+// single.
 void merge_neighbours(memory::Vector<Centroid>& sorted, double total, double compression) {
   const double scale = compression / (2 * std::numbers::pi * total * std::log(total));
   const auto room_at = [total](double rank) { return rank / total * (1 - rank / total); };

@@ -51,10 +51,10 @@ void read_share(const Table& share, Centroids* out) {
 
 void write_share(Editor& editor, const Centroids& centroids) {
   if (centroids.all.empty()) return;
-  editor.put(editor.own(), kHeadAt,
-             Head{centroids.min, centroids.max, centroids.weight,
-                  static_cast<uint32_t>(centroids.merged),
-                  static_cast<uint32_t>(centroids.all.size())});
+  editor.put(
+      editor.own(), kHeadAt,
+      Head{centroids.min, centroids.max, centroids.weight, static_cast<uint32_t>(centroids.merged),
+           static_cast<uint32_t>(centroids.all.size())});
   editor.put(editor.own(), kCompressionsAt, centroids.compressions);
   editor.write(editor.own(), offset_of(0),
                {reinterpret_cast<const char*>(centroids.all.data()),
@@ -158,7 +158,8 @@ std::unique_ptr<Sketch> load(ModuleReader& reader) {
   centroids.merged = reader.take_unsigned();
   const uint64_t buffered = reader.take_unsigned();
   centroids.compressions = reader.take_unsigned();
-  if (capacity != capacity_of(centroids.compression) || centroids.merged >= capacity) return nullptr;
+  if (capacity != capacity_of(centroids.compression) || centroids.merged >= capacity)
+    return nullptr;
   if (take_weight(reader) > kWeightMax || take_weight(reader) > kWeightMax) return nullptr;
   while (centroids.all.size() < centroids.merged) {
     centroids.all.push_back({reader.take_double(), 0});

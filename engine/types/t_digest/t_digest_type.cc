@@ -78,7 +78,8 @@ void create(Context& c) {
 void reset(Context& c) {
   Key key(c, c.args[1], Key::Use::kWrite);
   const Sketch* sketch = existing(key);
-  if (sketch != nullptr) store_and_confirm(key, kTDigest, std::make_unique<Sketch>(sketch->shape()));
+  if (sketch != nullptr)
+    store_and_confirm(key, kTDigest, std::make_unique<Sketch>(sketch->shape()));
 }
 
 void add(Context& c) {

@@ -23,7 +23,8 @@ Stamp limit_of_fact(const DropLimits& limits, const Fact& fact) {
   if (fact.stamp > limits.unlogged_after && is_unlogged_stamp(fact.stamp)) {
     limit = std::min(limit, limits.unlogged_after);
   }
-  // A part of a filter or a sketch has the writes of all racks under one stamp. Rack 0 has written nothing.
+  // A part of a filter or a sketch has the writes of all racks under one stamp. Rack 0 has written
+  // nothing.
   const bool is_blended = fact.kind == FactKind::kPart && is_of_redis_bloom(fact.type);
   const uint8_t rack = stamp_rack(fact.stamp);
   const bool is_known = !is_blended && (rack == 0 || limits.parting.known[rack]);

@@ -127,6 +127,23 @@ class FollowerTest(unittest.TestCase):
             await_true(node.log, is_dropped)
             self.assertEqual(node.info()["followers"], "0")
 
+    def test_edits_of_sketches_are_repeated_and_merges_are_sent_as_values(self):
+        with Dyno("--followers-modules", "send") as node:
+            for line in "CF.ADD f a", "CMS.INITBYDIM c 9 2", "TOPK.RESERVE k 3", "TDIGEST.CREATE t":
+                node.must(*line.split())
+            follower = RawFollower(node)
+            self.addCleanup(follower.close)
+            edits = ["CF.DEL f a", "CMS.INCRBY c a 1", "TOPK.ADD k a", "TDIGEST.ADD t 1"]
+            for line in *edits, "CF.DEL f none", "CMS.MERGE c 2 c c":
+                node.must(*line.split())
+            sent = b""
+            while b"RESTORE" not in sent:
+                sent += follower.line() + b" "
+            words = b" ".join(word for word in sent.split() if word[:1] not in b"*$").decode()
+            for line in edits:
+                self.assertEqual(words.count(line), 1, words)
+            self.assertNotRegex(words, "none|MERGE")
+
     def test_the_keys_of_modules_are_refused_or_left_out(self):
         with Dyno() as node, Redis() as redis:
             node.must("JSON.SET", "doc", "$", "{}")

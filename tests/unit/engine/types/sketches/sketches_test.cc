@@ -285,16 +285,16 @@ TEST_CASE("a large increment wears a bucket down as single ones do") {
     std::string singly = "TOPK.ADD k";
     for (int i = 0; i < 60; ++i) singly += " new";
     for (const std::string& line :
-         Words{"DEL k", "TOPK.RESERVE k 1 1 1 0.9", "TOPK.INCRBY k old 30",
+         Words{"DEL k", "TOPK.RESERVE k 2 1 1 0.9", "TOPK.INCRBY k old 30",
                round % 2 ? singly : "TOPK.INCRBY k new 60"}) {
       node(line);
     }
     const std::vector<double> counts = numbers_of(node("TOPK.COUNT k old"));
     sums[round % 2] += counts.at(0);
   }
-  // Each mean is about 27, with a standard error of 0.15.
+  // Each mean is about 27.3, with a standard error of 0.15.
   CHECK(std::abs(sums[0] - sums[1]) / 200 < 1);
-  CHECK(std::abs(sums[0] / 200 - 27) < 1);
+  CHECK(std::abs(sums[0] / 200 - 27.3) < 1);
 }
 
 TEST_CASE("a t-digest that racks write at once has the ranks of a sorted list, nearly") {
@@ -420,7 +420,10 @@ TEST_CASE("a write to a large sketch costs what it changes") {
       const size_t bytes = written_bytes(node);
       CHECK((bytes > 0 && bytes < 500));
     }
-    CHECK(number_of(node("MEMORY USAGE k")) < 200'000);
+    node.node.locked("k", [&node] {
+      LiveKey live(node.node.client.executor(), 0, "k", INT64_MIN);
+      CHECK(value_ops(live.key().entry()).memory_bytes(live.key().entry(), 0) < 200'000);
+    });
   }
 }
 
