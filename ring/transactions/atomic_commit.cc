@@ -51,7 +51,8 @@ void AtomicCommit::send(Member& member, LockOrder::Verb verb, std::function<void
   // Other data centers get nothing before it is committed.
   const bool commits = verb != LockOrder::Verb::kPrepare;
   request.level = commits ? order.level : Level::kDcQuorum;
-  host_.send({std::move(request), commits ? client_ : 0},
+  // The client's reply waits for the compactions that its commands cause.
+  host_.send({std::move(request), commits ? client_ : 0, member.has_commands ? client_ : 0},
              [self = shared_from_this(), then = std::move(then)](std::string answer) {
                if (self->then_) then(read_verdict(std::move(answer)));
              });

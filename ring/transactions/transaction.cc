@@ -537,7 +537,9 @@ void Transaction::step(Step step, std::function<void(LockReply)> then) {
     const auto open = weak.lock();
     if (open != nullptr && *open) std::exchange(*open, {})({LockVerdict::kUnknown});
   };
-  host_.send({std::move(request), lasts ? client_ : 0}, [ended](std::string answer) {
+  // A draft names its client too, whose reply waits for the compactions that it causes.
+  const uint64_t reader = step.writes ? client_ : 0;
+  host_.send({std::move(request), lasts ? client_ : 0, reader}, [ended](std::string answer) {
     if (*ended) std::exchange(*ended, {})(read_verdict(std::move(answer)));
   });
 }

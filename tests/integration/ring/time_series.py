@@ -88,6 +88,17 @@ class Anywhere:
         rules = client.must("TS.INFO", source)[23]
         self.assertEqual([rule[0].decode() for rule in rules], KEYS[7:])
 
+    def test_a_transaction_is_answered_after_its_buckets_are_written(self):
+        client = self.connect()
+        fill(client)
+        script = "return redis.call('TS.ADD', ARGV[1], ARGV[2], 1)"
+        reads = [["TS.GET", key] for key in KEYS]
+        for time in range(30, 130, 20):
+            client.must("EVAL", script, 0, KEYS[0], time)
+            self.assertEqual(client.must("TS.GET", KEYS[-1])[0], time - 10)
+            client.pipeline([["MULTI"], ["TS.ADD", KEYS[0], time + 10, 1], *reads, ["EXEC"]])
+            self.assertEqual(client.must("TS.GET", KEYS[-1])[0], time)
+
     def test_a_script_gets_the_error_of_a_rule(self):
         client = self.connect()
         script = "return redis.pcall('TS.CREATERULE', ARGV[1], ARGV[1], 'AGGREGATION', 'sum', 1)"
