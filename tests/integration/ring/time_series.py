@@ -203,13 +203,12 @@ class Faults(SeriesTest):
             with node.client() as client:
                 for first in range(0, count, 1000):
                     client.pipeline([["TS.ADD", "k", t, t / 7] for t in range(first, first + 1000)])
-                held = client.must("MEMORY", "USAGE", "k")
                 for number in range(3000):
                     client.must("SET", number, "x" * 20000)
                     client.must("TS.ADD", "k", count + number, 0)
-                await_true(
+                await_true(  # Each of these samples takes about eight bytes.
                     lambda: info(client, "memory"),
-                    lambda: client.must("MEMORY", "USAGE", "k") < held / 2,
+                    lambda: client.must("MEMORY", "USAGE", "k") < 4 * count,
                 )
                 client.must("TS.ADD", "k", 7, 100, "ON_DUPLICATE", "sum")
                 client.must("WAITAOF", 1, 0, 0)
