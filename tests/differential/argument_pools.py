@@ -241,7 +241,8 @@ POOLS["index"] = [b"%d" % n for n in [*range(12), 63, 64, 65, 130, 4095, 4096] *
     *(b"-1", b"x", b"+2", b"03", b""),
 ]
 POOLS["element"] = INTS + WIDE_INTS + FLOATS + [
-    b"", b"a", b"ab", b"Ab ab", b"seven77", b"eight888", b"Error: disk full\n", b"x_y-z", BINARY,
+    b"", b"a", b"ab", b"Ab ab", b"seven77", b"eight888", b"Error: disk full\n", b"x_y-z",
+    BINARY[1:],  # For Redis, $ also matches before a zero byte.
     b"1.0", b"-0.0", b"1.50", b"inf", b"nan", b" 1", b"0x10", b"%d" % 2**61, b"%d" % -(2**61),
 ]  # fmt: skip
 POOLS["needle"] = [b"", b"a", b"AB", b"1", b"error", b"*", b"?b*", b"[0-9]", b"*.*", b"\x00\x01"]

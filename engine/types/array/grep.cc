@@ -121,7 +121,10 @@ class Query {
       return predicate.regex->matches(text, /*is_whole=*/false, &work);
     }
     const std::string_view pattern = predicate.pattern;
-    if (predicate.test == Test::kGlob) return glob_match(pattern, text, ignores_case_);
+    if (predicate.test == Test::kGlob) {
+      // In Redis, not even a star matches an empty element.
+      return text.empty() ? pattern.empty() : glob_match(pattern, text, ignores_case_);
+    }
     if (predicate.test == Test::kExact)
       return ignores_case_ ? is_word(text, pattern) : text == pattern;
     if (!ignores_case_) return has_part(text, pattern);

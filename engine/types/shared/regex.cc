@@ -465,7 +465,7 @@ class Regex::Search {
     if (state.op == Op::kWordStart) return !is_word_byte(before) && is_word_byte(after);
     if (state.op == Op::kWordEnd) return is_word_byte(before) && !is_word_byte(after);
     // For TRE, the ends of the text are always boundaries.
-    if (pattern_.is_of_bytes_ && (at == 0 || after == '\0')) return state.op == Op::kBoundary;
+    if (pattern_.is_of_bytes_ && (at == 0 || at == text_.size())) return state.op == Op::kBoundary;
     return (is_word_byte(before) != is_word_byte(after)) == (state.op == Op::kBoundary);
   }
 
