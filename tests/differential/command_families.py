@@ -376,7 +376,7 @@ AROP <k> <index> <index> (FOO | MATCH | SUM 1)
   {((EXACT | MATCH | GLOB) <needle> | RE <regex>)} [AND | OR] [LIMIT <few>] [WITHVALUES] [NOCASE]
 6* ARGREP <k> - + RE <regex> [NOCASE]
 ARGREP <k> - + (NOCASE AND | MATCH a LIMIT 0 | MATCH a LIMIT | FOO a | MATCH a RE)
-ARINFO (nokey | <k> FOO)
+ARINFO nokey [FULL | FOO]
 COPY <k> <k> REPLACE
 SET <k> text
 2* DEL <k>
