@@ -16,7 +16,8 @@ namespace {
 constexpr size_t kHeapCount = 256;
 constexpr size_t kHeapPieceBytes = size_t{16} << 10;
 const Limits& folding_limits() {
-  static const Limits limits{.bulk_bytes_max = int64_t{4} << 30};
+  static const Limits limits{.bulk_bytes_max = int64_t{4} << 30,
+                             .modules = {.cuckoo_layers = INT64_MAX}};
   return limits;
 }
 

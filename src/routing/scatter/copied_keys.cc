@@ -27,6 +27,7 @@ std::string CopiedKeys::run(Args args, int protocol, const Limits& of_node) {
   const int64_t highest = limits_.bulk_bytes_max;
   limits_.bulk_bytes_max = static_cast<int64_t>(of_node.bulk_bytes_max);
   limits_.makes_sparse_bitmaps = static_cast<int64_t>(of_node.makes_sparse_bitmaps);
+  limits_.modules.cuckoo_layers = static_cast<int64_t>(of_node.modules.cuckoo_layers);
   std::string reply = run(args, protocol);
   limits_.bulk_bytes_max = highest;
   return reply;

@@ -2,12 +2,14 @@
 # SPDX-License-Identifier: Apache-2.0
 """Cuckoo filters and sketches in real processes: client libraries, rings, disks and files."""
 
+import tempfile
 import unittest
 
 import durable_node
 import local_ring
 import programs
 from durable_node import Node
+from followed_data import await_backup, must_restore
 from held_link import HeldLink
 from local_ring import Ring
 from moved_data import Dyno, download, import_file
@@ -101,6 +103,18 @@ class OneNode(SketchTest):
             path = source.path("export.rdb")
             self.assertEqual(download(source, path).returncode, 0)
             self.assertEqual(import_file(target, path).returncode, 0)
+            with target.client() as client:
+                self.check_filled(client)
+
+    def test_a_backup_has_them_with_any_number_of_layers(self):
+        with tempfile.TemporaryDirectory(prefix="dyno-test-") as folder, Dyno() as target:
+            with Dyno("--backup-path=" + folder, "--cf-max-expansions", "200") as source:
+                with source.client() as client:
+                    run_all(client, CREATIONS + [("CF.RESERVE", "deep", 4)])
+                    await_backup(source)
+                    run_all(client, ADDITIONS + [("CF.ADD", "deep", n) for n in range(300)])
+                must_restore(folder, await_backup(source), target)
+                self.assertEqual(target.must("DUMP", "deep"), source.must("DUMP", "deep"))
             with target.client() as client:
                 self.check_filled(client)
 
