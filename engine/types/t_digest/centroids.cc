@@ -46,7 +46,10 @@ void merge_neighbours(memory::Vector<Centroid>& sorted, double total, double com
 }  // namespace
 
 void Centroids::add(Centroid centroid) {
-  if (all.size() + 1 >= capacity_of(compression)) compress();
+  if (all.size() + 1 >= capacity_of(compression)) {
+    merged = 0;  // A payload may have filled it with merged centroids.
+    compress();
+  }
   min = std::min(min, centroid.mean);
   max = std::max(max, centroid.mean);
   weight += centroid.weight;

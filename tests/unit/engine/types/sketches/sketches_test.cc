@@ -16,6 +16,7 @@
 #include "engine/replica/delta/delta_kinds.h"
 #include "engine/types/dump.h"
 #include "engine/types/murmur.h"
+#include "engine/types/rdb_module.h"
 #include "engine/types/sketches/cell_list.h"
 #include "protocol/number.h"
 #include "tests/support/module_replicas.h"
@@ -344,6 +345,21 @@ TEST_CASE("a t-digest withstands extreme values and weights") {
     CHECK(std::isfinite(answers.front() / 2 + answers.back() / 2));
   }
   CHECK(node.node.run({"RESTORE", "other", "0", payload_of(node, "k")}) == kOk);
+}
+
+TEST_CASE("a t-digest that is restored without any room takes another value") {
+  std::string payload;
+  ModuleWriter writer("TDIS-TYPE", 0, &payload);
+  for (const double number : {1.0, 0.0, 14.0}) writer.put_double(number);
+  for (const unsigned number : {16U, 15U, 0U, 1U}) writer.put_unsigned(number);
+  for (const double weight : {15.0, 0.0}) writer.put_double(weight);
+  for (int mean = 0; mean < 15; ++mean) writer.put_double(mean);
+  for (int i = 0; i < 15; ++i) writer.put_double(1);
+  seal_payload(&payload, writer.finish());
+  ModuleReplica node(1);
+  REQUIRE(node.node.run({"RESTORE", "k", "0", payload}) == kOk);
+  CHECK(node("TDIGEST.ADD k 99") == kOk);
+  CHECK(number_of(node("TDIGEST.RANK k 100")) == 16);
 }
 
 TEST_CASE("replicas converge, and so do their repairs, restarts and values on disk") {
