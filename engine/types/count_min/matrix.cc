@@ -138,7 +138,7 @@ std::optional<sketches::Extent> extent_of(const sketches::Shape& shape) {
   const auto dimensions = std::bit_cast<Dimensions>(shape);
   const auto [width, depth, bytes, unused] = dimensions;
   if (!std::has_single_bit(bytes) || bytes > 8 || width == 0 || depth == 0 || unused != 0 ||
-      width > sketches::kSketchBytesMax / bytes / depth) {
+      depth > sketches::kDepthMax || width > sketches::kSketchBytesMax / bytes / depth) {
     return std::nullopt;
   }
   return sketches::Extent{offset_in_share(width * depth, part_bytes_of(dimensions))};

@@ -29,6 +29,8 @@ namespace dyno::sketches {
 
 // Of a sketch in Redis' form, which must fit into a string.
 inline constexpr uint64_t kSketchBytesMax = uint64_t{500} << 20;
+// An item writes a cell in each row, so the rows bound the work and the memory of one command.
+inline constexpr uint64_t kDepthMax = 1024;
 inline constexpr size_t kBlockBytes = 32;
 inline constexpr uint32_t kSharedTable = 0;
 inline constexpr uint32_t kTextTable = 256;

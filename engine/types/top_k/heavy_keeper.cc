@@ -208,6 +208,7 @@ std::optional<sketches::Extent> extent_of(const sketches::Shape& shape) {
   const auto [k, width, depth, decay] = std::bit_cast<Parameters>(shape);
   constexpr uint64_t kMost = sketches::kSketchBytesMax;
   if (k == 0 || k > kMost / sizeof(StoredLeader) || width == 0 || depth == 0 ||
+      depth > sketches::kDepthMax ||
       width > (kMost - k * sizeof(StoredLeader)) / sizeof(Bucket) / depth ||
       !(decay > 0 && decay <= 1)) {
     return std::nullopt;
