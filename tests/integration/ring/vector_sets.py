@@ -8,12 +8,14 @@ The comparisons need a Redis that has vector sets, which DYNO_TEST_REDIS may nam
 import json
 import random
 import struct
+import tempfile
 import unittest
 
 import durable_node
 import local_ring
 import programs
 from durable_node import Node
+from followed_data import await_backup, must_restore
 from held_link import HeldLink
 from local_ring import Ring
 from moved_data import Dyno, Redis, await_link, await_offset, await_true, download, import_file
@@ -136,6 +138,28 @@ class OneNode(VectorTest):
             self.assertEqual(import_file(target, path).returncode, 0)
             self.assertTrue(content(target) == content(source))
             self.check_recall(target)
+
+    def test_a_backup_has_them_and_their_later_writes(self):
+        folder = self.enterContext(tempfile.TemporaryDirectory(prefix="dyno-test-"))
+        with Dyno("--backup-path=" + folder) as source, Dyno() as target:
+            fill(source, 200)
+            await_backup(source)
+            source.must("DEL", "bits")
+            fill(source, 150, seed=5)
+            must_restore(folder, await_backup(source), target)
+            self.assertTrue(content(target) == content(source))
+
+    def test_they_are_evicted_whole(self):
+        with Dyno("--memory-maxmemory=%d" % (24 << 20)) as node, node.client() as client:
+            client.must("CONFIG", "SET", "maxmemory-policy", "allkeys-lru")
+            blob = vector(random.Random(1), 4000)
+            for name in range(10):
+                client.must("VADD", "model", "FP32", blob, name, "NOQUANT")
+            payload = client.must("DUMP", "model")
+            for number in range(250):
+                client.must("RESTORE", number, 0, payload)
+            sizes = client.pipeline([["VCARD", number] for number in range(250)])
+            self.assertEqual(set(sizes), {0, 10})
 
     @heavy
     def test_they_come_back_from_the_disk(self):
