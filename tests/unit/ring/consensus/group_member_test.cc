@@ -214,7 +214,8 @@ TEST_CASE_FIXTURE(LastCopy, "the last copy of a key goes through the log, with i
   advance();
   CHECK((member->status().is_whole && receipt.fate() == Receipt::Fate::kUnknown));
   acknowledge(5);
-  CHECK((member->serving() == nullptr && fate_of_export() == Receipt::Fate::kPending));
+  CHECK(member->serving() == nullptr);
+  CHECK(fate_of_export() == Receipt::Fate::kPending);
   acknowledge(6);
   REQUIRE(member->serving() != nullptr);
   CHECK(committed.back()->frames == "a=2@512;");
@@ -223,8 +224,8 @@ TEST_CASE_FIXTURE(LastCopy, "the last copy of a key goes through the log, with i
 
 TEST_CASE_FIXTURE(Restarted,
                   "a leader that is not whole hands over to the member with the suffix") {
-  member->lose_keys();
   win();
+  member->lose_keys();
   acknowledge(3, /*is_whole=*/false, LogLinks::kMustLead);
   CHECK(take_last(MessageKind::kTakeOver).as<TakeOver>().term != 0);
 }
