@@ -174,6 +174,7 @@ struct LastCopy : Restarted {
   }
 
   void depose() {
+    for (const SharedTenure& tenure : shared.take_written()) member->collect(tenure);
     member->handle_append(now, kLink, 1, append);
     advance();
     for (int round = 0; round < 2; ++round) {
