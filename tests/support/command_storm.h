@@ -127,6 +127,8 @@ class CommandStorm {
   }
 
   void step_with(const CommandSpec& spec) {
+    // They make sparse bitmaps, and the only parts that EffectLog replays are those of streams.
+    if (spec.name == "BITCONVERT" || spec.name == "BITROAROP") return;
     engine_.now_ms += draw_(30) == 0 ? draw_(2000) : 0;
     Session& session = sessions_[draw_(kSessions)];
     if (session.waiter != nullptr) {

@@ -39,8 +39,8 @@ class EffectLog : public EffectRecorder {
   }
   void record(const Effect& effect) override {
     DYNO_CHECK(in_command_);
-    records_.push_back(
-        {effect, std::string(effect.key), std::string(effect.element), std::string(effect.value)});
+    records_.push_back({effect, std::string(effect.key), std::string(effect.element),
+                        std::string(effect.value), source_->is_blessed(effect.db, effect.key)});
   }
 
   [[nodiscard]] size_t size() const { return records_.size(); }
@@ -55,7 +55,7 @@ class EffectLog : public EffectRecorder {
       effect.key = record.key;
       effect.element = record.element;
       effect.value = record.value;
-      apply(target, effect);
+      apply(target, effect, record.is_blessed);
     }
   }
 
@@ -65,9 +65,10 @@ class EffectLog : public EffectRecorder {
     std::string key;
     std::string element;
     std::string value;
+    bool is_blessed;  // No effect tells that a new value has kept the blessing of the former.
   };
 
-  static void apply(EngineClient& target, const Effect& effect) {
+  static void apply(EngineClient& target, const Effect& effect, bool is_blessed) {
     ByteBuffer buffer;
     Reply reply(&buffer);
     // At time 0 nothing has expired, so deadlines are only stored.
@@ -88,6 +89,7 @@ class EffectLog : public EffectRecorder {
     {
       Key key(context, effect.key, Key::Use::kPeek);
       apply_to(key, effect);
+      if (is_blessed && key.exists()) key.set_blessed(true);
     }
     slot.lock.unlock();
     DYNO_CHECK(buffer.empty());
