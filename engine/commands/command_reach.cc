@@ -369,6 +369,8 @@ const std::unordered_map<std::string_view, Rule> kRules = {
     {"SCARD", nothing}, {"SSCAN", scanned}, {"SPOP", drawn}, {"SRANDMEMBER", drawn},
     {"SISMEMBER", element<2>}, {"SMISMEMBER", elements<1>},
     {"SADD", growing<elements<1>>}, {"SREM", elements<1>}, {"SMOVE", moved_member},
+    {"STTL", listed_fields}, {"SPTTL", listed_fields}, {"SPERSIST", listed_fields},
+    {"SEXPIRETIME", listed_fields}, {"SPEXPIRETIME", listed_fields},
     {"SADDEX", growing<fields_with_options<FieldOptions::Command::kAdd>>},
     {"SINTER", looked_up<1, true>}, {"SINTERCARD", looked_up<2, true>},
     {"SINTERSTORE", looked_up<2, true>}, {"SUNIONSTORE", replaced<1>},

@@ -177,6 +177,18 @@ def sizes_are_those_of_the_present_elements():
         same(client.pipeline([["RPUSH", "list", "x"]] * 1000)[-1], 1030)
 
 
+def the_ttl_of_a_member_needs_only_its_page():
+    """SMOVE between owners asks for it, also of sets that have no TTLs."""
+    with Node(options=LIMIT, mode="spill") as node, node.client() as client:
+        fill(client, "SADD", "set", lambda i: (text(i),))
+        node.await_true("it is paged", lambda: figure(node, "storage_paged_keys") == 1)
+        for number, name in enumerate(("STTL", "SPTTL", "SEXPIRETIME", "SPEXPIRETIME", "SPERSIST")):
+            before = figure(node, "storage_pages_read")
+            same(client.must(name, "set", "MEMBERS", 2, text(number), "none"), [-1, -2])
+            read = figure(node, "storage_pages_read") - before
+            require(read < 100, "%s has read %d pages" % (name, read))
+
+
 def members_with_one_score_leave_memory():
     with Node(options=LIMIT, mode="spill") as node, node.client() as client:
         fill(client, "ZADD", "zset", lambda i: (0, text(i) + PAD), COUNT // 2)
@@ -390,6 +402,7 @@ CASES = [
     too_much_at_once_is_refused,
     a_paged_value_migrates,
     sizes_are_those_of_the_present_elements,
+    the_ttl_of_a_member_needs_only_its_page,
     members_with_one_score_leave_memory,
     a_large_read_harms_nobody,
     a_script_that_waits_for_a_page_holds_up_nobody,
