@@ -48,6 +48,8 @@ std::string_view Fieldsets::pair_up(std::string_view portable, Args values,
   if (!portable.starts_with(kPortableMark)) return kUnknown;
   portable.remove_prefix(kPortableMark.size());
   pairs->reserve(2 * values.size());
+  // A client can spell out a portable name too, and must not multiply a large value by it.
+  std::vector<bool> are_taken(values.size());
   while (!portable.empty()) {
     PortableHead head{};
     if (portable.size() < sizeof(head)) return kUnknown;
@@ -55,6 +57,8 @@ std::string_view Fieldsets::pair_up(std::string_view portable, Args values,
     portable.remove_prefix(sizeof(head));
     if (head.size > portable.size()) return kUnknown;
     if (head.value_index >= values.size()) return kMismatch;
+    if (are_taken[head.value_index]) return kUnknown;
+    are_taken[head.value_index] = true;
     pairs->insert(pairs->end(), {portable.substr(0, head.size), values[head.value_index]});
     portable.remove_prefix(head.size);
   }
