@@ -28,6 +28,7 @@ constexpr Row kRows[] = {  // Sorted by name.
     {"APPEND", {"append", kStringEvent}},
     {"BITFIELD", {"setbit", kStringEvent}},
     {"BITOP", {"set", kStringEvent}},
+    {"BITROAROP", {"set", kBitmapEvent}},
     {"COPY", {"copy_to", kGenericEvent}},
     {"DECR", kIncrement},
     {"DECRBY", kIncrement},
