@@ -106,6 +106,11 @@ Take RingGate::take(Client& client, Args args, std::string_view bytes, const Key
     client.queues_for_ring = true;
     return Take::kHere;
   }
+  // The owner of the key could not tell a client's from the steps of a transaction.
+  if ((spec->flags & kNoMulti) != 0 && (spec->name == "TS._ASK" || spec->name == "TS._TELL")) {
+    const std::string name(spec->name);
+    return replies_.refuse(client, "ERR " + name + " is only for the nodes of a ring");
+  }
   // This node decides which databases its clients have, and not every other may know them all.
   if (may_change_db(*spec) && !executor_.refuse_databases(*spec, args).empty())
     return refuse_here();

@@ -105,6 +105,14 @@ class Anywhere:
         for key in KEYS:
             self.assertIn(b"should be different", client.call("EVAL", script, 0, key))
 
+    def test_clients_cannot_send_the_steps_of_nodes(self):
+        client = self.connect()
+        fill(client)
+        for key in KEYS:
+            for words in ("TS._ASK", key, "LINKS"), ("TS._TELL", key, "LINK", "", "event"):
+                self.assertIn(b"only for the nodes", client.call(*words))
+        self.check_filled(client)
+
     def test_queries_find_the_series_that_the_user_may_read(self):
         client = self.connect()
         for number, key in enumerate(KEYS):
