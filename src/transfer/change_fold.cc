@@ -6,6 +6,7 @@
 
 #include "engine/base/system_clock.h"
 #include "engine/types/dump.h"
+#include "engine/types/timeseries/series_writer.h"
 #include "src/peers/serving/request_text.h"
 #include "src/transfer/rdb_reader.h"
 #include "src/transfer/server_link.h"
@@ -157,6 +158,7 @@ std::string ChangeFold::read(const Heap& heap, const Each& each) {
 std::string ChangeFold::run(Args words) {
   const CommandSpec* spec = commands_.find(words);
   if (spec == nullptr || !spec->has_arity(words)) return "expected a command that Dyno knows";
+  const timeseries::RulesSuspended suspended;
   // Only the changes may remove what has expired.
   const std::string reply = scratch_->run(translator_.translate(spec->name, words, unix_time_ms()),
                                           /*protocol=*/2, folding_limits());

@@ -11,6 +11,8 @@ constexpr Error kDuplicateRefused =
     "ERR TSDB: Error at upsert, update is not supported when DUPLICATE_POLICY is set to BLOCK "
     "mode, or either current or new value is NaN and DUPLICATE_POLICY is MAX/MIN/SUM";
 
+thread_local int rule_suspensions = 0;
+
 // Nothing if the policy refuses. A number is not replaced by NaN, nor kept out by it.
 std::optional<double> merged_value(double old, double value, Policy policy) {
   if (policy == Policy::kBlock) return std::nullopt;
@@ -22,6 +24,14 @@ std::optional<double> merged_value(double old, double value, Policy policy) {
 }
 
 }  // namespace
+
+RulesSuspended::RulesSuspended() {
+  ++rule_suspensions;
+}
+
+RulesSuspended::~RulesSuspended() {
+  --rule_suspensions;
+}
 
 std::optional<Payment> payment_for(const Series& series, const Debt& debt) {
   const Rule* rule = series.links().rule_for(debt.destination);
@@ -173,6 +183,7 @@ void SeriesWriter::finish(const KeyEvent& event) {
 }
 
 void SeriesWriter::pay() {
+  if (rule_suspensions != 0) return;
   Context& context = key_.context();
   Steps steps(context);
   Links links = series_.links();

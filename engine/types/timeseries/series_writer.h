@@ -54,6 +54,16 @@ class SeriesWriter {
   bool is_changed_ = false;
 };
 
+// While one exists, the writes of its thread neither follow rules nor end them. It is for replaying
+// recorded changes key by key: a destination has changes of its own, and may be absent.
+class RulesSuspended {
+ public:
+  RulesSuspended();
+  ~RulesSuspended();
+  RulesSuspended(const RulesSuspended&) = delete;
+  RulesSuspended& operator=(const RulesSuspended&) = delete;
+};
+
 // What the destination is to get for a debt of the series. Nothing if the rule is gone.
 [[nodiscard]] std::optional<Payment> payment_for(const Series& series, const Debt& debt);
 

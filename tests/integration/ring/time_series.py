@@ -3,12 +3,14 @@
 """Time series in real processes: client libraries, rules and queries across owners, and disks."""
 
 import subprocess
+import tempfile
 import unittest
 
 import durable_node
 import local_ring
 import programs
 from durable_node import Node
+from followed_data import await_backup, must_restore
 from held_link import HeldLink
 from local_ring import DiskRing, Ring
 from moved_data import Dyno, await_true, download, import_file
@@ -202,6 +204,16 @@ class Faults(SeriesTest):
             node.kill()
             node.start()
             with node.client() as client:
+                self.check_filled(client)
+
+    def test_rules_survive_a_backup(self):
+        folder = self.enterContext(tempfile.TemporaryDirectory())
+        with Dyno("--backup-path", folder) as node, Dyno() as target:
+            await_backup(node)  # The samples are to be among the recorded writes.
+            with node.client() as client:
+                fill(client)
+            must_restore(folder, await_backup(node), target)
+            with target.client() as client:
                 self.check_filled(client)
 
     @heavy
