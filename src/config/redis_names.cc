@@ -39,7 +39,8 @@ constexpr std::string_view kMeaningless =
     "slot-migration-max-failover-repl-bytes slowlog-entry-max-argc slowlog-entry-max-string-len "
     "stream-idmp-duration stream-idmp-maxsize "
     "tls-auto-reload-interval tls-dh-params-file tls-prefer-server-ciphers tls-session-cache-size "
-    "tls-session-cache-timeout tls-session-caching ts-num-threads use-exit-on-panic "
+    "tls-session-cache-timeout tls-session-caching ts-libmr-protocol ts-num-threads "
+    "ts-topology-events use-exit-on-panic "
     "vset-force-single-threaded-execution watchdog-period";
 
 // Each follows "search-".

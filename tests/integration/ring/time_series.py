@@ -184,7 +184,8 @@ class Sharded(Anywhere, SeriesTest):
 class Settings(SeriesTest):
     def test_the_settings_of_redis_apply_or_are_refused(self):
         module = "redistimeseries.so RETENTION_POLICY 500"
-        with Dyno("--loadmodule", module, "--ts-duplicate-policy", "LAST") as node:
+        ignored = "--ts-libmr-protocol", "INTERNAL", "--ts-topology-events", "yes"
+        with Dyno("--loadmodule", module, "--ts-duplicate-policy", "LAST", *ignored) as node:
             node.must("CONFIG", "SET", "ts-ignore-max-time-diff", 9, "ts-ignore-max-val-diff", 1.5)
             self.assertIsInstance(node.call("CONFIG", "SET", "ts-ignore-max-val-diff", -1), Error)
             added = [node.must("TS.ADD", "k", time, time) for time in (1, 2, 3)]
