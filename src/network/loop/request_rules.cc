@@ -9,8 +9,9 @@ namespace dyno {
 namespace {
 
 // Of the commands that Redis allows while it loads.
-bool needs_lane_or_data(const Client& client, const CommandSpec& spec) {
-  if (spec.name == "EXEC") return !client.multi_failed && !client.queue.empty();
+bool needs_lane_or_data(const Client& client, const CommandSpec& spec, Args args) {
+  if (spec.name == "EXEC")
+    return !client.multi_failed && (!client.queue.empty() || args.size() > 1);
   if (spec.name.starts_with("RING")) return spec.name != "RING|STATUS" && spec.name != "RING|TASKS";
   return spec.keys.first != 0 || spec.name.starts_with("DEBUG") || spec.name == "PUBLISH" ||
          spec.name.starts_with("PUBSUB");
@@ -27,7 +28,7 @@ Ruling RequestRules::while_dormant(const Client& client, Args args) const {
   const CommandSpec* spec = judged_command(client, args);
   if (spec == nullptr) return {};
   if ((spec->flags & kLoading) == 0) return {Ruling::kRefused, spec, kLoadingError};
-  return {needs_lane_or_data(client, *spec) ? Ruling::kWaits : Ruling::kRuns};
+  return {needs_lane_or_data(client, *spec, args) ? Ruling::kWaits : Ruling::kRuns};
 }
 
 Ruling RequestRules::as_replica(const Client& client, Args args) const {

@@ -70,7 +70,8 @@ class Composer {
   // Otherwise there are neither deadlines of members nor blessings, and no commands to ask for them.
   [[nodiscard]] bool has_version3() const {
     const EffectRecorder* recorder = steps_.executor().recorder();
-    return recorder == nullptr || recorder->version_refusal(kPeerVersion3, {}).empty();
+    // A node that has not been reached does not show that there are none.
+    return recorder == nullptr || !recorder->version_refusal(kPeerVersion3, {}).starts_with("ERR");
   }
 
   CopiedKeys& copies() {
