@@ -23,9 +23,9 @@ def clustered(dimensions: int, count: int) -> list[bytes]:
     """As in embeddings, few directions carry the variance: each component is a sum of two."""
     draw = random.Random(1)
     centres = [[draw.gauss(0, 1) for _ in range(32)] for _ in range(100)]
-    mixes = [(*draw.sample(range(32), 2), draw.gauss(0, 1)) for _ in range(dimensions)]
+    mixes = [(draw.sample(range(32), 2), draw.gauss(0, 1)) for _ in range(dimensions)]
     points = ([x + draw.gauss(0, 1) for x in draw.choice(centres)] for _ in range(count))
-    return [array.array("f", [p[a] + w * p[b] for a, b, w in mixes]).tobytes() for p in points]
+    return [array.array("f", [p[a] + w * p[b] for (a, b), w in mixes]).tobytes() for p in points]
 
 
 def measure(server: Contestant, kind: str, vectors: list[bytes]) -> Iterator[tuple[str, float]]:
@@ -45,7 +45,7 @@ def measure(server: Contestant, kind: str, vectors: list[bytes]) -> Iterator[tup
     )
     yield "VSIM", cost(searches() * 5)
     yield "VSIM FILTER", cost(searches(b"FILTER", b".n == 1"))
-    found, exact = (timed(server, searches(*how)[:100])[0] for how in ([], [b"TRUTH"]))
+    found, exact = (timed(server, some[:100])[0] for some in (searches(), searches(b"TRUTH")))
     pages = [slice(at, at + 10) for at in range(0, len(exact), 10)]
     yield "recall", sum(len(set(found[page]) & set(exact[page])) for page in pages) / len(exact)
     yield "VISMEMBER", cost([command("VISMEMBER s", name) for name in names])

@@ -82,7 +82,8 @@ class DefaultTest(KeepTest):
 
     def test_no_reader_sees_what_a_crash_would_take_back(self):
         reads = [("GET", "n")], [("MGET", "m", "n")], [("SETNX", "n", 5)], [("KEYS", "*")]
-        reads += [("MULTI",), ("GET", "n"), ("EXEC",)], [("EVAL", "return redis.call('GET','n')", 0)]
+        reads.append([("MULTI",), ("GET", "n"), ("EXEC",)])
+        reads.append([("EVAL", "return redis.call('GET', 'n')", 0)])
         with slow_syncs(1) as stall, PlainDyno("--storage-fsync=always") as node:
             node.must("SET", "other", 1)
             with contextlib.ExitStack() as stack:
@@ -98,7 +99,7 @@ class DefaultTest(KeepTest):
                 self.assertEqual((writer.read(), readers[0].read()), (1, b"1"))
 
     def test_a_script_that_outlasts_a_shutdown_stores_nothing(self):
-        script = "redis.call('SET', KEYS[1], 1) redis.call('PUBLISH', 'begun', '') while true do end"
+        script = "redis.call('SET', KEYS[1], 1) redis.call('PUBLISH', 'begun', 1) while true do end"
         with PlainDyno() as node, node.client() as client, node.client() as listener:
             client.must("SET", "before", 1)
             listener.must("SUBSCRIBE", "begun")
