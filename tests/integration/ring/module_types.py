@@ -203,6 +203,43 @@ class Faults(ModuleTest):
             write_and_check()
             ring.assert_equal(["doc0", "doc1", "filter0", "filter1"])
 
+    @heavy
+    def test_the_later_types_move_too(self):
+        # What creates a key, what adds item # to it, and what shows its content.
+        kinds = [
+            ("TS.CREATE @", "TS.ADD @ # #", "TS.RANGE @ - +"),
+            ("CF.RESERVE @ 100", "CF.ADD @ #", "CF.MEXISTS @ 1 2 3"),
+            ("CMS.INITBYDIM @ 50 3", "CMS.INCRBY @ # #", "CMS.QUERY @ 1 2 3"),
+            ("TOPK.RESERVE @ 5 50 4 0.9", "TOPK.INCRBY @ # #", "TOPK.LIST @ WITHCOUNT"),
+            ("TDIGEST.CREATE @", "TDIGEST.ADD @ #", "TDIGEST.BYRANK @ 0 1 2"),
+            ("VADD @ VALUES 2 1 0 x", "VADD @ VALUES 2 1 # #", "VSIM @ ELE x"),
+            ("ARSET @ 900 x", "ARSET @ # #", "ARSCAN @ 0 999"),
+            ("BITCONVERT @", "SETBIT @ #000000 1", "BITRANGEINTARRAY @ 0 -1"),
+            ("SADD @ x", "SADDEX @ PXAT 410244480000# MEMBERS 1 #", "SPEXPIRETIME @ MEMBERS 2 1 2"),
+        ]
+
+        def run(client, step, item=0):
+            texts = [kind[step].replace("@", "%d:%d" % (at, key)).replace("#", str(item))
+                     for at, kind in enumerate(kinds) for key in range(12)]
+            return [client.must(*text.split()) for text in texts]
+
+        with ChangingRing(base=[]) as ring, ring.client(ring.nodes[0]) as client, Dyno() as alone:
+            def write_and_compare(item):
+                run(client, 1, item)
+                run(alone, 1, item)
+                self.assertEqual(run(client, 2), run(alone, 2))
+
+            await_types(ring)
+            run(client, 0)
+            run(alone, 0)
+            write_and_compare(1)
+            added = ring.join("rack0", "rack1", "rack2")
+            ring.await_changed()
+            self.assertGreater(min(map(ring.stored_keys, added)), 20)
+            write_and_compare(2)
+            ring.leave(*added)
+            write_and_compare(3)
+
     def test_they_are_repaired_and_survive_restarts(self):
         with DiskRing(options=["--storage-mode=durable", "--storage-fsync=always"]) as ring:
             await_types(ring)
