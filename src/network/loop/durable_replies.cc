@@ -12,9 +12,8 @@ void DurableReplies::skip_written() {
   if (is_on()) position_ = WriteLog::position_of_thread();
 }
 
-void DurableReplies::note_seen(Client& client, Args args, const KeyHash* hashed) {
-  // Its own write is behind all that it has seen.
-  if (WriteLog::position_of_thread() != position_ || log_->appended() <= log_->safe()) return;
+void DurableReplies::note_seen(Client& client, Args args, const KeyHash* hashed) const {
+  if (log_->appended() <= log_->safe()) return;
   const CommandSpec* spec = client.last_command;
   if (spec == nullptr || !spec->has_arity(args) || !log_->replies_wait()) return;
   const bool uses_keys = (spec->flags & (kReadonly | kWrite | kRunsScript)) != 0;
@@ -23,19 +22,17 @@ void DurableReplies::note_seen(Client& client, Args args, const KeyHash* hashed)
   const bool may_read_any = !uses_keys ||
                             (spec->flags & (kLocksAll | kLocksItself | kRunsScript)) != 0 ||
                             (spec->locks_all != nullptr && spec->locks_all(args));
-  keys_.clear();
-  if (may_read_any || !CommandTable::key_indexes(*spec, args, &keys_) || keys_.empty()) {
-    return note_seen_all(client);
+  static thread_local std::vector<int> keys;
+  keys.clear();
+  if (may_read_any || !CommandTable::key_indexes(*spec, args, &keys) || keys.empty()) {
+    client.seen_until = log_->appended();
+    return;
   }
-  for (const int at : keys_) {
+  for (const int at : keys) {
     const KeyHash hash =
         at == 1 && hashed != nullptr ? *hashed : keyspace_.hash(args[static_cast<size_t>(at)]);
     client.seen_until = std::max(client.seen_until, log_->mark_of(hash.slot()));
   }
-}
-
-void DurableReplies::note_seen_all(Client& client) const {
-  if (log_->replies_wait()) client.seen_until = log_->appended();
 }
 
 void DurableReplies::note_written(Client& client) {

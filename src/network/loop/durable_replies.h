@@ -25,12 +25,9 @@ class DurableReplies {
 
   // No client waits for what the calling thread has written so far.
   void skip_written();
-  // After the client's last_command has run with these arguments, and before note_written(): its
-  // reply waits for the writes that it may show. `hashed` is that of args[1], or null. REQUIRES:
-  // is_on().
-  void note_seen(Client& client, Args args, const KeyHash* hashed);
-  // The same for a command that may have read any key.
-  void note_seen_all(Client& client) const;
+  // After the client's last_command has run with these arguments: its reply waits for the writes
+  // that it may show. `hashed` is that of args[1], or null. Any thread. REQUIRES: is_on().
+  void note_seen(Client& client, Args args, const KeyHash* hashed) const;
   // After a command of the client: if it wrote, its reply waits. REQUIRES: is_on().
   void note_written(Client& client);
   // The thread's position in the log, as of the last call of either.
@@ -54,7 +51,6 @@ class DurableReplies {
   const WriteLog* log_ = nullptr;
   uint64_t position_ = 0;
   std::vector<Client*> held_;
-  std::vector<int> keys_;  // For note_seen().
 };
 
 }  // namespace dyno

@@ -193,10 +193,6 @@ void RequestRunner::run_request(ParsedRequest request) {
   execute(request, args);
   if (!client.awaits_disk) [[likely]]
     client.parsed -= request.size;
-  // On a ring, the log of a group holds such replies back.
-  if (parts_.durable.is_on() && !is_of_ring() && !client.awaits_disk) {
-    parts_.durable.note_seen(client, args, request.prefetched ? &request.prefetch.hash : nullptr);
-  }
   end_request(client, request.size);
 }
 
@@ -284,6 +280,8 @@ void RequestRunner::execute(const ParsedRequest& request, Args args) {
   const int64_t now_ms = parts_.now_ms;
   const uint64_t position = parts_.durable.position();
   const bool is_short = CommandTurn::is_short(args);
+  // On a ring, the log of a group holds such replies back.
+  const bool awaits_seen = parts_.durable.is_on() && !is_of_ring();
   // Earlier writes do not wait for a command that may take long.
   if (!is_short && is_of_ring() && !WrittenFrames::empty()) {
     const CommandSpec* spec = executor.commands().find(args);
@@ -294,6 +292,10 @@ void RequestRunner::execute(const ParsedRequest& request, Args args) {
     // The scope ends before the turn, after which the client may be another thread's.
     const WrittenFrames::InTenures scope(client.led.messages, client.led.receipt_if_on());
     executor.run(client, args, client.reply, now_ms, prefetch);
+    // Its own write is behind all that it has seen.
+    if (awaits_seen && !client.awaits_disk && WriteLog::position_of_thread() == position) {
+      parts_.durable.note_seen(client, args, prefetch == nullptr ? nullptr : &prefetch->hash);
+    }
     const size_t reply_bytes = client.out.size() - client.reply_begun;
     if (LargeCommands::reaches(request.size, executor.limits().large_request_bytes) ||
         LargeCommands::reaches(reply_bytes, executor.limits().large_reply_bytes)) [[unlikely]] {
@@ -361,7 +363,6 @@ void RequestRunner::take_back(Client& client, const LongCommand& command) {
   client.waits_for_write = false;
   // The command ran on another thread.
   if (command.is_logged) parts_.durable.hold_for_others(client);
-  if (parts_.durable.is_on() && !is_of_ring()) parts_.durable.note_seen_all(client);
   parts_.durable.skip_written();
   if (!client.is_gone) parts_.sockets.enter_loop(client);
   end_request(client, command.size);
