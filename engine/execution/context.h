@@ -154,7 +154,8 @@ class Key {
     return exists() && entry()->has_deadline() ? entry()->deadline() : -1;
   }
 
-  // Whether it is exempt from eviction (blessed_keys.h). A value that follows begin_anew() keeps that.
+  // Whether it is exempt from eviction (blessed_keys.h). A value that follows begin_anew() keeps
+  // that.
   [[nodiscard]] bool is_blessed() const { return context_.keyspace.is_blessed(db_, name_); }
   // The key exists. Does nothing if it is so already.
   void set_blessed(bool is_blessed);

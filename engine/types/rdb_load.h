@@ -26,9 +26,8 @@
 //             | see rdb_module.h                      type 7
 //   fields   := 0:length blob | 1:length length string*
 //
-// Anything else is refused. Nothing is read past the
-// payload, every length is checked against what is left before it is used, members are distinct,
-// scores are numbers.
+// Anything else is refused. Nothing is read past the payload, every length is checked against what
+// is left before it is used, members are distinct, scores are numbers.
 #pragma once
 
 #include <cstdint>

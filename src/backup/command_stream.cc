@@ -53,7 +53,8 @@ void CommandStream::add_change(const FeedChange& change, std::string* out) const
     out->append(change.body);
     return;
   }
-  // The other formats have neither blessings nor deadlines of members, and only one those of fields.
+  // The other formats have neither blessings nor deadlines of members, and only one those of
+  // fields.
   for_each_request(change.body, [out, has_fields = format_ == RdbFormat::kValkey9](Words words) {
     if (words[0] == "BLESS" || words[0] == "SPEXPIREAT" || words[0] == "SPERSIST") return;
     if (has_fields) return append_words(out, words);

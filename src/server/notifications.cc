@@ -33,7 +33,8 @@ void Notifications::configure() {
 }
 
 bool Notifications::is_for_another(const KeyEvent& event, std::string_view key) const {
-  // The "del" of a hash whose last field has expired follows the "hexpired" at once. Likewise for a set.
+  // The "del" of a hash whose last field has expired follows the "hexpired" at once. Likewise for a
+  // set.
   static thread_local std::optional<std::string> expired_in;
   const bool is_of_fields =
       event.name == events::kFieldsExpired.name || event.name == events::kMembersExpired.name;

@@ -15,8 +15,9 @@ namespace dyno {
 // A set in which members may have deadlines.
 [[nodiscard]] bool is_timed_set_type(uint8_t type);
 
-// Such a hash as `type`: kRdbHashTimed, kRdbHashTimedValkey, or kRdbHash, which has no deadlines. Or such a set as kRdbSetTimed or kRdbSet.
-// Each deadline passes through `change`. Nothing if the object is malformed, or has no deadlines.
+// Such a hash as `type`: kRdbHashTimed, kRdbHashTimedValkey, or kRdbHash, which has no deadlines.
+// Or such a set as kRdbSetTimed or kRdbSet. Each deadline passes through `change`. Nothing if the
+// object is malformed, or has no deadlines.
 [[nodiscard]] std::optional<std::string> convert_timed(std::string_view object, uint8_t type,
                                                        int64_t (*change)(int64_t));
 

@@ -104,7 +104,8 @@ struct KeyRecord {
   // When fields and members were removed, by ElementName. The counters have the same keys.
   std::unique_ptr<GoneElements> gone;
   std::unique_ptr<CounterMap> counters;
-  // Stamps of the deadlines of existing fields or members that will expire, by Replica::element_hash(). The times themselves are in the value.
+  // Stamps of the deadlines of existing fields or members that will expire, by
+  // Replica::element_hash(). The times themselves are in the value.
   std::unique_ptr<StampMap> field_deadlines;
   // All other deadlines of fields: of fields that don't exist; those that say "no deadline"; and
   // those that `lapsed`, whose time has come, so that they hide what they cover. By ShelfName.

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The name under which a key's record shelves the deadline of a field or a member. Fields have their
-// own names, as in the digests of earlier releases, unless those could be mistaken.
+// The name under which a key's record shelves the deadline of a field or a member. Fields have
+// their own names, as in the digests of earlier releases, unless those could be mistaken.
 //
 //   name := field | mark type:u8 element
 #pragma once

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Sets: members without order, perhaps with a deadline each. Sets of integers are sorted runs inside the entry, other small ones
-// lie packed there in the order of insertion, large ones in a table of their own; set_members.h has
-// the layouts.
+// Sets: members without order, perhaps with a deadline each. Sets of integers are sorted runs
+// inside the entry, other small ones lie packed there in the order of insertion, large ones in a
+// table of their own; set_members.h has the layouts.
 //
 // Concurrent writers on replicas: for each member, the later of adding and removing it wins.
 #include "engine/types/set/set.h"

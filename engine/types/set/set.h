@@ -40,7 +40,8 @@ class Set {
   void prepare(std::string_view first, size_t count);
   // Adds members; returns how many are new. Creates a missing key.
   int64_t add_all(Args members);
-  // True when the member is new, or was due; otherwise it keeps its deadline. Creates a missing key.
+  // True when the member is new, or was due; otherwise it keeps its deadline. Creates a missing
+  // key.
   bool add(std::string_view member);
   // True when the member existed and was not due. Erases the key with its last member.
   bool erase(std::string_view member);

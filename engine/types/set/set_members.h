@@ -9,7 +9,8 @@
 //   node := head:varint member heap_index:u32?        head = size * 2 + has deadline
 //
 // A set of integers becomes kPacked with the first member that is not one, if it is small enough
-// then, and kLarge when it outgrows the limits or gets its first deadline; it never goes back. A member whose deadline has passed is *due*: it is still stored, but commands do not see it.
+// then, and kLarge when it outgrows the limits or gets its first deadline; it never goes back. A
+// member whose deadline has passed is *due*: it is still stored, but commands do not see it.
 //
 // Works on an entry that may or may not be in a table. Any change of the members may move the
 // entry: call entry() afterwards. Guarded by the lock of the entry's slot.
@@ -128,8 +129,9 @@ class SetMembers {
   bool add(const packed::Item& item, const Limits& limits);
   // True when the member existed.
   bool erase(std::string_view member);
-  // Removes a random member of a large set that is neither empty nor timed; calls visit(std::string_view member)
-  // before freeing it. `draw` is a function that returns 64 random bits.
+  // Removes a random member of a large set that is neither empty nor timed; calls
+  // visit(std::string_view member) before freeing it. `draw` is a function that returns 64 random
+  // bits.
   template <class Draw, class Visit>
   void take_random(Draw&& draw, Visit&& visit);
   // Removes the member at `index` of a set that is not large.

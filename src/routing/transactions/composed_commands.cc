@@ -67,7 +67,8 @@ class Composer {
     return args_[static_cast<size_t>(indexes_[number])];
   }
 
-  // Otherwise there are neither deadlines of members nor blessings, and no commands to ask for them.
+  // Otherwise there are neither deadlines of members nor blessings, and no commands to ask for
+  // them.
   [[nodiscard]] bool has_version3() const {
     const EffectRecorder* recorder = steps_.executor().recorder();
     // A node that has not been reached does not show that there are none.

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The arguments of HGETEX, HSETEX and SADDEX, and deadlines of fields. Reading them needs no key, so that
-// the pages of a paged hash can be chosen before the command runs.
+// The arguments of HGETEX, HSETEX and SADDEX, and deadlines of fields. Reading them needs no key,
+// so that the pages of a paged hash can be chosen before the command runs.
 #pragma once
 
 #include <cstdint>

@@ -3,7 +3,8 @@
 // The lists of fields that a connection has prepared for HIMPORT SET, by their names.
 //
 // A ring runs that command at a node that does not know the connection. There it has the *portable
-// name* of its fieldset, which spells out the fields, ordered by size and then by bytes as in Redis:
+// name* of its fieldset, which spells out the fields, ordered by size and then by bytes as in
+// Redis:
 //
 //   portable name := mark (value_index:u32 size:u32 field)*
 #pragma once
