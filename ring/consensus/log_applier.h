@@ -62,7 +62,7 @@ class LogApplier {
   [[nodiscard]] std::vector<SharedEntry> suffix() const;
   // Those have been appended to the log again. undo() returns the former ones.
   void note_proposed() { dirty_.note_proposed(); }
-  // A restart from here on would find keys with just the log's writes, and those of rejected entries.
+  // A restart from here on would find just the writes of the log and of the rejected entries.
   [[nodiscard]] bool keeps_suffix() const {
     return has_suffix_ && !will_replay() && !dirty_.has_forgotten() && !dirty_.may_forget();
   }

@@ -131,7 +131,7 @@ class WriteLog final : public FrameLog {
   // The position after the calling thread's last append().
   [[nodiscard]] static uint64_t position_of_thread();
   [[nodiscard]] uint64_t appended() const { return appended_.load(std::memory_order_acquire); }
-  // The position after the last command of this node that has changed the slot. Ask after reading it.
+  // The position after the last command that has changed the slot. Ask after reading it.
   [[nodiscard]] uint64_t mark_of(SlotIndex slot) const {
     return std::max(marks_[slot].load(std::memory_order_relaxed),
                     mark_of_all_.load(std::memory_order_relaxed));

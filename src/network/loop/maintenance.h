@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // The work that a thread does on its share of the slots between requests, and when each piece is
-// due: compacting, ageing access clocks, freeing deleted values, expiring keys, and linking vectors. Each piece
-// takes a fraction of a millisecond.
+// due: compacting, ageing access clocks, freeing deleted values, expiring keys, and linking
+// vectors. Each piece takes a fraction of a millisecond.
 #pragma once
 
 #include <cstddef>
