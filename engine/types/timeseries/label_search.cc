@@ -4,6 +4,7 @@
 #include <map>
 #include <set>
 
+#include "engine/execution/command.h"
 #include "engine/execution/permissions.h"
 #include "engine/types/timeseries/replies.h"
 #include "protocol/peer_codec.h"
