@@ -81,7 +81,7 @@ class DefaultTest(KeepTest):
             self.assertEqual(keys_of(node.start()), [b"first"])
 
     def test_no_reader_sees_what_a_crash_would_take_back(self):
-        reads = [("GET", "n")], [("MGET", "m", "n")], [("SETNX", "n", 5)], [("KEYS", "*")]
+        reads = [[("GET", "n")], [("MGET", "m", "n")], [("SETNX", "n", 5)], [("KEYS", "*")]]
         reads.append([("MULTI",), ("GET", "n"), ("EXEC",)])
         reads.append([("EVAL", "return redis.call('GET', 'n')", 0)])
         with slow_syncs(1) as stall, PlainDyno("--storage-fsync=always") as node:

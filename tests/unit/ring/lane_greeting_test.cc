@@ -66,7 +66,7 @@ TEST_CASE("who is refused, and why") {
   CHECK(greet(ring, hello) == "not a Dyno node");
   hello = good;
   hello.version = kPeerVersion + 2;
-  CHECK(greet(ring, hello) == "protocol version 4: expected one next to 2");
+  CHECK(greet(ring, hello) == "protocol version 5: expected one next to 3");
   hello = good;
   hello.cluster = "other";
   CHECK(greet(ring, hello) == "cluster 'other': expected 'ring'");
