@@ -189,11 +189,11 @@ TEST_CASE("acks wait for the log, and count for no quorum if its disk fails" *
     CHECK(!receiver.stream.take_ack(&log));
   }
   log.synced = 1;
-  StreamSender::Acknowledged acks = sender.acknowledge(*receiver.stream.take_ack(&log));
+  StreamSender::Acknowledged acks = sender.acknowledge(receiver.stream.take_ack(&log).value());
   CHECK((acks.first == 1 && acks.through == 1));
   CHECK((!receiver.stream.take_ack(&log) && !receiver.stream.take_refusal()));
   log.fails = true;
-  acks = sender.acknowledge(*receiver.stream.take_ack(&log));
+  acks = sender.acknowledge(receiver.stream.take_ack(&log).value());
   CHECK((acks.valid && acks.first == 3 && acks.through == 2));
   CHECK((receiver.stream.take_ack(&log) && receiver.stream.take_refusal()));
 }
