@@ -14,6 +14,15 @@ constexpr size_t kTurnBytes = size_t{256} << 10;
 // When values are on disk, or a long command has a slot.
 constexpr int64_t kMergeAgainUs = kMicrosPerMs;
 
+// The log has all entries that follow those of the term, and none has a write or a seal.
+bool is_idle_after(const EntryLog& log, uint64_t term) {
+  for (uint64_t index = log.last(); log.term_at(index) != term; --index) {
+    if (index <= log.base()) return false;
+    if (log.at(index)->has_writes() || log.at(index)->seal != 0) return false;
+  }
+  return true;
+}
+
 }  // namespace
 
 void LogApplier::begin_at(uint64_t applied, uint32_t seal) {
@@ -115,12 +124,9 @@ std::vector<SharedEntry> LogApplier::suffix() const {
     if (is_salvaged) return {};
     // Another member's log may have brought it back.
     if (!entry->has_writes() || log_.term_at(entry->index) == entry->term) continue;
-    if (!entries.empty() && entry->term != entries.front()->term) return {};
-    for (uint64_t index = log_.last(); entries.empty() && log_.term_at(index) != entry->term;
-         --index) {
-      if (index <= log_.base() || log_.at(index)->has_writes() || log_.at(index)->seal != 0)
-        return {};
-    }
+    const bool continues =
+        entries.empty() ? is_idle_after(log_, entry->term) : entry->term == entries.front()->term;
+    if (!continues) return {};
     entries.push_back(entry);
   }
   // Deltas commute, but the records of a transaction do not.
