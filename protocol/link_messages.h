@@ -105,7 +105,7 @@ struct Heartbeat {
   int64_t unix_ms = 0;  // The sender's wall clock.
   uint64_t stamp = 0;   // The sender's hybrid clock.
   uint8_t state = 0;    // ring/core/view.h: NodeState
-  // The sender's: see ring/repair/completeness.h.
+  // The sender's: see ring/repair/completeness/completeness.h.
   uint64_t complete = 0;
   uint64_t sound = 0;
   uint64_t horizon = 0;
@@ -127,7 +127,7 @@ struct Missing {
 };
 
 // Extension of the answer to a heartbeat: of which nodes' horizons `horizon` is the largest, unless
-// it is the sender's own. See ring/repair/completeness.h.
+// it is the sender's own. See ring/repair/completeness/completeness.h.
 inline constexpr uint8_t kHorizonsTag = 129;
 struct NodeHorizon {
   uint16_t node = 0;
@@ -140,7 +140,7 @@ struct Horizons {
 };
 
 // Extension of the answer to a heartbeat: when the sender's data began from nothing. See
-// ring/repair/completeness.h.
+// ring/repair/completeness/completeness.h.
 inline constexpr uint8_t kBirthTag = 132;  // 131 is retired.
 struct Birth {
   uint64_t stamp = 0;
@@ -148,7 +148,7 @@ struct Birth {
 };
 
 // Extension of a heartbeat and its answer: writes between two stamps that may be left only at a
-// node which is away. See ring/repair/gaps.h.
+// node which is away. See ring/repair/completeness/gaps.h.
 inline constexpr uint8_t kGapsTag = 133;
 struct Gap {
   // As `until`: no report of it is outdated. The largest value is an end that is yet to come.
@@ -185,7 +185,7 @@ struct KnownNear {
 };
 
 // Extension of the answer to a heartbeat: a later horizon would make the sender stale. See rule 16
-// of ring/repair/completeness.h.
+// of ring/repair/completeness/completeness.h.
 inline constexpr uint8_t kSoundUntilTag = 135;
 struct SoundUntil {
   uint64_t stamp = UINT64_MAX;

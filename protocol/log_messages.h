@@ -121,7 +121,7 @@ struct LogQuestion {
   void visit(auto& codec) { codec(round); }
 };
 
-// Extension of a kLogStatus: see ring/consensus/dirty_keys.h.
+// Extension of a kLogStatus: see ring/consensus/apply/dirty_keys.h.
 inline constexpr uint8_t kUndoStatusTag = 129;
 struct UndoStatus {
   uint64_t suffix_term = 0;  // Of the rejected entries that it could propose again; 0: none.

@@ -173,7 +173,8 @@ inline constexpr uint8_t kAwaitTag = 131;
 // Likewise: for each key that differs, the stamp of a flush that the dialer may lack, or 0.
 inline constexpr uint8_t kFlushedTag = 132;
 // Extension of the answer to a dialer that may be stale without knowing it
-// (ring/repair/completeness.h): the answer says nothing of what was removed up to this stamp.
+// (ring/repair/completeness/completeness.h): the answer says nothing of what was removed up to this
+// stamp.
 inline constexpr uint8_t kForgottenTag = 133;
 struct Forgotten {
   uint64_t horizon = 0;

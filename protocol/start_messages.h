@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Extensions of log_messages.h, by which nodes remember how far each other's disks have got
-// (ring/consensus/rollback_guard.h).
+// (ring/consensus/raft/rollback_guard.h).
 #pragma once
 
 #include <cstdint>

@@ -17,8 +17,8 @@ struct StreamFrame {
 };
 
 // Successive frames of a stream, starting with number `first`. The mark says up to which stamps the
-// stream and its node are complete: see ring/repair/frontier.h. It becomes true once all frames
-// before first + frames.size() are applied.
+// stream and its node are complete: see ring/repair/completeness/frontier.h. It becomes true once
+// all frames before first + frames.size() are applied.
 struct Batch {
   uint64_t first = 0;
   std::vector<StreamFrame> frames;

@@ -8,7 +8,7 @@
 
 #include "ring/core/planted_fault.h"
 #include "ring/membership/full_heartbeat.h"
-#include "ring/repair/prehistory.h"
+#include "ring/repair/completeness/prehistory.h"
 #include "ring/repair/repair_exchange.h"
 
 namespace dyno {

@@ -10,7 +10,7 @@
 #include <utility>
 #include <vector>
 
-#include "src/transfer/server_link.h"
+#include "src/transfer/formats/server_link.h"
 
 namespace dyno {
 

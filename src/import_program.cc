@@ -12,7 +12,7 @@
 #include "src/client_program.h"
 #include "src/commands/all_commands.h"
 #include "src/config/config.h"
-#include "src/transfer/file_import.h"
+#include "src/transfer/import/file_import.h"
 
 namespace dyno {
 namespace {

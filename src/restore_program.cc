@@ -13,10 +13,10 @@
 #include "src/client_program.h"
 #include "src/commands/all_commands.h"
 #include "src/peers/serving/request_text.h"
-#include "src/transfer/importer.h"
-#include "src/transfer/index_records.h"
-#include "src/transfer/rdb_convert.h"
-#include "src/transfer/rdb_writer.h"
+#include "src/transfer/export/rdb_writer.h"
+#include "src/transfer/formats/index_records.h"
+#include "src/transfer/formats/rdb_convert.h"
+#include "src/transfer/import/importer.h"
 
 namespace dyno {
 namespace {

@@ -56,7 +56,7 @@ ring_store_parts = static_library(
 # Only compiled, so that a build with -Dreplication=false stays possible.
 without_replication = static_library(
   'without_replication',
-  files('../engine/execution/executor.cc', '../src/config/config_load.cc'),
+  files('../engine/execution/executor.cc', '../src/config/load/config_load.cc'),
   cpp_args: '-DDYNO_NO_REPLICATION',
   implicit_include_directories: false,
   dependencies: config_dep,

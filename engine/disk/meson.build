@@ -1,26 +1,8 @@
 subdir('log')
 engine_sources += files(
-  'checkpointer.cc',
   'cold_value.cc',
-  'log_damage.cc',
-  'log_replay.cc',
-  'record.cc',
-  'restore_detector.cc',
-  'rocks_checkpoints.cc',
-  'rocks_data_file.cc',
-  'rocks_disk_trial.cc',
-  'rocks_key_census.cc',
-  'rocks_old_journal.cc',
-  'rocks_options.cc',
-  'rocks_store.cc',
-  'rocks_store_format.cc',
-  'rocks_store_open.cc',
-  'rocks_store_rewrite.cc',
-  'segment_files.cc',
   'state_loader.cc',
-  'store_damage.cc',
-  'store_folder.cc',
   'string_parts.cc',
-  'write_batch.cc',
-  'write_buffer.cc',
 )
+subdir('checkpoint')
+subdir('store')

@@ -259,7 +259,7 @@ class Replica {
   // As collect(), for a key that was just read from disk: until then its value cannot leave memory.
   // Returns true if it has logged facts, without which the disk would give another value back.
   // With replicas, removals stay: those that are still on disk may have come after the horizon had
-  // passed them (rule 8 of ring/repair/frontier.h).
+  // passed them (rule 8 of ring/repair/completeness/frontier.h).
   [[nodiscard]] bool collect_loaded(SlotIndex index, int db, std::string_view name, Stamp horizon,
                                     int64_t unix_ms);
   // Drops the replicated state of the slot's keys, which are already gone. The slot is locked.

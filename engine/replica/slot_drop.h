@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Drops old state from a slot: for a node that was away so long that the others have dropped
-// tombstones of later removals (ring/repair/completeness.h). Unlike a deletion, this is not
-// replicated, leaves no tombstones, and does not keep the dropped data from coming back.
+// tombstones of later removals (ring/repair/completeness/completeness.h). Unlike a deletion, this
+// is not replicated, leaves no tombstones, and does not keep the dropped data from coming back.
 #pragma once
 
 #include <cstddef>

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // In a ring, a stamp tells whether its write has gone past the logs, so that a single node may have
-// the only copy (rule 6 of ring/repair/completeness.h). Its logical counter is odd then, and even
-// otherwise. Stamps that all replicas derive from a deadline are even, too.
+// the only copy (rule 6 of ring/repair/completeness/completeness.h). Its logical counter is odd
+// then, and even otherwise. Stamps that all replicas derive from a deadline are even, too.
 #pragma once
 
 #include "engine/replica/delta/stamp.h"

@@ -7,8 +7,8 @@
 #include <memory>
 #include <vector>
 
-#include "engine/search/matcher.h"
-#include "engine/search/part.h"
+#include "engine/search/query/matcher.h"
+#include "engine/search/query/part.h"
 #include "engine/search/request.h"
 
 namespace dyno::search {

@@ -1,32 +1,13 @@
 # Sources of engine/search/. Only they see its two libraries.
 search_sources = files(
-  'arguments.cc',
-  'backlog.cc',
   'cursors.cc',
-  'definition.cc',
-  'document.cc',
-  'explain.cc',
-  'expression.cc',
   'finder.cc',
-  'functions.cc',
-  'highlight.cc',
-  'hybrid.cc',
-  'index.cc',
-  'indexes.cc',
   'info_reply.cc',
-  'key_reader.cc',
-  'language.cc',
-  'live_index.cc',
-  'matcher.cc',
-  'part.cc',
   'part_maker.cc',
-  'pipeline.cc',
-  'proximity.cc',
-  'query.cc',
-  'reducer.cc',
   'replies.cc',
   'request.cc',
-  'terms.cc',
-  'value.cc',
-  'vector_field.cc',
 )
+subdir('schema')
+subdir('index')
+subdir('query')
+subdir('aggregate')

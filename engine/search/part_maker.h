@@ -4,8 +4,8 @@
 // key has changed meanwhile is judged again, so the values that are shown always match the query.
 #pragma once
 
-#include "engine/search/live_index.h"
-#include "engine/search/part.h"
+#include "engine/search/index/live_index.h"
+#include "engine/search/query/part.h"
 #include "engine/search/request.h"
 
 namespace dyno::search {

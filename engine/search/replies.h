@@ -6,7 +6,7 @@
 #include <span>
 #include <vector>
 
-#include "engine/search/part.h"
+#include "engine/search/query/part.h"
 #include "engine/search/request.h"
 #include "protocol/resp_reply.h"
 

@@ -5,7 +5,7 @@
 
 #include <algorithm>
 
-#include "engine/search/language.h"
+#include "engine/search/schema/language.h"
 #include "protocol/peer_codec.h"
 #include "protocol/words.h"
 

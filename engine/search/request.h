@@ -8,12 +8,12 @@
 #include <string>
 #include <vector>
 
-#include "engine/search/document.h"
-#include "engine/search/highlight.h"
-#include "engine/search/hybrid.h"
-#include "engine/search/pipeline.h"
-#include "engine/search/query.h"
-#include "engine/search/scorer.h"
+#include "engine/search/aggregate/hybrid.h"
+#include "engine/search/aggregate/pipeline.h"
+#include "engine/search/query/highlight.h"
+#include "engine/search/query/query.h"
+#include "engine/search/query/scorer.h"
+#include "engine/search/schema/document.h"
 
 namespace dyno::search {
 

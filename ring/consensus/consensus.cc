@@ -5,7 +5,7 @@
 #include <utility>
 
 #include "protocol/contains.h"
-#include "ring/consensus/rollback_guard.h"
+#include "ring/consensus/raft/rollback_guard.h"
 #include "ring/core/planted_fault.h"
 
 namespace dyno {

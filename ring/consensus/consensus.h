@@ -17,7 +17,7 @@
 #include <vector>
 
 #include "ring/consensus/group_member.h"
-#include "ring/consensus/leaders.h"
+#include "ring/consensus/proposals/leaders.h"
 #include "ring/core/held_message.h"
 #include "ring/core/view.h"
 #include "ring/membership/membership.h"

@@ -24,17 +24,17 @@
 #include <string>
 #include <vector>
 
-#include "ring/consensus/catch_up.h"
-#include "ring/consensus/draft_cleanup.h"
-#include "ring/consensus/election.h"
-#include "ring/consensus/followers.h"
-#include "ring/consensus/lease_holder.h"
-#include "ring/consensus/log_applier.h"
-#include "ring/consensus/log_receiver.h"
-#include "ring/consensus/log_records.h"
-#include "ring/consensus/owed_writes.h"
-#include "ring/consensus/shared_logs.h"
-#include "ring/consensus/transaction_resolver.h"
+#include "ring/consensus/apply/catch_up.h"
+#include "ring/consensus/apply/draft_cleanup.h"
+#include "ring/consensus/apply/log_applier.h"
+#include "ring/consensus/apply/transaction_resolver.h"
+#include "ring/consensus/log/owed_writes.h"
+#include "ring/consensus/proposals/shared_logs.h"
+#include "ring/consensus/raft/election.h"
+#include "ring/consensus/raft/followers.h"
+#include "ring/consensus/raft/lease_holder.h"
+#include "ring/consensus/raft/log_receiver.h"
+#include "ring/consensus/raft/log_records.h"
 #include "ring/core/entry_store.h"
 #include "ring/core/store_clock.h"
 

@@ -1,29 +1,8 @@
 ring_sources += files(
-  'catch_up.cc',
   'consensus.cc',
-  'dirty_keys.cc',
-  'draft.cc',
-  'draft_cleanup.cc',
-  'election.cc',
-  'entry_log.cc',
-  'entry_writer.cc',
-  'followers.cc',
   'group_member.cc',
-  'groups.cc',
-  'held_exports.cc',
-  'held_publications.cc',
-  'lease_grant.cc',
-  'lease_holder.cc',
-  'log_applier.cc',
-  'log_receiver.cc',
-  'log_records.cc',
-  'outcomes.cc',
-  'participant.cc',
-  'receipt.cc',
-  'rollback_guard.cc',
-  'shared_logs.cc',
-  'status_poll.cc',
-  'tenure.cc',
-  'transaction_records.cc',
-  'transaction_resolver.cc',
 )
+subdir('log')
+subdir('raft')
+subdir('proposals')
+subdir('apply')

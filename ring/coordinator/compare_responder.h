@@ -7,7 +7,7 @@
 #include <cstdint>
 
 #include "protocol/peer_message.h"
-#include "ring/consensus/held_exports.h"
+#include "ring/consensus/proposals/held_exports.h"
 #include "ring/coordinator/options.h"
 #include "ring/coordinator/replica_selector.h"
 #include "ring/core/held_message.h"

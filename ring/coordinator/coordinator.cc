@@ -9,7 +9,7 @@
 #include <variant>
 
 #include "protocol/check.h"
-#include "ring/consensus/followers.h"
+#include "ring/consensus/raft/followers.h"
 #include "ring/core/planted_fault.h"
 #include "ring/transactions/lock_order.h"
 

@@ -33,8 +33,8 @@
 #include <vector>
 
 #include "protocol/peer_message.h"
-#include "ring/consensus/held_exports.h"
-#include "ring/consensus/receipt_watch.h"
+#include "ring/consensus/proposals/held_exports.h"
+#include "ring/consensus/proposals/receipt_watch.h"
 #include "ring/coordinator/ack_tracker.h"
 #include "ring/coordinator/compare_responder.h"
 #include "ring/coordinator/epoch_drain.h"

@@ -20,8 +20,8 @@
 #include <vector>
 
 #include "protocol/peer_message.h"
-#include "ring/consensus/read_lease.h"
-#include "ring/consensus/receipt.h"
+#include "ring/consensus/proposals/receipt.h"
+#include "ring/consensus/raft/read_lease.h"
 #include "ring/core/frame.h"
 #include "ring/core/key_store.h"
 #include "ring/core/log_disk.h"

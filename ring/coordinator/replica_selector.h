@@ -19,7 +19,7 @@
 #include <vector>
 
 #include "protocol/peer_message.h"
-#include "ring/consensus/leaders.h"
+#include "ring/consensus/proposals/leaders.h"
 #include "ring/coordinator/level_rules.h"
 #include "ring/coordinator/options.h"
 #include "ring/core/machine.h"

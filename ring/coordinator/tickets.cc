@@ -7,7 +7,7 @@
 #include <array>
 
 #include "protocol/contains.h"
-#include "ring/consensus/leaders.h"
+#include "ring/consensus/proposals/leaders.h"
 #include "ring/coordinator/error_replies.h"
 #include "ring/core/planted_fault.h"
 

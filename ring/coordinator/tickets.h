@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Lets a write survive the leader that it was forwarded to. It goes with a Ticket, which binds it
-// to one term, and under which the log has its reply (ring/consensus/outcomes.h). If the leader
+// to one term, and under which the log has its reply (ring/consensus/log/outcomes.h). If the leader
 // does not answer, the write is *in doubt*, and goes to the leader of a later term. That one
 // returns the reply from its log, or runs the write, which no earlier term can commit any more.
 //

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The part of the store (store.h) for the entries of a group's log (ring/consensus/entry_log.h),
-// whose frames have one token each, or are flushes.
+// The part of the store (store.h) for the entries of a group's log
+// (ring/consensus/log/entry_log.h), whose frames have one token each, or are flushes.
 #pragma once
 
 #include <cstdint>
@@ -60,8 +60,8 @@ class EntryStore {
   // Does a turn's share for the keys with these tokens. REQUIRES: none of its commands runs.
   [[nodiscard]] virtual Rollback roll_back(BeforeImages& images, Tokens ranges) = 0;
 
-  // The next four replace dirty keys (ring/consensus/dirty_keys.h). They go by the keys and flushes
-  // of the frames within the ranges. False: it is not done, and must be repeated.
+  // The next four replace dirty keys (ring/consensus/apply/dirty_keys.h). They go by the keys and
+  // flushes of the frames within the ranges. False: it is not done, and must be repeated.
   [[nodiscard]] virtual Keys keys_in(std::string_view frames, Tokens ranges) = 0;
   // Where one is the latest flush of a database, forgets that database's keys and flushes of its
   // tokens.

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // The part of the store (store.h) that records how complete the data is, and drops what is stale
-// (ring/repair/completeness.h).
+// (ring/repair/completeness/completeness.h).
 #pragma once
 
 #include <algorithm>
@@ -14,7 +14,8 @@
 
 namespace dyno {
 
-// What peers may lack of the writes of some data centers (rule 9 of ring/repair/gaps.h).
+// What peers may lack of the writes of some data centers (rule 9 of
+// ring/repair/completeness/gaps.h).
 struct Parting {
   Stamp after = UINT64_MAX;  // They may lack later writes,
   std::bitset<256> known =

@@ -36,7 +36,7 @@ struct Outbox {
     uint64_t run = 0;
     LinkId link = 0;  // On which it came, and its reply goes; 0: it is of this node's clients.
     bool write = false;
-    // Not null: its writes go into the logs of these (ring/consensus/tenure.h).
+    // Not null: its writes go into the logs of these (ring/consensus/proposals/tenure.h).
     std::shared_ptr<const Tenures> tenures;
     // Not null: each of its commands needs this lease, or else all go back.
     std::shared_ptr<ReadLease> lease;

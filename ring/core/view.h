@@ -127,7 +127,7 @@ struct View {
   bool has_wrong_list = false;
   bool would_flush_others = false;  // Likewise: see Steward::note_early_flush().
   bool takes_hints = false;         // See PeerTraits.
-  // See ring/consensus/leaders.h. Null only before a lane has its first view.
+  // See ring/consensus/proposals/leaders.h. Null only before a lane has its first view.
   std::shared_ptr<const Leaders> leaders;
   bool is_primary_of_own = false;  // is_settled_primary() of all tokens that this node owns.
   // How often this node has stopped being the primary of some keys, and their leader. See

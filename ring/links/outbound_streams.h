@@ -11,7 +11,7 @@
 #include <vector>
 
 #include "ring/consensus/consensus.h"
-#include "ring/consensus/shared_logs.h"
+#include "ring/consensus/proposals/shared_logs.h"
 #include "ring/core/entry_store.h"
 #include "ring/core/store_clock.h"
 #include "ring/core/store_traits.h"

@@ -10,7 +10,7 @@
 #include "protocol/peer_message.h"
 #include "ring/core/held_message.h"
 #include "ring/core/merge_store.h"
-#include "ring/repair/pull_responder.h"
+#include "ring/repair/pull/pull_responder.h"
 
 namespace dyno {
 

@@ -37,12 +37,12 @@
 #include "ring/core/slot_store.h"
 #include "ring/core/topology.h"
 #include "ring/core/view.h"
-#include "ring/repair/anti_entropy_options.h"
-#include "ring/repair/pull_budget.h"
-#include "ring/repair/pull_responder.h"
-#include "ring/repair/pull_round.h"
-#include "ring/repair/slot_chunks.h"
-#include "ring/repair/supply.h"
+#include "ring/repair/completeness/supply.h"
+#include "ring/repair/pull/anti_entropy_options.h"
+#include "ring/repair/pull/pull_budget.h"
+#include "ring/repair/pull/pull_responder.h"
+#include "ring/repair/pull/pull_round.h"
+#include "ring/repair/pull/slot_chunks.h"
 
 namespace dyno {
 

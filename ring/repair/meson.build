@@ -1,24 +1,10 @@
 ring_sources += files(
   'anti_entropy.cc',
-  'bootstrap.cc',
-  'completeness.cc',
-  'data_claims.cc',
-  'data_status.cc',
-  'former_replicas.cc',
-  'frontier.cc',
-  'gaps.cc',
-  'key_lister.cc',
-  'pull_budget.cc',
-  'pull_responder.cc',
-  'pull_round.cc',
-  'pull_throttle.cc',
   'range_fill.cc',
   'repair_exchange.cc',
   'repair_scheduler.cc',
   'restoration.cc',
-  'slot_chunks.cc',
-  'slot_comparer.cc',
   'stale_data_purge.cc',
-  'state_pieces.cc',
-  'state_puller.cc',
 )
+subdir('completeness')
+subdir('pull')

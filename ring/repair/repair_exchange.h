@@ -12,7 +12,7 @@
 #include "ring/core/topology.h"
 #include "ring/membership/peer_reports.h"
 #include "ring/repair/anti_entropy.h"
-#include "ring/repair/pull_responder.h"
+#include "ring/repair/pull/pull_responder.h"
 
 namespace dyno {
 

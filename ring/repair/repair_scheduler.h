@@ -12,7 +12,7 @@
 #include "ring/core/topology.h"
 #include "ring/membership/membership.h"
 #include "ring/repair/anti_entropy.h"
-#include "ring/repair/data_status.h"
+#include "ring/repair/completeness/data_status.h"
 #include "ring/repair/range_fill.h"
 #include "ring/repair/restoration.h"
 #include "ring/repair/stale_data_purge.h"

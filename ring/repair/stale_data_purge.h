@@ -19,8 +19,8 @@
 #include "ring/core/store_clock.h"
 #include "ring/core/topology.h"
 #include "ring/membership/membership.h"
-#include "ring/repair/data_claims.h"
-#include "ring/repair/data_status.h"
+#include "ring/repair/completeness/data_claims.h"
+#include "ring/repair/completeness/data_status.h"
 
 namespace dyno {
 

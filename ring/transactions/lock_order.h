@@ -11,7 +11,7 @@
 #include <string_view>
 #include <vector>
 
-#include "ring/consensus/participant.h"
+#include "ring/consensus/proposals/participant.h"
 #include "ring/core/request.h"
 
 namespace dyno {

@@ -12,7 +12,8 @@
 //
 // Locks expire `timeout_us` after their coordinator was last heard. After half of that, a prepared
 // transaction is in doubt: it accepts no commit any more, and goes to a DoubtResolver. The locks
-// of an atomic one outlast its end for as long as they are pinned (ring/consensus/draft.h).
+// of an atomic one outlast its end for as long as they are pinned
+// (ring/consensus/proposals/draft.h).
 #pragma once
 
 #include <atomic>

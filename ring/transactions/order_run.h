@@ -14,7 +14,7 @@
 #include <utility>
 #include <vector>
 
-#include "ring/consensus/shared_logs.h"
+#include "ring/consensus/proposals/shared_logs.h"
 #include "ring/core/entry_store.h"
 #include "ring/core/outbox.h"
 #include "ring/transactions/lock_table.h"

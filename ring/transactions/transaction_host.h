@@ -9,7 +9,7 @@
 #include <functional>
 #include <string>
 
-#include "ring/consensus/leaders.h"
+#include "ring/consensus/proposals/leaders.h"
 #include "ring/core/machine.h"
 #include "ring/transactions/lock_order.h"
 

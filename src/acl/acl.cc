@@ -9,8 +9,8 @@
 #include "protocol/words.h"
 #include "src/acl/secrets.h"
 #include "src/clients/client.h"
-#include "src/config/acl_roles.h"
 #include "src/config/config_file.h"
+#include "src/config/foreign/acl_roles.h"
 #include "src/config/text_file.h"
 
 namespace dyno {

@@ -13,7 +13,7 @@
 #include "engine/execution/executor.h"
 #include "protocol/json_writer.h"
 #include "src/config/config.h"
-#include "src/config/dynomite_tokens.h"
+#include "src/config/foreign/dynomite_tokens.h"
 #include "src/config/listen_address.h"
 #include "src/network/network_threads.h"
 #include "src/peers/ring_node.h"

@@ -18,7 +18,7 @@
 #include "src/peers/ring_node.h"
 #include "src/stats/command_stats.h"
 #include "src/storage/disk_tier.h"
-#include "src/storage/memory_budget.h"
+#include "src/storage/host/memory_budget.h"
 
 namespace dyno {
 namespace {

@@ -23,7 +23,7 @@
 #include "src/stats/command_stats.h"
 #include "src/stats/crossing_counts.h"
 #include "src/storage/disk_tier.h"
-#include "src/storage/memory_budget.h"
+#include "src/storage/host/memory_budget.h"
 
 namespace dyno {
 namespace {

@@ -4,15 +4,15 @@
 #include <algorithm>
 #include <ctime>
 
-#include "engine/disk/folder.h"
+#include "engine/disk/store/folder.h"
 #include "engine/types/crc64.h"
 #include "engine/types/rdb_save.h"
 #include "protocol/words.h"
 #include "src/feed/feed.h"
 #include "src/peers/serving/request_text.h"
-#include "src/transfer/plain_file.h"
-#include "src/transfer/rdb_reader.h"
-#include "src/transfer/server_link.h"
+#include "src/transfer/formats/plain_file.h"
+#include "src/transfer/formats/rdb_reader.h"
+#include "src/transfer/formats/server_link.h"
 
 namespace dyno {
 namespace {

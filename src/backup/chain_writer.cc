@@ -8,12 +8,12 @@
 #include <utility>
 
 #include "engine/base/system_clock.h"
-#include "engine/disk/folder.h"
+#include "engine/disk/store/folder.h"
 #include "engine/script/function_time.h"
 #include "engine/types/crc64.h"
 #include "src/os/named_thread.h"
-#include "src/transfer/rdb_reader.h"
-#include "src/transfer/rdb_writer.h"
+#include "src/transfer/export/rdb_writer.h"
+#include "src/transfer/formats/rdb_reader.h"
 
 namespace dyno {
 namespace {

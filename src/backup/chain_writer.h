@@ -18,7 +18,7 @@
 
 #include "src/backup/chain.h"
 #include "src/backup/command_stream.h"
-#include "src/transfer/node_feed.h"
+#include "src/transfer/export/node_feed.h"
 
 namespace dyno {
 

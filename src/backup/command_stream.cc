@@ -7,8 +7,8 @@
 #include "engine/keyspace/blessed_keys.h"
 #include "engine/types/dump.h"
 #include "src/peers/serving/request_text.h"
-#include "src/transfer/rdb_writer.h"
-#include "src/transfer/server_link.h"
+#include "src/transfer/export/rdb_writer.h"
+#include "src/transfer/formats/server_link.h"
 
 namespace dyno {
 namespace {

@@ -14,8 +14,8 @@
 #include <thread>
 
 #include "src/backup/command_stream.h"
-#include "src/transfer/client_pipe.h"
-#include "src/transfer/node_feed.h"
+#include "src/transfer/export/client_pipe.h"
+#include "src/transfer/export/node_feed.h"
 
 namespace dyno {
 

@@ -7,9 +7,9 @@
 #include "engine/types/dump.h"
 #include "engine/types/rdb_save.h"
 #include "protocol/number.h"
-#include "src/transfer/command_reader.h"
-#include "src/transfer/rdb_reader.h"
-#include "src/transfer/server_link.h"
+#include "src/transfer/formats/rdb_reader.h"
+#include "src/transfer/formats/server_link.h"
+#include "src/transfer/import/command_reader.h"
 
 namespace dyno {
 namespace {

@@ -12,7 +12,7 @@
 #include <vector>
 
 #include "src/backup/chain.h"
-#include "src/transfer/change_fold.h"
+#include "src/transfer/export/change_fold.h"
 
 namespace dyno {
 

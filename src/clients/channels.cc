@@ -9,7 +9,7 @@
 #include "protocol/byte_buffer.h"
 #include "protocol/glob.h"
 #include "protocol/resp_reply.h"
-#include "ring/consensus/held_publications.h"
+#include "ring/consensus/proposals/held_publications.h"
 #include "src/clients/client.h"
 #include "src/clients/client_home.h"
 

@@ -71,7 +71,7 @@ class Channels {
     ClientHome* late = nullptr;  // Has a long backlog: the publisher should wait for it.
   };
   // `kind` is kChannel, which also reaches pattern subscriptions, or kShardChannel. The message of
-  // a leader's command is delivered later (ring/consensus/held_publications.h).
+  // a leader's command is delivered later (ring/consensus/proposals/held_publications.h).
   Audience publish(ChannelKind kind, std::string_view channel, std::string_view message,
                    Speaker speaker = Speaker::kClient);
 

@@ -9,8 +9,8 @@
 
 #include "engine/base/system_clock.h"
 #include "engine/execution/key_locks.h"
-#include "ring/consensus/held_publications.h"
-#include "ring/consensus/read_lease.h"
+#include "ring/consensus/proposals/held_publications.h"
+#include "ring/consensus/raft/read_lease.h"
 #include "ring/core/outbox.h"
 #include "ring/core/request.h"
 

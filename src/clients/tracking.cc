@@ -8,7 +8,7 @@
 #include "engine/execution/command.h"
 #include "engine/execution/executor.h"
 #include "protocol/words.h"
-#include "ring/consensus/held_publications.h"
+#include "ring/consensus/proposals/held_publications.h"
 #include "src/clients/client.h"
 #include "src/clients/client_home.h"
 #include "src/clients/client_registry.h"

@@ -5,7 +5,7 @@
 #include <array>
 #include <utility>
 
-#include "engine/search/search_module.h"
+#include "engine/search/schema/search_module.h"
 #include "engine/types/data_type.h"
 
 namespace dyno {

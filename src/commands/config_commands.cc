@@ -6,8 +6,8 @@
 
 #include "engine/base/error_counts.h"
 #include "engine/base/stats.h"
-#include "engine/search/search_module.h"
-#include "engine/search/settings.h"
+#include "engine/search/schema/search_module.h"
+#include "engine/search/schema/settings.h"
 #include "protocol/glob.h"
 #include "src/acl/acl.h"
 #include "src/acl/user_files.h"

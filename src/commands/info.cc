@@ -45,7 +45,7 @@
 #include "src/stats/key_sizes.h"
 #include "src/stats/recent_rates.h"
 #include "src/stats/slow_log.h"
-#include "src/storage/memory_budget.h"
+#include "src/storage/host/memory_budget.h"
 #include "src/storage/storage.h"
 
 namespace dyno {

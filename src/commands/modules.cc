@@ -4,7 +4,7 @@
 #include <algorithm>
 #include <vector>
 
-#include "engine/search/search_module.h"
+#include "engine/search/schema/search_module.h"
 #include "engine/types/data_type.h"
 #include "protocol/number.h"
 #include "src/commands/info_section.h"

@@ -8,9 +8,9 @@
 #include "src/clients/replica_mode.h"
 #include "src/commands/info_section.h"
 #include "src/peers/ring_node.h"
+#include "src/storage/cold/scratch_values.h"
+#include "src/storage/cold/spill.h"
 #include "src/storage/disk_tier.h"
-#include "src/storage/scratch_values.h"
-#include "src/storage/spill.h"
 #include "src/storage/storage.h"
 #include "src/transfer/transfers.h"
 

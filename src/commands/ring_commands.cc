@@ -81,7 +81,7 @@ void status(Context& c) {
 }
 
 // No stream has what an earlier process has left on disk. A peer claims nothing beyond this one's
-// start before it has pulled that: see rule 7 of ring/repair/frontier.h.
+// start before it has pulled that: see rule 7 of ring/repair/completeness/frontier.h.
 const char* link_state(const RingFamily& parts, const View::NodeView& peer) {
   if (peer.is_being_filled()) return " loading\n";
   const bool had_data = parts.disks.storage() != nullptr && parts.disks.storage()->kept().has_data;

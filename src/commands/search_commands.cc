@@ -4,7 +4,7 @@
 #include "engine/base/stats.h"
 #include "engine/search/part_maker.h"
 #include "engine/search/replies.h"
-#include "engine/search/search_module.h"
+#include "engine/search/schema/search_module.h"
 #include "protocol/words.h"
 #include "src/commands/families.h"
 #include "src/peers/ring_node.h"

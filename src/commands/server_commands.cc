@@ -18,7 +18,7 @@
 #include "src/server/shutdown_request.h"
 #include "src/stats/log.h"
 #include "src/storage/disk_tier.h"
-#include "src/storage/memory_budget.h"
+#include "src/storage/host/memory_budget.h"
 #include "src/storage/storage.h"
 #include "src/transfer/transfers.h"
 

@@ -19,7 +19,7 @@
 #include <toml.hpp>
 #include <utility>
 
-#include "engine/disk/folder.h"
+#include "engine/disk/store/folder.h"
 #include "protocol/utf8.h"
 #include "src/config/text_file.h"
 #include "src/config/toml_text.h"

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // The settings of search and of filters, under the names that Redis 8 gives them.
-#include "engine/search/settings.h"
+#include "engine/search/schema/settings.h"
 #include "engine/types/cuckoo/cuckoo_filter.h"
 #include "engine/types/timeseries/series.h"
 #include "src/config/config_shapes.h"

@@ -9,7 +9,7 @@
 #include <string_view>
 #include <utility>
 
-#include "engine/disk/folder.h"
+#include "engine/disk/store/folder.h"
 #include "protocol/peer_message.h"
 #include "src/config/config_file.h"
 

@@ -1,14 +1,9 @@
 # Sources of src/config/.
 dyno_config_sources += files(
-  'acl_roles.cc',
   'certificate_names.cc',
   'certificates.cc',
-  'command_line.cc',
   'config.cc',
   'config_checks.cc',
-  'config_foreign.cc',
-  'config_format.cc',
-  'config_load.cc',
   'config_rows.cc',
   'config_rows_modules.cc',
   'config_rows_redis.cc',
@@ -16,25 +11,18 @@ dyno_config_sources += files(
   'config_rows_sentinel.cc',
   'config_rows_tls.cc',
   'config_rows_transfer.cc',
-  'config_typos.cc',
   'config_value.cc',
-  'dynomite_tokens.cc',
-  'dynomite_translator.cc',
-  'florida.cc',
   'listen_address.cc',
   'member_record.cc',
   'peer_secrets.cc',
-  'redis_conf.cc',
-  'redis_listen.cc',
-  'redis_names.cc',
-  'redis_translator.cc',
   'ring_membership.cc',
   'ring_settings.cc',
   'setup_review.cc',
   'toml_text.cc',
   'transfer_values.cc',
-  'yaml_pool.cc',
 )
+subdir('foreign')
+subdir('load')
 # toml11 takes a minute to optimise, and reads one small file.
 dyno_config_file = static_library(
   'dyno_config_file',

@@ -12,7 +12,7 @@
 namespace dyno {
 
 inline constexpr std::string_view kRdbFilenameDefault = "dump.rdb";
-// In the directory of every durable single node: see src/transfer/known_rdb.h.
+// In the directory of every durable single node: see src/transfer/formats/known_rdb.h.
 inline constexpr std::string_view kKnownRdbFile = "known-rdb";
 
 struct SaveRule {

@@ -22,7 +22,7 @@
 
 #include "engine/execution/executor.h"
 #include "engine/replica/replica.h"
-#include "ring/consensus/draft.h"
+#include "ring/consensus/proposals/draft.h"
 #include "ring/core/range_set.h"
 #include "src/feed/change.h"
 #include "src/feed/key_commands.h"

@@ -3,7 +3,7 @@
 
 #include <algorithm>
 
-#include "ring/consensus/leaders.h"
+#include "ring/consensus/proposals/leaders.h"
 #include "src/peers/ring_node.h"
 
 namespace dyno {

@@ -6,7 +6,7 @@
 #include <utility>
 
 #include "engine/base/system_clock.h"
-#include "ring/consensus/leaders.h"
+#include "ring/consensus/proposals/leaders.h"
 #include "src/os/named_thread.h"
 #include "src/peers/ring_node.h"
 

@@ -8,15 +8,15 @@
 
 #include "engine/base/system_clock.h"
 #include "engine/maintenance/evictor.h"
-#include "ring/consensus/leaders.h"
+#include "ring/consensus/proposals/leaders.h"
 #include "src/clients/channels.h"
 #include "src/peers/host/lane_log.h"
 #include "src/peers/members/catalog_keeper.h"
 #include "src/peers/news/client_news.h"
 #include "src/peers/ring_node.h"
 #include "src/peers/store/written_frames.h"
+#include "src/storage/host/write_refusals.h"
 #include "src/storage/storage.h"
-#include "src/storage/write_refusals.h"
 
 namespace dyno {
 namespace {

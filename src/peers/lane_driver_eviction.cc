@@ -10,7 +10,7 @@
 #include "engine/maintenance/evictor.h"
 #include "src/peers/lane_driver.h"
 #include "src/peers/ring_node.h"
-#include "src/storage/memory_budget.h"
+#include "src/storage/host/memory_budget.h"
 
 namespace dyno {
 namespace {

@@ -21,8 +21,8 @@
 #include "src/peers/store/log_record_disk.h"
 #include "src/peers/store/steward_store.h"
 #include "src/storage/disk_tier.h"
+#include "src/storage/log/record_names.h"
 #include "src/storage/storage.h"
-#include "src/storage/writing/record_names.h"
 
 namespace dyno {
 namespace {

@@ -45,7 +45,7 @@
 #include "src/peers/store/conflict_log.h"
 #include "src/peers/store/own_keys.h"
 #include "src/peers/store/written_frames.h"
-#include "src/storage/ring_listener.h"
+#include "src/storage/host/ring_listener.h"
 #include "src/storage/storage.h"
 
 namespace dyno {

@@ -7,7 +7,7 @@
 #include "engine/base/system_clock.h"
 #include "engine/execution/permissions.h"
 #include "engine/replica/replica.h"
-#include "engine/search/search_module.h"
+#include "engine/search/schema/search_module.h"
 #include "engine/types/hash/commands/fieldsets.h"
 #include "src/peers/members/cluster_map.h"
 #include "src/peers/news/change_feeds.h"

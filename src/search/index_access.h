@@ -7,7 +7,7 @@
 #include <string>
 
 #include "engine/execution/command.h"
-#include "engine/search/indexes.h"
+#include "engine/search/index/indexes.h"
 
 namespace dyno {
 

@@ -8,8 +8,8 @@
 #include "protocol/quote.h"
 #include "src/peers/ring_node.h"
 #include "src/search/index_access.h"
-#include "src/storage/memory_budget.h"
-#include "src/storage/writing/record_names.h"
+#include "src/storage/host/memory_budget.h"
+#include "src/storage/log/record_names.h"
 
 namespace dyno {
 namespace {

@@ -14,7 +14,7 @@
 #include <optional>
 #include <string>
 
-#include "engine/search/indexes.h"
+#include "engine/search/index/indexes.h"
 #include "src/os/late_pointer.h"
 #include "src/peers/members/catalog_keeper.h"
 #include "src/peers/members/ring_tasks.h"

@@ -12,7 +12,7 @@
 #include <vector>
 
 #include "engine/search/cursors.h"
-#include "engine/search/indexes.h"
+#include "engine/search/index/indexes.h"
 
 namespace dyno {
 

@@ -3,7 +3,7 @@
 
 #include <algorithm>
 
-#include "ring/consensus/receipt.h"
+#include "ring/consensus/proposals/receipt.h"
 #include "src/peers/store/written_frames.h"
 
 namespace dyno {

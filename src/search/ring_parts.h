@@ -5,7 +5,7 @@
 
 #include <string_view>
 
-#include "engine/search/part.h"
+#include "engine/search/query/part.h"
 #include "src/peers/host/ring_state.h"
 
 namespace dyno {

@@ -8,9 +8,9 @@
 #include <cerrno>
 #include <system_error>
 
-#include "engine/disk/folder.h"
-#include "engine/disk/store_folder.h"
-#include "src/transfer/known_rdb.h"
+#include "engine/disk/store/folder.h"
+#include "engine/disk/store/store_folder.h"
+#include "src/transfer/formats/known_rdb.h"
 
 namespace dyno {
 namespace {

@@ -16,7 +16,7 @@
 #include "src/os/named_thread.h"
 #include "src/peers/ring_node.h"
 #include "src/peers/serving/request_text.h"
-#include "src/transfer/server_link.h"
+#include "src/transfer/formats/server_link.h"
 
 namespace dyno {
 namespace {

@@ -5,7 +5,7 @@
 #include <string>
 #include <utility>
 
-#include "ring/consensus/held_publications.h"
+#include "ring/consensus/proposals/held_publications.h"
 #include "src/clients/client.h"
 
 namespace dyno {

@@ -11,7 +11,7 @@
 #include <tuple>
 #include <utility>
 
-#include "engine/disk/folder.h"
+#include "engine/disk/store/folder.h"
 #include "ring/change/change_text.h"
 #include "src/config/certificate_names.h"
 #include "src/config/certificates.h"
@@ -23,7 +23,7 @@
 #include "src/server/data_directory.h"
 #include "src/server/founder_recall.h"
 #include "src/stats/log.h"
-#include "src/storage/memory_budget.h"
+#include "src/storage/host/memory_budget.h"
 
 namespace dyno {
 namespace {

@@ -9,7 +9,7 @@
 #include "engine/script/lua_interpreter.h"
 #include "engine/script/sha1.h"
 #include "engine/script/shebang.h"
-#include "engine/search/settings.h"
+#include "engine/search/schema/settings.h"
 #include "protocol/words.h"
 #include "src/clients/client.h"
 #include "src/clients/client_home.h"

@@ -5,8 +5,8 @@
 #include <utility>
 
 #include "engine/base/replication.h"
-#include "src/storage/scratch_values.h"
-#include "src/storage/spill.h"
+#include "src/storage/cold/scratch_values.h"
+#include "src/storage/cold/spill.h"
 #include "src/storage/storage.h"
 
 namespace dyno {
@@ -44,7 +44,9 @@ std::string DiskTier::open_durable(int64_t started_ms) {
 }
 
 void DiskTier::start_spill(ValueStore& values) {
-  spill_ = std::make_unique<Spill>(context_, values, storage_.get(), replica());
+  Spill::Durable durable;
+  if (storage_ != nullptr) durable = {&storage_->log(), &storage_->warm_up()};
+  spill_ = std::make_unique<Spill>(context_, values, durable, replica());
   spill_->start();
 }
 

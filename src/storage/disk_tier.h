@@ -13,7 +13,7 @@
 #include <string>
 
 #include "src/storage/disk_watch.h"
-#include "src/storage/storage_context.h"
+#include "src/storage/host/storage_context.h"
 
 namespace dyno {
 

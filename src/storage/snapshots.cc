@@ -13,18 +13,18 @@
 
 #include "engine/base/stats.h"
 #include "engine/base/system_clock.h"
-#include "engine/disk/folder.h"
-#include "engine/disk/rocks_data_file.h"
-#include "engine/disk/rocks_store.h"
-#include "engine/disk/store_damage.h"
+#include "engine/disk/store/folder.h"
+#include "engine/disk/store/rocks_data_file.h"
+#include "engine/disk/store/rocks_store.h"
+#include "engine/disk/store/store_damage.h"
 #include "protocol/number.h"
 #include "src/config/member_record.h"
 #include "src/os/named_thread.h"
 #include "src/stats/log.h"
-#include "src/storage/scrubber.h"
+#include "src/storage/log/record_names.h"
+#include "src/storage/log/write_log.h"
+#include "src/storage/scrub/scrubber.h"
 #include "src/storage/snapshot_part.h"
-#include "src/storage/write_log.h"
-#include "src/storage/writing/record_names.h"
 
 namespace dyno {
 namespace {

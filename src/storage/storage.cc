@@ -8,7 +8,7 @@
 #include "engine/base/system_clock.h"
 #include "engine/commands/function_dump.h"
 #include "engine/commands/swap_keeper.h"
-#include "engine/disk/restore_detector.h"
+#include "engine/disk/store/restore_detector.h"
 #include "engine/memory/memory.h"
 #include "engine/types/data_type.h"
 #include "src/clients/client.h"
@@ -16,9 +16,10 @@
 #include "src/config/ring_membership.h"
 #include "src/os/named_thread.h"
 #include "src/os/process_memory.h"
-#include "src/storage/spill.h"
+#include "src/storage/cold/spill.h"
+#include "src/storage/host/store_options.h"
+#include "src/storage/log/record_names.h"
 #include "src/storage/swapped_databases.h"
-#include "src/storage/writing/record_names.h"
 
 namespace dyno {
 namespace {
@@ -48,11 +49,8 @@ constexpr int64_t kCommitMs = 100;
 constexpr int kCollectSteps = 10;
 // A clock that is so far ahead is worth a warning.
 constexpr int64_t kAheadMs = 1000;
-// Memory of RocksDB and of the queue of writes, as shares of maxmemory.
-constexpr int64_t kCacheShare = 8;
-constexpr int64_t kBufferShare = 16;
+// Memory of the queue of writes, as a share of maxmemory.
 constexpr int64_t kQueueShare = 16;
-constexpr int64_t kShareBytesMin = int64_t{1} << 20;
 
 std::string identity_of(const Config& config, std::string_view format) {
   const Config::Ring& ring = config.ring;
@@ -123,22 +121,6 @@ size_t queue_bytes_max(const StorageContext& context) {
 }
 
 }  // namespace
-
-size_t share_of_memory(const StorageContext& context, int64_t configured, int64_t part) {
-  int64_t limit = context.executor.limits().maxmemory_bytes;
-  int64_t bytes = limit == 0 ? configured : std::min(configured, limit / part);
-  return static_cast<size_t>(std::max(bytes, kShareBytesMin));
-}
-
-RocksStore::Options store_options(const StorageContext& context, std::string_view folder) {
-  const Config::Storage& config = context.config.storage;
-  RocksStore::Options options;
-  options.path = config.path.get() + "/" + std::string(folder);
-  options.hash_rule = context.keyspace.hash_rule();
-  options.cache_bytes = share_of_memory(context, config.cache_bytes.load(), kCacheShare);
-  options.buffer_bytes = share_of_memory(context, config.buffer_bytes.load(), kBufferShare);
-  return options;
-}
 
 // No other node counts: its counters can continue where they were, so it is always the same actor.
 Storage::Alone::Alone(const StorageContext& context)

@@ -21,32 +21,25 @@
 #include <utility>
 #include <vector>
 
-#include "engine/disk/rocks_store.h"
+#include "engine/disk/store/rocks_store.h"
 #include "engine/replica/origin.h"
 #include "engine/replica/replica.h"
 #include "protocol/peer_message.h"
 #include "src/os/side_thread.h"
-#include "src/storage/kept_values.h"
-#include "src/storage/scrubber.h"
+#include "src/storage/cold/kept_values.h"
+#include "src/storage/host/storage_context.h"
+#include "src/storage/log/sync_waiters.h"
+#include "src/storage/log/warm_up.h"
+#include "src/storage/log/write_log.h"
+#include "src/storage/scrub/scrubber.h"
 #include "src/storage/slot_heat.h"
 #include "src/storage/snapshots.h"
-#include "src/storage/storage_context.h"
-#include "src/storage/sync_waiters.h"
-#include "src/storage/warm_up.h"
-#include "src/storage/write_log.h"
 
 namespace dyno {
 
 class Client;
 class RestoreDetector;
 class Spill;
-
-// The configured size of something besides the data, limited to 1/`part` of memory.maxmemory.
-[[nodiscard]] size_t share_of_memory(const StorageContext& context, int64_t configured,
-                                     int64_t part);
-// The options for opening the files in that folder of storage.path.
-[[nodiscard]] RocksStore::Options store_options(const StorageContext& context,
-                                                std::string_view folder);
 
 class Storage {
  public:
@@ -136,7 +129,7 @@ class Storage {
     std::string restore_evidence;  // See RestoreDetector.
   };
   [[nodiscard]] const Kept& kept() const { return kept_; }
-  // Those of ring/consensus/log_records.h, as the start has found them.
+  // Those of ring/consensus/raft/log_records.h, as the start has found them.
   [[nodiscard]] StoredLogs take_stored_logs() { return std::exchange(stored_logs_, {}); }
   // Differs for a copy of the data, such as a snapshot that was put back.
   [[nodiscard]] const std::string& copy_mark() const;

@@ -8,12 +8,12 @@
 #include <string>
 #include <utility>
 
-#include "engine/disk/folder.h"
-#include "engine/disk/restore_detector.h"
+#include "engine/disk/store/folder.h"
+#include "engine/disk/store/restore_detector.h"
 #include "src/os/process_memory.h"
-#include "src/storage/given_up_keys.h"
+#include "src/storage/log/record_names.h"
+#include "src/storage/scrub/given_up_keys.h"
 #include "src/storage/storage.h"
-#include "src/storage/writing/record_names.h"
 
 namespace dyno {
 namespace {
@@ -106,7 +106,8 @@ void Storage::log_repairs(const std::string& path, const std::string& keep_path,
             "all other racks; with storage.salvage it does not wait for absent ones");
 }
 
-// Data is as old as the oldest that it was filled from: see ring/repair/completeness.h.
+// Data is as old as the oldest that it was filled from: see
+// ring/repair/completeness/completeness.h.
 bool Storage::is_only_copy_aside() const {
   if (is_alone()) return false;
   const RingListener& ring = *context_.ring;

@@ -8,15 +8,15 @@
 #include <string>
 
 #include "engine/commands/swap_keeper.h"
-#include "engine/disk/restore_detector.h"
-#include "engine/disk/store_folder.h"
+#include "engine/disk/store/restore_detector.h"
+#include "engine/disk/store/store_folder.h"
 #include "protocol/number.h"
-#include "ring/repair/former_replicas.h"
-#include "ring/repair/prehistory.h"
-#include "src/storage/old_entries.h"
+#include "ring/repair/completeness/former_replicas.h"
+#include "ring/repair/completeness/prehistory.h"
+#include "src/storage/log/foreign_flushes.h"
+#include "src/storage/log/old_entries.h"
+#include "src/storage/log/record_names.h"
 #include "src/storage/storage.h"
-#include "src/storage/writing/foreign_flushes.h"
-#include "src/storage/writing/record_names.h"
 
 namespace dyno {
 namespace {

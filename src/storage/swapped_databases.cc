@@ -6,8 +6,8 @@
 #include <sstream>
 
 #include "engine/commands/swap_keeper.h"
+#include "src/storage/log/record_names.h"
 #include "src/storage/storage.h"
-#include "src/storage/writing/record_names.h"
 
 namespace dyno {
 

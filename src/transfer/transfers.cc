@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "src/transfer/transfers.h"
 
-#include "src/transfer/known_rdb.h"
-#include "src/transfer/node_requests.h"
+#include "src/transfer/formats/known_rdb.h"
+#include "src/transfer/formats/node_requests.h"
 
 namespace dyno {
 

@@ -7,10 +7,10 @@
 #include <string>
 
 #include "src/feed/feed_sources.h"
-#include "src/transfer/follower.h"
-#include "src/transfer/rdb_downloads.h"
-#include "src/transfer/rdb_saver.h"
-#include "src/transfer/startup_load.h"
+#include "src/transfer/export/rdb_downloads.h"
+#include "src/transfer/export/rdb_saver.h"
+#include "src/transfer/import/follower.h"
+#include "src/transfer/import/startup_load.h"
 
 namespace dyno {
 

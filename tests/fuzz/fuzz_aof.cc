@@ -7,8 +7,8 @@
 #include <vector>
 
 #include "engine/execution/command.h"
-#include "src/transfer/command_reader.h"
-#include "src/transfer/command_translator.h"
+#include "src/transfer/formats/command_translator.h"
+#include "src/transfer/import/command_reader.h"
 #include "tests/support/engine_families.h"
 #include "tests/support/piecewise_source.h"
 

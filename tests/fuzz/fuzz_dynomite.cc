@@ -7,8 +7,8 @@
 
 #include "protocol/check.h"
 #include "protocol/contains.h"
-#include "src/config/dynomite_tokens.h"
-#include "src/config/dynomite_translator.h"
+#include "src/config/foreign/dynomite_tokens.h"
+#include "src/config/foreign/dynomite_translator.h"
 
 namespace dyno {
 namespace {

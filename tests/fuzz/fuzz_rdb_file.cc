@@ -9,8 +9,8 @@
 #include "engine/base/held_deadline.h"
 #include "engine/types/rdb_load.h"
 #include "engine/types/stream/rdb_stream.h"
-#include "src/transfer/rdb_convert.h"
-#include "src/transfer/rdb_reader.h"
+#include "src/transfer/formats/rdb_convert.h"
+#include "src/transfer/formats/rdb_reader.h"
 #include "tests/support/piecewise_source.h"
 
 namespace dyno {

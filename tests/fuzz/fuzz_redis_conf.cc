@@ -5,9 +5,9 @@
 #include <string>
 
 #include "protocol/check.h"
-#include "src/config/config_format.h"
-#include "src/config/redis_conf.h"
-#include "src/config/redis_translator.h"
+#include "src/config/foreign/config_format.h"
+#include "src/config/foreign/redis_conf.h"
+#include "src/config/foreign/redis_translator.h"
 
 extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size);
 

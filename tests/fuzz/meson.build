@@ -3,11 +3,11 @@
 fuzz_targets = []
 transfer_readers = declare_dependency(
   sources: files(
-    '../../src/transfer/command_reader.cc',
-    '../../src/transfer/command_translator.cc',
-    '../../src/transfer/compressed_source.cc',
-    '../../src/transfer/rdb_convert.cc',
-    '../../src/transfer/rdb_reader.cc',
+    '../../src/transfer/import/command_reader.cc',
+    '../../src/transfer/formats/command_translator.cc',
+    '../../src/transfer/formats/compressed_source.cc',
+    '../../src/transfer/formats/rdb_convert.cc',
+    '../../src/transfer/formats/rdb_reader.cc',
   ),
   dependencies: engine_dep,
 )

@@ -53,19 +53,25 @@ ORDER = """
     engine/json engine/vectors
     engine/types/string engine/types/list engine/types/set engine/types/zset engine/types/hash
     engine/paging engine/script engine/replica/delta engine/replica/record engine/replica
-    engine/disk/log engine/disk engine/types/sparse engine/types/bitmap
+    engine/disk/log engine/disk/checkpoint engine/disk/store engine/disk
+    engine/types/sparse engine/types/bitmap
     engine/types/string/commands engine/types/list/commands engine/types/set/commands
     engine/types/zset/commands engine/types/hash/commands engine/commands
     engine/types/sketches engine/types/*
+    engine/search/schema engine/search/index engine/search/query engine/search/aggregate
     engine/search engine/maintenance
-    ring/core ring/replication ring/membership ring/repair ring/consensus ring/change
-    ring/transactions ring/coordinator ring/links ring
-    src/os src/config src/stats src/clients src/acl src/storage/writing src/storage
+    ring/core ring/replication ring/membership
+    ring/repair/completeness ring/repair/pull ring/repair
+    ring/consensus/log ring/consensus/raft ring/consensus/proposals ring/consensus/apply
+    ring/consensus ring/change ring/transactions ring/coordinator ring/links ring
+    src/os src/config src/config/foreign src/config/load src/stats src/clients src/acl
+    src/storage/host src/storage/log src/storage/cold src/storage/scrub src/storage
     src/peers/host src/peers/store src/peers/links src/peers/members src/peers/serving
     src/peers/news src/peers
     src/routing/requests src/routing/scatter src/routing/transactions src/routing
     src/search src/network/loop src/network
-    src/feed src/transfer src/backup src/server src/commands src/admin
+    src/feed src/transfer/formats src/transfer/import src/transfer/export src/transfer
+    src/backup src/server src/commands src/admin
     src
     bench/load bench/report bench
 """.split()
@@ -84,9 +90,9 @@ LIBRARIES = {
     r"<(boost/asio|asio)": r"src/(main|network/(listener|network)\w*)\.(cc|h)"
     r"|bench/load/(connection|endpoint|network|tls_stream|worker\w*|control)\.(cc|h)",
     r"<toml": r"src/config/config_file\.cc",
-    r"<yaml": r"src/config/yaml_pool\.cc",
-    r"<rocksdb/": r"(engine/disk|tests)/\w*rocks\w*\.(cc|h)",
-    r"<(libstemmer|utf8proc)": r"engine/search/language\.cc",
+    r"<yaml": r"src/config/foreign/yaml_pool\.cc",
+    r"<rocksdb/": r"(engine/disk/store|tests)/\w*rocks\w*\.(cc|h)",
+    r"<(libstemmer|utf8proc)": r"engine/search/schema/language\.cc",
     r"<(lz4|zstd)": r"protocol/(compression|decompressor)\.cc",
     r"<openssl/": r"(src/os|bench/load)/tls_stream\.cc|(src/acl/secrets|engine/script/sha1)\.cc",
     r"<(lua|lualib|lauxlib)\.h": r"engine/script/lua_\w+\.cc",

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
  * One atomic transaction over three groups, as in ring/transactions/atomic_commit.cc and
- * ring/consensus/transaction_resolver.cc. scripts/models checks it.
+ * ring/consensus/apply/transaction_resolver.cc. scripts/models checks it.
  *
  * Group 0 decides. A group is its committed log, the record that its leader has written after that,
  * and the leader's locks. A failover commits or loses that record, and ends the locks that no record

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The disk of a simulated process: the log that src/storage/write_log.h keeps, with what would
+// The disk of a simulated process: the log that src/storage/log/write_log.h keeps, with what would
 // survive at any moment.
 //
 //   appended   all changes of the data, in order
@@ -21,7 +21,7 @@
 
 #include "engine/replica/replica.h"
 #include "protocol/peer_message.h"
-#include "ring/consensus/shared_logs.h"
+#include "ring/consensus/proposals/shared_logs.h"
 #include "ring/core/log_disk.h"
 #include "tests/simulator/conditions.h"
 #include "tests/support/model_record_disk.h"

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // The scene in which nodes start on salvaged disks, which lack some keys: rule 17 of
-// ring/repair/completeness.h. It may hit all racks at once, but each key in only one, so that every
-// write of a quorum is left somewhere. All usual checks hold.
+// ring/repair/completeness/completeness.h. It may hit all racks at once, but each key in only one,
+// so that every write of a quorum is left somewhere. All usual checks hold.
 #include <algorithm>
 
 #include "tests/simulator/world.h"

@@ -16,7 +16,7 @@
 
 #include "engine/execution/blocking.h"
 #include "engine/maintenance/expirer.h"
-#include "ring/consensus/entry_writer.h"
+#include "ring/consensus/proposals/entry_writer.h"
 #include "ring/core/slot_set.h"
 #include "ring/replication/joined_frames.h"
 #include "src/peers/store/ring_store.h"

@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // The scene in which nodes hear that they were given up, just before all others are lost for good:
-// rules 8 and 18 of ring/repair/completeness.h. These *orphans* are the last node, or the last data
-// center if there are several. They must keep their data, and serve once the others are forgotten.
+// rules 8 and 18 of ring/repair/completeness/completeness.h. These *orphans* are the last node, or
+// the last data center if there are several. They must keep their data, and serve once the others
+// are forgotten.
 #include "tests/simulator/world.h"
 
 namespace dyno::simulator {

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // The scene in which a data center is cut off until the others give it up, and goes on by itself:
-// rule 6 of ring/repair/gaps.h. The line returns link by link, while nodes on both sides restart or
-// stay away. No disk loses anything, so every write of a quorum must survive.
+// rule 6 of ring/repair/completeness/gaps.h. The line returns link by link, while nodes on both
+// sides restart or stay away. No disk loses anything, so every write of a quorum must survive.
 #include <utility>
 
 #include "tests/simulator/world.h"

@@ -249,7 +249,8 @@ void World::pause(NodeIndex node, int64_t for_us) {
   });
 }
 
-// As src/storage/write_log.h does: gathers changes for a moment, writes them, and syncs when due.
+// As src/storage/log/write_log.h does: gathers changes for a moment, writes them, and syncs when
+// due.
 void World::write_disk(NodeIndex node) {
   constexpr int64_t kGatherUs = 5 * kMs;
   Process& process = processes_[node];

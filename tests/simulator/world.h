@@ -620,7 +620,7 @@ class World {
   std::set<std::pair<NodeIndex, uint32_t>> given_up_;  // Processes, by node and incarnation.
   std::set<NodeIndex> may_be_stale_;  // Nodes that were given up, or lost some of their disk.
   // Removed data from this stamp on may come back, with a node that was given up and keeps what it
-  // alone may have: rules 6 and 11 of ring/repair/completeness.h. 0: there is none.
+  // alone may have: rules 6 and 11 of ring/repair/completeness/completeness.h. 0: there is none.
   Stamp late_from_ = 0;
   int64_t late_order_ = 0;  // When that was first so.
   int64_t runs_ = 0;        // The order of the latest moment.

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Stands in for src/storage/spill.h in tests: holds the values that have left an engine's memory,
-// in a map instead of on disk, and says whether memory is full. The test decides which values leave
-// and come back, and when.
+// Stands in for src/storage/cold/spill.h in tests: holds the values that have left an engine's
+// memory, in a map instead of on disk, and says whether memory is full. The test decides which
+// values leave and come back, and when.
 #pragma once
 
 #include <map>

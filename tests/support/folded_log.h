@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// What a disk holds of a replica (engine/disk/rocks_store.h): the entries of each key in the order
-// of their arrival, of which adjacent ones are folded at random moments, as compaction does.
+// What a disk holds of a replica (engine/disk/store/rocks_store.h): the entries of each key in the
+// order of their arrival, of which adjacent ones are folded at random moments, as compaction does.
 #pragma once
 
 #include <algorithm>

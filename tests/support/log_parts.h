@@ -11,8 +11,8 @@
 #include <utility>
 #include <vector>
 
-#include "ring/consensus/entry_log.h"
-#include "ring/consensus/log_links.h"
+#include "ring/consensus/log/entry_log.h"
+#include "ring/consensus/raft/log_links.h"
 #include "ring/core/machine.h"
 #include "tests/support/changing_ring.h"
 #include "tests/support/sent_messages.h"

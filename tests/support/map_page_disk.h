@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Stands in for src/storage/page_store.h in tests: pages in a map.
+// Stands in for src/storage/cold/page_store.h in tests: pages in a map.
 #pragma once
 
 #include <cstdint>

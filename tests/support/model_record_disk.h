@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The records of the groups' logs (ring/consensus/log_records.h), on a disk whose progress the test
-// may set.
+// The records of the groups' logs (ring/consensus/raft/log_records.h), on a disk whose progress the
+// test may set.
 #pragma once
 
 #include <algorithm>
@@ -13,7 +13,7 @@
 #include <string_view>
 #include <vector>
 
-#include "ring/consensus/shared_logs.h"
+#include "ring/consensus/proposals/shared_logs.h"
 
 namespace dyno {
 

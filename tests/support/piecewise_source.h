@@ -6,7 +6,7 @@
 #include <algorithm>
 #include <string_view>
 
-#include "src/transfer/byte_source.h"
+#include "src/transfer/formats/byte_source.h"
 
 namespace dyno {
 

@@ -8,9 +8,9 @@
 #include <string>
 #include <vector>
 
-#include "ring/repair/pull_budget.h"
-#include "ring/repair/pull_questions.h"
-#include "ring/repair/pull_throttle.h"
+#include "ring/repair/pull/pull_budget.h"
+#include "ring/repair/pull/pull_questions.h"
+#include "ring/repair/pull/pull_throttle.h"
 #include "tests/support/changing_ring.h"
 #include "tests/support/sent_messages.h"
 

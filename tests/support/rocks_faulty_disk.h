@@ -20,7 +20,7 @@
 #include <utility>
 
 #include "engine/disk/log/segment.h"
-#include "engine/disk/rocks_store.h"
+#include "engine/disk/store/rocks_store.h"
 
 namespace dyno {
 

@@ -13,7 +13,7 @@
 #include <utility>
 #include <vector>
 
-#include "engine/disk/checkpointer.h"
+#include "engine/disk/checkpoint/checkpointer.h"
 #include "engine/disk/log/segment.h"
 
 namespace dyno {

@@ -14,7 +14,7 @@
 #include <string>
 #include <vector>
 
-#include "ring/consensus/entry_writer.h"
+#include "ring/consensus/proposals/entry_writer.h"
 #include "ring/lane.h"
 #include "ring/steward.h"
 #include "tests/support/model_log_disk.h"

@@ -12,8 +12,8 @@
 #include <string_view>
 #include <utility>
 
-#include "engine/disk/rocks_store.h"
-#include "src/storage/writing/record_writer.h"
+#include "engine/disk/store/rocks_store.h"
+#include "src/storage/log/record_writer.h"
 #include "tests/support/replica_node.h"
 #include "tests/support/rocks_faulty_disk.h"
 

@@ -18,8 +18,8 @@
 // lost to a tombstone may lie in a later file, and would come back without it.
 //
 // A mark does not cover later entries. A removal among them that is older than the mark comes from
-// a node that was given up (rule 8 of ring/repair/frontier.h), and lowers the mark to just before
-// itself.
+// a node that was given up (rule 8 of ring/repair/completeness/frontier.h), and lowers the mark to
+// just before itself.
 #pragma once
 
 #include <cstddef>

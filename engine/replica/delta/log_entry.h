@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// An entry of a group's log (ring/consensus/entry_log.h). Its frames (delta.h) are the same bytes
-// in the leader's memory, on the wire, and in the write-ahead log of each member.
+// An entry of a group's log (ring/consensus/log/entry_log.h). Its frames (delta.h) are the same
+// bytes in the leader's memory, on the wire, and in the write-ahead log of each member.
 #pragma once
 
 #include <compare>

@@ -5,7 +5,7 @@
 
 #include "engine/base/replication.h"
 #include "src/routing/ring_gate.h"
-#include "src/storage/spill.h"
+#include "src/storage/cold/spill.h"
 #include "src/storage/storage.h"
 
 namespace dyno {

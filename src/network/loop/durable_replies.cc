@@ -4,7 +4,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "src/storage/write_log.h"
+#include "src/storage/log/write_log.h"
 
 namespace dyno {
 

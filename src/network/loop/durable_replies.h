@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Holds back a client's output until the write log has all that its replies depend on
-// (src/storage/write_log.h). Holds nothing on a node that is not durable.
+// (src/storage/log/write_log.h). Holds nothing on a node that is not durable.
 #pragma once
 
 #include <cstdint>

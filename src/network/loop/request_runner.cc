@@ -16,7 +16,7 @@
 #include "src/peers/serving/request_text.h"
 #include "src/peers/store/written_frames.h"
 #include "src/stats/slow_log.h"
-#include "src/storage/write_log.h"
+#include "src/storage/log/write_log.h"
 
 namespace dyno {
 namespace {

@@ -7,8 +7,8 @@
 #include "engine/base/system_clock.h"
 #include "protocol/contains.h"
 #include "protocol/peer_message.h"
+#include "src/storage/log/record_names.h"
 #include "src/storage/storage.h"
-#include "src/storage/writing/record_names.h"
 
 namespace dyno {
 namespace {

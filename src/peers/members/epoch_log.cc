@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "src/peers/members/epoch_log.h"
 
-#include "ring/consensus/leaders.h"
+#include "ring/consensus/proposals/leaders.h"
 
 #include <optional>
 #include <string>

@@ -3,7 +3,7 @@
 
 #include <algorithm>
 
-#include "ring/consensus/leaders.h"
+#include "ring/consensus/proposals/leaders.h"
 
 namespace dyno {
 namespace {

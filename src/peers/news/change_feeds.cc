@@ -6,7 +6,7 @@
 #include <utility>
 
 #include "engine/base/system_clock.h"
-#include "ring/consensus/leaders.h"
+#include "ring/consensus/proposals/leaders.h"
 #include "src/clients/tracking.h"
 #include "src/peers/news/news_link.h"
 

@@ -21,7 +21,7 @@
 #include <vector>
 
 #include "protocol/client_messages.h"
-#include "ring/consensus/groups.h"
+#include "ring/consensus/log/groups.h"
 #include "ring/coordinator/level_rules.h"
 #include "ring/core/machine.h"
 #include "ring/core/view.h"

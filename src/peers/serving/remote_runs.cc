@@ -21,8 +21,8 @@
 #include "src/peers/serving/running_part.h"
 #include "src/peers/store/own_keys.h"
 #include "src/peers/store/written_frames.h"
+#include "src/storage/cold/spill.h"
 #include "src/storage/disk_tier.h"
-#include "src/storage/spill.h"
 #include "src/storage/storage.h"
 
 namespace dyno {

@@ -56,7 +56,7 @@
 #include "src/peers/serving/reply_windows.h"
 #include "src/peers/serving/session_facts.h"
 #include "src/peers/store/ring_store.h"
-#include "src/storage/value_store.h"
+#include "src/storage/cold/value_store.h"
 
 namespace dyno {
 

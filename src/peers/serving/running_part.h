@@ -5,7 +5,7 @@
 #pragma once
 
 #include "protocol/log_messages.h"
-#include "ring/consensus/receipt.h"
+#include "ring/consensus/proposals/receipt.h"
 
 namespace dyno {
 

@@ -7,7 +7,7 @@
 #include <cstdint>
 
 #include "engine/execution/executor.h"
-#include "ring/consensus/participant.h"
+#include "ring/consensus/proposals/participant.h"
 #include "ring/core/outbox.h"
 
 namespace dyno {

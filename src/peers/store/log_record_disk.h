@@ -6,7 +6,7 @@
 #include <string>
 #include <string_view>
 
-#include "ring/consensus/log_records.h"
+#include "ring/consensus/raft/log_records.h"
 #include "src/config/config.h"
 #include "src/storage/storage.h"
 

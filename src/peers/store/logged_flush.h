@@ -6,7 +6,7 @@
 #include <span>
 #include <string_view>
 
-#include "ring/consensus/entry_writer.h"
+#include "ring/consensus/proposals/entry_writer.h"
 
 namespace dyno {
 

@@ -9,7 +9,7 @@
 #include "engine/execution/effect_tap.h"
 #include "engine/maintenance/evictor.h"
 #include "src/storage/disk_tier.h"
-#include "src/storage/memory_budget.h"
+#include "src/storage/host/memory_budget.h"
 #include "src/storage/storage.h"
 
 namespace dyno {

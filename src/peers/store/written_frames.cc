@@ -2,7 +2,7 @@
 #include "src/peers/store/written_frames.h"
 
 #include "engine/replica/unlogged_stamps.h"
-#include "ring/consensus/entry_writer.h"
+#include "ring/consensus/proposals/entry_writer.h"
 #include "ring/replication/joined_frames.h"
 #include "src/peers/store/logged_flush.h"
 

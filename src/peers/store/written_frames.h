@@ -12,7 +12,7 @@
 
 #include "engine/base/system_clock.h"
 #include "engine/replica/replica.h"
-#include "ring/consensus/held_publications.h"
+#include "ring/consensus/proposals/held_publications.h"
 #include "ring/core/frame.h"
 #include "ring/core/topology.h"
 

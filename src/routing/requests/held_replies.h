@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // The replies of commands that this node has run inline as a leader. Each is held until all that
-// its command has written or seen is committed (ring/consensus/receipt.h); most reads need not
-// wait. If that fails, or takes longer than ring.timeout, the client gets an error instead.
+// its command has written or seen is committed (ring/consensus/proposals/receipt.h); most reads
+// need not wait. If that fails, or takes longer than ring.timeout, the client gets an error
+// instead.
 //
 // A client's further commands run meanwhile. Those of one turn share a place, and their fate.
 // Network thread only.
@@ -13,7 +14,7 @@
 #include <string>
 #include <vector>
 
-#include "ring/consensus/receipt_watch.h"
+#include "ring/consensus/proposals/receipt_watch.h"
 #include "src/routing/requests/in_flight_requests.h"
 
 namespace dyno {

@@ -5,12 +5,12 @@
 #include <map>
 #include <utility>
 
-#include "engine/search/arguments.h"
-#include "engine/search/part.h"
+#include "engine/search/query/part.h"
 #include "engine/search/request.h"
+#include "engine/search/schema/arguments.h"
 #include "protocol/contains.h"
 #include "protocol/words.h"
-#include "ring/consensus/leaders.h"
+#include "ring/consensus/proposals/leaders.h"
 #include "src/peers/serving/request_text.h"
 #include "src/routing/requests/alarms.h"
 #include "src/routing/requests/merged_replies.h"

@@ -4,7 +4,7 @@
 #include <algorithm>
 
 #include "engine/base/system_clock.h"
-#include "engine/search/part.h"
+#include "engine/search/query/part.h"
 #include "engine/search/request.h"
 #include "src/peers/serving/request_text.h"
 #include "src/routing/requests/merged_replies.h"

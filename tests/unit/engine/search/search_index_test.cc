@@ -9,7 +9,7 @@
 #include <random>
 #include <set>
 
-#include "engine/search/index.h"
+#include "engine/search/index/index.h"
 #include "protocol/words.h"
 
 namespace dyno::search_index_test {

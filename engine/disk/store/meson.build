@@ -1,0 +1,17 @@
+engine_sources += files(
+  'log_damage.cc',
+  'restore_detector.cc',
+  'rocks_checkpoints.cc',
+  'rocks_data_file.cc',
+  'rocks_disk_trial.cc',
+  'rocks_key_census.cc',
+  'rocks_old_journal.cc',
+  'rocks_options.cc',
+  'rocks_store.cc',
+  'rocks_store_format.cc',
+  'rocks_store_open.cc',
+  'rocks_store_rewrite.cc',
+  'segment_files.cc',
+  'store_damage.cc',
+  'store_folder.cc',
+)

@@ -1,0 +1,5 @@
+search_sources += files(
+  'hybrid.cc',
+  'pipeline.cc',
+  'reducer.cc',
+)

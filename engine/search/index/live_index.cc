@@ -1,0 +1,117 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "engine/search/index/live_index.h"
+
+#include <shared_mutex>
+#include <utility>
+
+namespace dyno::search {
+
+LiveIndex::LiveIndex(SharedDefinition definition)
+    : definition_(std::move(definition)),
+      backlog_(std::make_shared<Backlog>()),
+      index_(std::make_unique<Index>(definition_)) {}
+
+void LiveIndex::read(const std::function<void(const Index&)>& visit) const {
+  const std::shared_lock lock(lock_);
+  visit(*index_);
+}
+
+void LiveIndex::apply() {
+  if (!backlog_->has_read()) return;
+  std::unique_ptr<Index> former;
+  const std::lock_guard lock(lock_);
+  const Backlog::Read taken = backlog_->take_read();
+  if (taken.begins_anew) former = std::exchange(index_, std::make_unique<Index>(definition_));
+  for (const Document& document : taken.documents) index_->put(document);
+  backlog_->note_applied(taken, index_->bytes(), index_->size());
+}
+
+void LiveIndex::refresh(KeyReader& reader, const std::vector<std::string>& keys, bool are_noted) {
+  constexpr size_t kAppliedAtOnce = 32;
+  for (size_t i = 0; i < keys.size() && reader.effort().has_time(); ++i) {
+    const std::string& key = keys[i];
+    const auto need = [&] {
+      return !are_noted || backlog_->is_noted(key) ? KeyReader::Need::kChanged
+                                                   : KeyReader::Need::kNothing;
+    };
+    const auto copy = [&](Entry* entry, Token token) {
+      Document document{key, token};
+      if (entry != nullptr) read_document(*definition_, entry, reader.setting().now_ms, &document);
+      backlog_->add_read(std::move(document), reader.is_provisional(token));
+    };
+    reader.read({*definition_, key, false, need, copy});
+    if ((i + 1) % kAppliedAtOnce == 0) apply();
+  }
+  apply();
+}
+
+void LiveIndex::scan(KeyReader& reader) {
+  constexpr size_t kFewKeys = 16;
+  std::vector<std::string> keys;
+  for (uint32_t next = 0; (next = backlog_->unscanned()) < kSlotCount;) {
+    const auto slot = static_cast<SlotIndex>(next);
+    const auto note_all = [&] {
+      if (backlog_->unscanned() != next) return;
+      reader.for_each_key(slot, [&](std::string_view key) {
+        if (!has_prefix(key, definition_->prefixes)) return;
+        backlog_->note(key);
+        keys.emplace_back(key);
+      });
+      backlog_->note_scanned();
+    };
+    if (!reader.effort().spend(kFewKeys) || !reader.with_slot(slot, note_all)) return;
+    if (keys.size() >= kFewKeys) refresh(reader, std::exchange(keys, {}), /*are_noted=*/true);
+  }
+}
+
+uint64_t LiveIndex::catch_up(KeyReader& reader) {
+  Effort& effort = reader.effort();
+  uint64_t since = 0;
+  do {
+    if (reader.setting().has_memory) {
+      scan(reader);
+    } else if (!is_built() && reader.setting().is_patient) {
+      effort.fail("OOM the index cannot be built while used memory > 'maxmemory'");
+    }
+    since = backlog_->moment();
+  } while (!is_built() && reader.setting().is_patient && effort.has_time());
+  const auto noted_after = [&](const std::string* key) {
+    return backlog_->noted_after(key, since, reader.setting().is_in_transaction());
+  };
+  std::vector<std::string> keys = noted_after(nullptr);
+  for (; !keys.empty() && !effort.has_failed(); keys = noted_after(&keys.back())) {
+    refresh(reader, keys, /*are_noted=*/true);
+  }
+  apply();
+  keys.clear();
+  read([&](const Index& index) {
+    const Numbered now{static_cast<double>(reader.setting().now_ms), UINT32_MAX};
+    index.due_times().for_each({-HUGE_VAL, 0}, now, [&](const Numbered& due) {
+      if (effort.spend()) keys.emplace_back(*index[due.doc].key);
+    });
+    for (const auto& [due_ms, key] : index.due_outsiders()) {
+      if (due_ms > reader.setting().now_ms || !effort.spend()) break;
+      keys.emplace_back(key);
+    }
+  });
+  refresh(reader, keys, /*are_noted=*/false);
+  return since;
+}
+
+bool LiveIndex::link_vectors() {
+  constexpr int64_t kLeastUs = 300;
+  constexpr int64_t kMostUs = 5000;
+  read([&](const Index& index) {
+    waiting_vectors_.store(index.waiting_vectors());
+    linked_vectors_.store(index.linked_vectors());
+  });
+  if (waiting_vectors() == 0) return false;
+  const std::lock_guard lock(lock_);
+  const int64_t began_us = monotonic_us();
+  while (index_->link_vector()) {
+    if (monotonic_us() - began_us > (lock_.is_wanted() ? kLeastUs : kMostUs)) return true;
+  }
+  return false;
+}
+
+}  // namespace dyno::search

@@ -1,0 +1,53 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// An index that follows the keyspace. Each search first catches up with the backlog, so it sees all
+// that was written before it began. A thread in the background does the same, so that little is
+// left for searches.
+//
+// Thread-safe. Nobody waits for a slot while holding the index's lock.
+#pragma once
+
+#include <atomic>
+#include <memory>
+
+#include "engine/search/index/backlog.h"
+#include "engine/search/index/index.h"
+#include "engine/search/index/key_reader.h"
+#include "engine/search/index/turn_lock.h"
+
+namespace dyno::search {
+
+class LiveIndex {
+ public:
+  explicit LiveIndex(SharedDefinition definition);
+
+  [[nodiscard]] const SharedDefinition& definition() const { return definition_; }
+  [[nodiscard]] const std::shared_ptr<Backlog>& backlog() const { return backlog_; }
+  [[nodiscard]] bool is_built() const { return backlog_->unscanned() == kSlotCount; }
+  [[nodiscard]] double share_built() const { return backlog_->unscanned() / double{kSlotCount}; }
+  // As of the last link_vectors().
+  [[nodiscard]] size_t waiting_vectors() const { return waiting_vectors_.load(); }
+  [[nodiscard]] size_t linked_vectors() const { return linked_vectors_.load(); }
+
+  // Returns a moment of the backlog. If the reader is patient and its effort has not failed, the
+  // index has all changes up to then, and nothing that has expired.
+  uint64_t catch_up(KeyReader& reader);
+  // For about a millisecond. False if no vector waits any more.
+  bool link_vectors();
+  void read(const std::function<void(const Index&)>& visit) const;
+
+ private:
+  void scan(KeyReader& reader);
+  // With `are_noted`, only those that still are.
+  void refresh(KeyReader& reader, const std::vector<std::string>& keys, bool are_noted);
+  void apply();
+
+  const SharedDefinition definition_;
+  const std::shared_ptr<Backlog> backlog_;
+  mutable TurnLock lock_;
+  std::unique_ptr<Index> index_;
+  std::atomic<size_t> waiting_vectors_{0};
+  std::atomic<size_t> linked_vectors_{0};
+};
+
+}  // namespace dyno::search

@@ -1,0 +1,59 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The vectors of a field, and their graph if it has one.
+#pragma once
+
+#include <optional>
+#include <span>
+#include <vector>
+
+#include "engine/search/schema/definition.h"
+#include "engine/vectors/graph_index.h"
+#include "engine/vectors/vector_rows.h"
+
+namespace dyno::search {
+
+class VectorField : public memory::Counted {
+ public:
+  using Filter = vectors::Graph::Filter;
+
+  explicit VectorField(const Field& field)
+      : shape_(field.shape),
+        rows_(field.shape, field.has_graph && vectors::Sketcher::suits(field.shape)) {
+    if (field.has_graph) index_.emplace(rows_, field.links, field.building_breadth);
+  }
+  VectorField(const VectorField&) = delete;
+  VectorField& operator=(const VectorField&) = delete;
+
+  [[nodiscard]] const vectors::VectorRows& rows() const { return rows_; }
+  [[nodiscard]] size_t linked_count() const { return index_ ? index_->linked_count() : 0; }
+  [[nodiscard]] size_t waiting_count() const { return index_ ? index_->waiting().size() : 0; }
+
+  // Either vector may be none. One that stays the same keeps its links.
+  void replace(DocId doc, bool had_one, std::span<const char> vector);
+  // Links one vector; false if none waits.
+  bool link() { return index_ && index_->link(); }
+
+  // At least `count` candidates for the nearest that pass the filter, if it is set, with their
+  // exact distances. Nothing if only a scan will do: there is no graph, or the walk is long or
+  // finds too few.
+  [[nodiscard]] std::optional<std::vector<Neighbour>> walk(std::span<const char> vector,
+                                                           size_t count, size_t breadth,
+                                                           const Filter& filter) const;
+  // The same for those within a radius.
+  [[nodiscard]] std::optional<std::vector<Neighbour>> walk_within(std::span<const char> vector,
+                                                                  double radius,
+                                                                  double epsilon) const;
+
+ private:
+  // The documents of these nodes, as far as they pass.
+  [[nodiscard]] std::vector<Neighbour> documents_of(std::span<const Neighbour> nodes,
+                                                    const char* vector, const Filter& filter) const;
+  void add_waiting(const char* vector, const Filter& filter, std::vector<Neighbour>* found) const;
+
+  const VectorShape shape_;
+  vectors::VectorRows rows_;
+  std::optional<vectors::GraphIndex> index_;
+};
+
+}  // namespace dyno::search

@@ -1,0 +1,52 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Takes aborted drafts out of a member's keys, and closes them. It rolls them back from their
+// before-images, which needs no other node. Their keys stay locked meanwhile, and a leader serves
+// the others. If the images have given up, the keys are dirty (dirty_keys.h).
+//
+// A leader that is deposed undoes all its drafts, prepared ones too: if they are committed, it
+// merges them as any follower does.
+#pragma once
+
+#include <cstdint>
+#include <vector>
+
+#include "ring/consensus/apply/log_applier.h"
+#include "ring/consensus/proposals/draft.h"
+
+namespace dyno {
+
+class DraftCleanup {
+ public:
+  DraftCleanup(GroupId group, Drafts& drafts, EntryStore& store, LogApplier& applier)
+      : group_(group), drafts_(drafts), store_(store), applier_(applier) {}
+
+  // Does a turn's share. `tenure` is null unless the member leads. True: the fate of a receipt may
+  // have changed.
+  [[nodiscard]] bool advance(Now now, const Tenure* tenure);
+  // Call it after LogApplier::undo().
+  void close();
+  [[nodiscard]] int64_t next_timeout() const { return aborted_.empty() ? kNever : due_us_; }
+
+  // Some draft of an earlier tenure is left.
+  [[nodiscard]] bool has_deposed() const { return deposed_ != 0; }
+  // Some images have yet to be restored, and may have writes that are to be undone themselves.
+  [[nodiscard]] bool may_roll_back() const { return !aborted_.empty() || has_open_deposed_; }
+
+ private:
+  [[nodiscard]] bool look(const Tenure* tenure);
+
+  const GroupId group_;
+  Drafts& drafts_;
+  EntryStore& store_;
+  LogApplier& applier_;
+  const Tenure* tenure_ = nullptr;
+  uint64_t aborts_ = 0;
+  size_t deposed_ = 0;
+  bool has_open_deposed_ = false;
+  int64_t due_us_ = 0;
+  std::vector<SharedDraft> aborted_;   // They are being rolled back.
+  std::vector<SharedDraft> rejected_;  // The applier undoes them.
+};
+
+}  // namespace dyno

@@ -1,0 +1,200 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "ring/consensus/proposals/draft.h"
+
+#include <algorithm>
+#include <iterator>
+#include <utility>
+
+#include "protocol/check.h"
+#include "ring/consensus/proposals/shared_logs.h"
+#include "ring/core/planted_fault.h"
+
+namespace dyno {
+
+Draft::Draft(TransactionId id, SharedTenure tenure, SharedLogs& logs, LockPin pin)
+    : id_(id), tenure_(std::move(tenure)), logs_(logs), pin_(std::move(pin)) {}
+
+SharedDraft Draft::open(TransactionId id, SharedTenure tenure, SharedLogs& logs, LockPin pin) {
+  SharedDraft draft(new Draft(id, std::move(tenure), logs, std::move(pin)));
+  logs.drafts().add(draft);
+  return draft;
+}
+
+void Draft::inherit(TransactionId id, SharedTenure tenure, SharedLogs& logs, LockPin pin,
+                    const OpenTransactions::Open& open, std::vector<Token> tokens) {
+  SharedDraft draft(new Draft(id, std::move(tenure), logs, std::move(pin)));
+  draft->is_inherited_ = true;
+  draft->state_ = State::kPrepared;
+  draft->stamp_ = open.stamp;
+  draft->frames_ = open.frames;
+  draft->tokens_ = std::move(tokens);
+  draft->decider_ = open.others;
+  logs.drafts().add(std::move(draft));
+}
+
+bool Draft::touches(std::span<const TokenRange> ranges) const {
+  const std::lock_guard lock(mutex_);
+  if (is_inherited_ || tokens_.empty()) return !is_inherited_ && !frames_.empty();
+  return std::ranges::any_of(tokens_, [&](Token token) {
+    const auto found = std::ranges::lower_bound(ranges, token, {}, &TokenRange::last);
+    return found != ranges.end() && found->first <= token;
+  });
+}
+
+void Draft::write(const Tenure::Written& written, std::shared_ptr<BeforeImages> images,
+                  const std::function<void()>& store) {
+  std::string records;
+  TransactionRecord{TransactionRecord::Kind::kWrote, id_, written.stamp, written.frames}.append_to(
+      &records);
+  const std::lock_guard lock(mutex_);
+  DYNO_CHECK(state() == State::kOpen && images != nullptr);
+  images_ = std::move(images);
+  if (stamp_ == 0) stamp_ = written.stamp;
+  const bool has_flush = written.tokens.empty() || (tokens_.empty() && !frames_.empty());
+  frames_ += written.frames;
+  tokens_.insert(tokens_.end(), written.tokens.begin(), written.tokens.end());
+  if (has_flush) tokens_.clear();
+  (void)tenure_->write({.stamp = written.stamp, .records = records}, store);
+}
+
+void Draft::hold(std::vector<std::function<void()>> sends) {
+  const std::lock_guard lock(mutex_);
+  std::ranges::move(sends, std::back_inserter(sends_));
+}
+
+void Draft::prepare(const TenureName& decider) {
+  const std::lock_guard lock(mutex_);
+  DYNO_CHECK(state() == State::kOpen);
+  decider_ = {decider};
+  std::string records;
+  TransactionRecord{.kind = TransactionRecord::Kind::kPrepared, .id = id_, .others = decider_}
+      .append_to(&records);
+  index_ = tenure_->write({.records = records}, [] {});
+  state_ = State::kPrepared;
+}
+
+bool Draft::commit(Commit commit) {
+  using Kind = TransactionRecord::Kind;
+  std::unique_lock lock(mutex_);
+  if (state() != commit.from) return false;
+  std::string records;
+  const Kind kind = commit.participants.empty() ? Kind::kCommitted : Kind::kDecided;
+  TransactionRecord{.kind = kind, .id = id_, .others = std::move(commit.participants)}.append_to(
+      &records);
+  index_ = tenure_->write({.tokens = tokens_,
+                           .stamp = stamp_,
+                           .frames = frames_,
+                           .ticket = commit.ticket,
+                           .records = records,
+                           .is_apart = is_inherited_},
+                          [this] {
+                            if (images_ != nullptr) images_->store(frames_);
+                          });
+  state_ = State::kCommitted;
+  lock.unlock();
+  if (!sends_.empty()) {
+    Receipt receipt;
+    receipt.begin(std::make_shared<const Tenures>(Tenures{{tenure_}}));
+    receipt.note_written(*tenure_, index());
+    logs_.messages().hold(std::move(receipt), commit.now_us, std::move(sends_));
+  }
+  if (!is_inherited_) close();
+  return true;
+}
+
+void Draft::abort(State from) {
+  const std::lock_guard lock(mutex_);
+  if (state() != from) return;
+  state_ = State::kAborted;
+  logs_.drafts().note_abort();
+  logs_.wake_steward();
+}
+
+void Draft::restate() {
+  using Kind = TransactionRecord::Kind;
+  const std::lock_guard lock(mutex_);
+  if (state() > State::kPrepared) return;
+  std::string records;
+  TransactionRecord{Kind::kEnded, id_}.append_to(&records);
+  TransactionRecord{Kind::kWrote, id_, stamp_, frames_}.append_to(&records);
+  if (!decider_.empty()) {
+    TransactionRecord{.kind = Kind::kPrepared, .id = id_, .others = decider_}.append_to(&records);
+  }
+  (void)tenure_->write({.stamp = stamp_, .records = records}, [] {});
+}
+
+EntryStore::Rollback Draft::roll_back(EntryStore& store) {
+  DYNO_CHECK(state() == State::kAborted);
+  if (images_ == nullptr || is_planted(PlantedFault::kKeepsAborted)) {
+    return EntryStore::Rollback::kDone;
+  }
+  return store.roll_back(*images_, tenure_->group().ranges);
+}
+
+void Draft::close() {
+  std::unique_lock lock(mutex_);
+  const LockPin pin = std::move(pin_);
+  const std::shared_ptr<BeforeImages> images = std::move(images_);
+  lock.unlock();
+  if (images != nullptr) images->release(tenure_->group().ranges);
+  logs_.drafts().erase(*this);
+}
+
+// --- Drafts -------------------------------------------------------------------------------------
+
+void Drafts::add(SharedDraft draft) {
+  const std::lock_guard lock(mutex_);
+  auto& of_group = by_group_[draft->tenure().group().id];
+  const TransactionId id = draft->id();
+  of_group.emplace(id, std::move(draft));
+  ++count_;
+}
+
+void Drafts::erase(const Draft& draft) {
+  const std::lock_guard lock(mutex_);
+  const auto group = by_group_.find(draft.tenure().group().id);
+  DYNO_CHECK(group != by_group_.end());
+  auto at = group->second.lower_bound(draft.id());
+  while (at->second.get() != &draft) ++at;
+  group->second.erase(at);
+  if (group->second.empty()) by_group_.erase(group);
+  --count_;
+}
+
+SharedDraft Drafts::find(const Tenure& tenure, TransactionId id) const {
+  for (SharedDraft& draft : of(id)) {
+    if (&draft->tenure() == &tenure) return std::move(draft);
+  }
+  return nullptr;
+}
+
+std::vector<SharedDraft> Drafts::all() const {
+  std::vector<SharedDraft> found;
+  if (empty()) return found;
+  const std::lock_guard lock(mutex_);
+  for (const auto& [group, drafts] : by_group_) {
+    for (const auto& [id, draft] : drafts) found.push_back(draft);
+  }
+  return found;
+}
+
+std::vector<SharedDraft> Drafts::of(GroupId group) const {
+  std::vector<SharedDraft> found;
+  if (empty()) return found;
+  const std::lock_guard lock(mutex_);
+  if (const auto at = by_group_.find(group); at != by_group_.end()) {
+    for (const auto& [id, draft] : at->second) found.push_back(draft);
+  }
+  return found;
+}
+
+std::vector<SharedDraft> Drafts::of(TransactionId id) const {
+  std::vector<SharedDraft> found;
+  const std::lock_guard lock(mutex_);
+  for (const auto& [group, drafts] : by_group_) {
+    for (auto [at, end] = drafts.equal_range(id); at != end; ++at) found.push_back(at->second);
+  }
+  return found;
+}
+
+}  // namespace dyno

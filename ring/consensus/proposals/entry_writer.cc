@@ -1,0 +1,95 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "ring/consensus/proposals/entry_writer.h"
+
+#include <algorithm>
+#include <span>
+#include <utility>
+
+#include "ring/consensus/log/outcomes.h"
+#include "ring/consensus/proposals/participant.h"
+
+namespace dyno {
+
+void EntryWriter::keep_images_of(const Receipt* receipt) {
+  if (images_ != nullptr) images_->listen(false);
+  images_ = receipt == nullptr ? nullptr : receipt->images();
+  if (images_ != nullptr) images_->listen(true);
+}
+
+EntryWriter::Part& EntryWriter::add_to(Tenure& tenure, Stamp stamp, std::string_view frame) {
+  const std::span used = std::span(parts_).first(count_);
+  const auto at =
+      static_cast<size_t>(std::ranges::find(used, &tenure, &Part::tenure) - used.begin());
+  if (at == count_ && count_++ == parts_.size()) parts_.emplace_back();
+  Part& part = parts_[at];
+  part.stamp = part.frames.empty() ? stamp : std::min(part.stamp, stamp);
+  part.tenure = &tenure;
+  part.frames += frame;
+  return part;
+}
+
+bool EntryWriter::add(Token token, Stamp stamp, std::string_view frame) {
+  if (receipt_ == nullptr) return false;
+  Tenure* tenure = receipt_->tenures()->of(token);
+  if (tenure == nullptr) {
+    receipt_->note_lasting_effect();
+    return false;
+  }
+  add_to(*tenure, stamp, frame).tokens.push_back(token);
+  return true;
+}
+
+void EntryWriter::add_outcome(Token token, uint64_t ticket, std::string_view reply) {
+  if (receipt_ == nullptr) return;
+  if (reply.size() > kOutcomeReplyBytesMax) reply = {};
+  append_outcome(ticket, reply, &outcomes_.emplace_back(receipt_->tenures()->of(token), "").second);
+}
+
+void EntryWriter::write_from(size_t first, const std::function<void()>& store) {
+  Part& part = parts_[first];
+  std::string outcomes;
+  for (const auto& [tenure, outcome] : outcomes_) {
+    if (tenure == part.tenure) outcomes += outcome;
+  }
+  Tenure::Written written{.tokens = part.has_flush ? std::span<const Token>() : part.tokens,
+                          .stamp = part.stamp,
+                          .frames = part.frames,
+                          .outcomes = outcomes,
+                          .spare_frames = &part.frames};
+  const auto write = [&](const std::function<void()>& then) {
+    if (part.draft != nullptr) return part.draft->write(written, images_, then);
+    written.ticket = receipt_->take_ticket();
+    receipt_->note_written(*part.tenure, part.tenure->write(written, then));
+  };
+  first + 1 == count_ ? write(store) : write([&] { write_from(first + 1, store); });
+}
+
+void EntryWriter::commit(const std::function<void()>& store) {
+  constexpr size_t kKeptBytes = size_t{64} << 10;
+  if (empty()) return store();
+  const std::span used = std::span(parts_).first(count_);
+  // All threads lock tenures in this order.
+  if (count_ > 1) std::ranges::sort(used, std::less(), &Part::tenure);
+  if (Participant* participant = receipt_->participant()) [[unlikely]] {
+    for (Part& part : used) part.draft = participant->draft_in(*part.tenure);
+  }
+  if (images_ == nullptr) [[likely]] {
+    write_from(0, store);
+  } else if (receipt_->participant() == nullptr || receipt_->has_lasting_effect()) {
+    images_->give_up();
+    write_from(0, store);
+  } else {
+    write_from(0, [] {});
+  }
+  for (Part& part : used) {
+    part.draft = nullptr;
+    part.has_flush = false;
+    part.tokens.clear();
+    part.frames.clear();
+    if (part.frames.capacity() > kKeptBytes) (void)std::exchange(part, {});
+  }
+  count_ = 0;
+  outcomes_.clear();
+}
+
+}  // namespace dyno

@@ -1,0 +1,67 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Takes the frames that the commands of one thread write as a leader's, and adds those of each
+// command to the logs of their groups, as a whole.
+#pragma once
+
+#include <functional>
+#include <memory>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "ring/consensus/proposals/receipt.h"
+
+namespace dyno {
+
+class EntryWriter {
+ public:
+  // The following commands run in the tenures of this receipt, which learns what they write. Null:
+  // in none.
+  void use(Receipt* receipt) {
+    if (images_ != nullptr || (receipt != nullptr && receipt->images() != nullptr)) [[unlikely]]
+      keep_images_of(receipt);
+    receipt_ = receipt;
+    outcomes_.clear();
+  }
+  [[nodiscard]] Receipt* receipt() const { return receipt_; }
+
+  [[nodiscard]] bool has_log_for(Token token) const {
+    return receipt_ != nullptr && receipt_->tenures()->of(token) != nullptr;
+  }
+  // False: the frame is for no log, and has to go through the streams.
+  [[nodiscard]] bool add(Token token, Stamp stamp, std::string_view frame);
+  // It concerns all keys of the tenure's group.
+  void add_flush(Tenure& tenure, Stamp stamp, std::string_view frame) {
+    add_to(tenure, stamp, frame).has_flush = true;
+  }
+  // The command serves a pop that has waited with this ticket. The entry that has what the pop
+  // takes then has its reply.
+  void add_outcome(Token token, uint64_t ticket, std::string_view reply);
+  [[nodiscard]] bool empty() const { return count_ == 0; }
+  // The command has ended, and still has its slots. See Tenure::write() for `store`.
+  void commit(const std::function<void()>& store);
+
+ private:
+  struct Part {
+    Tenure* tenure = nullptr;
+    std::shared_ptr<Draft> draft;  // If it is withheld.
+    Stamp stamp = 0;
+    bool has_flush = false;
+    std::vector<Token> tokens;
+    std::string frames;
+  };
+
+  void keep_images_of(const Receipt* receipt);
+  Part& add_to(Tenure& tenure, Stamp stamp, std::string_view frame);
+  void write_from(size_t first, const std::function<void()>& store);
+
+  Receipt* receipt_ = nullptr;
+  std::shared_ptr<BeforeImages> images_;  // They listen to this thread.
+  std::vector<Part> parts_;  // The first `count_` are in use; the others keep their memory.
+  size_t count_ = 0;
+  std::vector<std::pair<const Tenure*, std::string>> outcomes_;
+};
+
+}  // namespace dyno

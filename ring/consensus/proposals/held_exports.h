@@ -1,0 +1,51 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Answers that give other nodes the state of keys. A merge cannot be taken back, so each waits
+// until all that this node has written to those keys as their leader is committed, and is dropped
+// if that never will be. Those of a link keep their order. One per lane, and one for the steward.
+#pragma once
+
+#include <cstdint>
+#include <deque>
+#include <map>
+#include <string>
+#include <vector>
+
+#include "ring/consensus/proposals/shared_logs.h"
+#include "ring/core/outbox.h"
+
+namespace dyno {
+
+class HeldExports {
+ public:
+  // The keys of one answer, from before they are read.
+  struct Reading {
+    std::vector<TokenRange> ranges;
+    Receipt before;
+  };
+
+  HeldExports(SharedLogs& logs, uint16_t lane, Outbox& outbox)
+      : logs_(logs), lane_(lane), outbox_(outbox) {}
+
+  [[nodiscard]] Reading begin(RangeSet ranges) const;
+  void send(LinkId link, const Reading& reading, std::string message);
+  // Called in every turn.
+  void release();
+
+ private:
+  // A node that has asked so much has given up on the first ones.
+  static constexpr size_t kHeldMax = 256;
+
+  struct Held {
+    Receipt before;
+    Receipt after;
+    std::string message;
+  };
+
+  SharedLogs& logs_;
+  const uint16_t lane_;
+  Outbox& outbox_;
+  std::map<LinkId, std::deque<Held>> held_;
+};
+
+}  // namespace dyno

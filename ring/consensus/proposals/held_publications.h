@@ -1,0 +1,79 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// What the commands of a leader publish, such as PUBLISH in a script and keyspace notifications.
+// Like their replies, it is sent when all that they have written or seen is committed. If that
+// fails, it is dropped. Thread-safe.
+#pragma once
+
+#include <algorithm>
+#include <atomic>
+#include <deque>
+#include <functional>
+#include <mutex>
+#include <vector>
+
+#include "ring/consensus/proposals/receipt.h"
+
+namespace dyno {
+
+class HeldPublications {
+ public:
+  using Send = std::function<void()>;
+
+  // While it lasts, the messages of this thread wait for the receipt, unless that is null.
+  class Scope {
+   public:
+    Scope(HeldPublications* messages, const Receipt* receipt, int64_t (*now_us)())
+        : messages_(messages), receipt_(receipt), now_us_(now_us) {
+      if (receipt_ != nullptr) current = this;
+    }
+    ~Scope() {
+      if (receipt_ == nullptr) return;
+      current = nullptr;
+      if (!sends_.empty()) messages_->hold(*receipt_, now_us_(), std::move(sends_));
+    }
+    Scope(const Scope&) = delete;
+    Scope& operator=(const Scope&) = delete;
+
+   private:
+    friend class HeldPublications;
+
+    HeldPublications* const messages_;
+    const Receipt* const receipt_;
+    int64_t (*const now_us_)();
+    std::vector<Send> sends_;
+  };
+
+  [[nodiscard]] static bool is_holding() { return current != nullptr; }
+  // It is, and until the commit other nodes may answer reads without the command's writes.
+  [[nodiscard]] static bool has_readers() {
+    return is_holding() &&
+           std::ranges::any_of(current->receipt_->tenures()->all, &Tenure::has_readers);
+  }
+  // At once, unless is_holding(). `send` must not publish anything else.
+  static void send(Send send) {
+    is_holding() ? current->sends_.push_back(std::move(send)) : send();
+  }
+
+  // Until the receipt is confirmed, or until its participant commits.
+  void hold(Receipt receipt, int64_t now_us, std::vector<Send> sends);
+  // Sends what is due, in the order of the commands.
+  void release() {
+    if (has_any_.load()) release_some();
+  }
+
+ private:
+  struct Held {
+    Receipt receipt;
+    std::vector<Send> sends;
+  };
+
+  void release_some();
+
+  static inline constinit thread_local Scope* current = nullptr;
+  std::atomic<bool> has_any_{false};
+  std::mutex mutex_;  // Guards held_.
+  std::deque<Held> held_;
+};
+
+}  // namespace dyno

@@ -1,0 +1,10 @@
+ring_sources += files(
+  'draft.cc',
+  'entry_writer.cc',
+  'held_exports.cc',
+  'held_publications.cc',
+  'participant.cc',
+  'receipt.cc',
+  'shared_logs.cc',
+  'tenure.cc',
+)

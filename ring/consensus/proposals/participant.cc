@@ -1,0 +1,131 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "ring/consensus/proposals/participant.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "protocol/check.h"
+#include "protocol/contains.h"
+#include "ring/core/machine.h"
+#include "ring/core/planted_fault.h"
+
+namespace dyno {
+
+Participant::~Participant() {
+  for (const Joined& each : joined_) {
+    if (each.draft != nullptr) each.draft->abort(Draft::State::kOpen);
+  }
+}
+
+std::vector<Participant::Joined> Participant::joined() const {
+  const std::lock_guard lock(mutex_);
+  return joined_;
+}
+
+bool Participant::join(const Tenures& tenures, std::span<const RequestKey> keys) {
+  const std::lock_guard lock(mutex_);
+  for (const RequestKey& key : keys) {
+    const auto covers = [&](const SharedTenure& each) { return each->group().covers(key.token); };
+    const auto tenure = std::ranges::find_if(tenures.all, covers);
+    if (tenure == tenures.all.end()) return false;
+    const auto known = std::ranges::find_if(joined_, covers, &Joined::tenure);
+    if (known == joined_.end()) {
+      joined_.push_back({*tenure});
+    } else if (known->tenure != *tenure) {
+      return false;
+    }
+  }
+  return true;
+}
+
+bool Participant::join_all(const Tenures& tenures) {
+  std::vector<RequestKey> keys;
+  for (const SharedTenure& each : tenures.all) {
+    keys.push_back({.token = each->group().ranges.front().first});
+  }
+  return join(tenures, keys);
+}
+
+bool Participant::is_intact(const Tenures* tenures) const {
+  const std::lock_guard lock(mutex_);
+  return std::ranges::all_of(joined_, [tenures](const Joined& each) {
+    return each.tenure->is_leading() && (tenures == nullptr || contains(tenures->all, each.tenure));
+  });
+}
+
+LockStanding Participant::standing(int64_t now_us, uint32_t epoch) const {
+  LockStanding standing{.lease_us = INT32_MAX};
+  const std::lock_guard lock(mutex_);
+  for (const auto& [tenure, draft] : joined_) {
+    standing.lease_us = std::min(standing.lease_us, std::max(tenure->lease_us(), now_us) - now_us);
+    standing.groups.push_back({{tenure->group().id, tenure->term(), epoch}, draft != nullptr});
+  }
+  return standing;
+}
+
+std::shared_ptr<BeforeImages> Participant::images(EntryStore& store) {
+  const std::lock_guard lock(mutex_);
+  if (images_ == nullptr) images_ = store.keep_images();
+  return images_;
+}
+
+SharedDraft Participant::draft_in(const Tenure& tenure) {
+  const std::lock_guard lock(mutex_);
+  const auto is_it = [&](const Joined& each) { return each.tenure.get() == &tenure; };
+  const auto found = std::ranges::find_if(joined_, is_it);
+  DYNO_CHECK(found != joined_.end());
+  if (found->draft == nullptr) found->draft = Draft::open(id_, found->tenure, logs_, pin_);
+  return found->draft;
+}
+
+void Participant::hold(std::vector<std::function<void()>> sends) {
+  const std::vector<Joined> all = joined();
+  if (!all.empty()) draft_in(*all.front().tenure)->hold(std::move(sends));
+}
+
+int64_t Participant::exchange_expiry(const RequestKey& key, Expiry expiry) {
+  const std::lock_guard lock(mutex_);
+  const auto noted = deadlines_.extract({key.db, key.name});
+  const Expiry former = noted.empty() ? Expiry() : noted.mapped();
+  expiry.of_field_ms = std::min(expiry.of_field_ms, former.of_field_ms);
+  if (std::min(expiry.of_key_ms, expiry.of_field_ms) != INT64_MAX) {
+    deadlines_[{key.db, key.name}] = expiry;
+  }
+  return std::min(former.of_key_ms, former.of_field_ms);
+}
+
+void Participant::prepare(const TenureName& decider, int64_t now_us, Receipt* receipt) {
+  for (const auto& [tenure, draft] : joined()) {
+    if (tenure->group().id == decider.group) continue;
+    receipt->note_read(*tenure, 0, now_us);
+    if (draft == nullptr || draft->state() != Draft::State::kOpen) continue;
+    draft->prepare(decider);
+    if (!is_planted(PlantedFault::kDecidesUnprepared)) receipt->note_seen(*tenure, draft->index());
+  }
+}
+
+bool Participant::is_decider(const TenureName& decider) const {
+  const std::lock_guard lock(mutex_);
+  return !joined_.empty() && joined_.front().tenure->group().id == decider.group &&
+         joined_.front().tenure->term() == decider.term;
+}
+
+bool Participant::is_rival_of(const TenureName& decider) const {
+  const std::lock_guard lock(mutex_);
+  return std::ranges::any_of(joined_, [&](const Joined& each) {
+    return each.tenure->group().id == decider.group && each.tenure->term() != decider.term;
+  });
+}
+
+SharedDraft Participant::decide(Draft::Commit commit, Receipt* receipt) {
+  const Joined first = joined().front();
+  receipt->note_read(*first.tenure, 0, commit.now_us);
+  if (first.draft == nullptr && commit.participants.empty()) return nullptr;
+  SharedDraft draft = draft_in(*first.tenure);
+  commit.from = Draft::State::kOpen;
+  if (!draft->commit(std::move(commit))) return nullptr;
+  receipt->note_written(*first.tenure, draft->index());
+  return draft;
+}
+
+}  // namespace dyno

@@ -1,0 +1,97 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// This node's part in one attempt of a transaction over several groups: the tenures in which it has
+// granted locks, and its draft in each. The lock table keeps it while the coordinator is heard of,
+// and so does each order while it runs. When it ends, the drafts that are still open are aborted.
+// Thread-safe.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <memory>
+#include <mutex>
+#include <span>
+#include <string>
+#include <vector>
+
+#include "ring/consensus/proposals/draft.h"
+#include "ring/consensus/proposals/receipt.h"
+#include "ring/core/request.h"
+
+namespace dyno {
+
+// What a participant tells the coordinator with each answer.
+struct LockStanding {
+  struct InGroup {
+    TenureName tenure;
+    bool has_draft = false;
+
+    void visit(auto& codec) { codec(tenure, has_draft); }
+  };
+
+  int64_t lease_us = 0;         // For so long, no other node can lead one of its groups.
+  std::vector<InGroup> groups;  // The first is that of the first key that it has locked.
+
+  void visit(auto& codec) { codec(lease_us, groups); }
+};
+
+class Participant {
+ public:
+  Participant(TransactionId id, SharedLogs& logs, LockPin pin)
+      : id_(id), logs_(logs), pin_(std::move(pin)) {}
+  ~Participant();
+  Participant(const Participant&) = delete;
+  Participant& operator=(const Participant&) = delete;
+
+  // The keys are locked, in these tenures. False if one has none, or not that of earlier locks.
+  [[nodiscard]] bool join(const Tenures& tenures, std::span<const RequestKey> keys);
+  // The same for all their keys.
+  [[nodiscard]] bool join_all(const Tenures& tenures);
+  // Whether its locks still keep out all others. Its tenures must be among those that are given.
+  [[nodiscard]] bool is_intact(const Tenures* tenures) const;
+  [[nodiscard]] LockStanding standing(int64_t now_us, uint32_t epoch) const;
+
+  // Of what its commands overwrite. The first call makes them.
+  [[nodiscard]] std::shared_ptr<BeforeImages> images(EntryStore& store);
+  // Opens one if there is none. REQUIRES: it has joined the tenure.
+  [[nodiscard]] SharedDraft draft_in(const Tenure& tenure);
+  // What its commands have published waits for its commit.
+  void hold(std::vector<std::function<void()>> sends);
+
+  // Of a key that a step has used, and of the soonest of the fields that it has. INT64_MAX: never.
+  struct Expiry {
+    int64_t of_key_ms = INT64_MAX;
+    int64_t of_field_ms = INT64_MAX;
+  };
+  // Remembers it, and returns the soonest time that earlier steps have left for the key.
+  [[nodiscard]] int64_t exchange_expiry(const RequestKey& key, Expiry expiry);
+
+  // Prepares its drafts in all groups but the decider's. `receipt` is confirmed when those are
+  // safe, and all its locks have lasted until now.
+  void prepare(const TenureName& decider, int64_t now_us, Receipt* receipt);
+  // Whether that is the first tenure that it has joined.
+  [[nodiscard]] bool is_decider(const TenureName& decider) const;
+  // Whether it has joined that group in another term: the locks of one of the two are lost.
+  [[nodiscard]] bool is_rival_of(const TenureName& decider) const;
+  // Commits the draft of its first group, and with it the transaction. Null if there was nothing to
+  // commit. REQUIRES: it is the decider.
+  SharedDraft decide(Draft::Commit commit, Receipt* receipt);
+
+ private:
+  struct Joined {
+    SharedTenure tenure;
+    SharedDraft draft = {};
+  };
+
+  [[nodiscard]] std::vector<Joined> joined() const;
+
+  const TransactionId id_;
+  SharedLogs& logs_;
+  const LockPin pin_;
+  mutable std::mutex mutex_;  // Guards what follows.
+  std::vector<Joined> joined_;
+  std::shared_ptr<BeforeImages> images_;
+  std::map<std::pair<int, std::string>, Expiry> deadlines_;
+};
+
+}  // namespace dyno

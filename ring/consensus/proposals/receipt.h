@@ -1,0 +1,95 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// What the reply of some commands depends on: the entries that they have written or seen, and the
+// leases under which they have read. For one thread at a time.
+#pragma once
+
+#include <cstdint>
+#include <memory>
+#include <span>
+#include <utility>
+#include <vector>
+
+#include "ring/consensus/proposals/tenure.h"
+
+namespace dyno {
+
+class BeforeImages;
+class Draft;
+class Participant;
+
+class Receipt {
+ public:
+  enum class Fate : uint8_t {
+    kPending,
+    kConfirmed,
+    kVoid,     // The commands have had no effect, and their replies may be wrong.
+    kUnknown,  // They may have had one.
+  };
+
+  // Forgets all claims. The commands are about to run in these tenures.
+  // `ticket`: see Ticket::id.
+  void begin(const SharedTenures& tenures, uint64_t ticket = 0) {
+    ticket_ = ticket;
+    if (tenures_ != tenures) tenures_ = tenures;
+    claims_.clear();
+    drafts_.clear();
+    participant_ = nullptr;
+    images_ = nullptr;
+    has_lasting_effect_ = has_seen_dirty_ = false;
+  }
+  [[nodiscard]] const SharedTenures& tenures() const { return tenures_; }
+  // Not 0: the next write is the first of a request with this ticket.
+  [[nodiscard]] uint64_t take_ticket() { return std::exchange(ticket_, 0); }
+  // Not null: what the commands write and publish is withheld, in the drafts of this one.
+  [[nodiscard]] Participant* participant() const { return participant_; }
+  void withhold_in(Participant* participant) { participant_ = participant; }
+  // Not null: they may come to be withheld, so what they overwrite is kept in these.
+  [[nodiscard]] const std::shared_ptr<BeforeImages>& images() const { return images_; }
+  void keep_images_in(std::shared_ptr<BeforeImages> images) { images_ = std::move(images); }
+  // Nothing is to be waited for.
+  [[nodiscard]] bool empty() const {
+    return claims_.empty() && drafts_.empty() && !has_seen_dirty_;
+  }
+  [[nodiscard]] bool has_written() const;
+
+  void note_written(Tenure& tenure, uint64_t index);
+  // They have done something that cannot be undone, since it is in no log.
+  void note_lasting_effect() { has_lasting_effect_ = true; }
+  [[nodiscard]] bool has_lasting_effect() const { return has_lasting_effect_; }
+  // The commands have used keys with these tokens, or any if there are none. `now_us` is later.
+  void note_read(std::span<const Token> tokens, int64_t now_us);
+  void note_read(Tenure& tenure, uint64_t index, int64_t now_us);
+  // The same without a lease: for state that is passed on.
+  void note_seen(Tenure& tenure, uint64_t index);
+  void note_seen(std::shared_ptr<const Draft> draft) { drafts_.push_back(std::move(draft)); }
+  // Keys with writes that were not committed (dirty_keys.h).
+  void note_seen_dirty() { has_seen_dirty_ = true; }
+  // Some entry so far may have written for them, as for a pop that has waited.
+  void note_served(std::span<const Token> tokens);
+  // REQUIRES: the same tenures.
+  void add(const Receipt& other);
+
+  [[nodiscard]] Fate fate() const;
+
+ private:
+  struct Claim {
+    Tenure* tenure = nullptr;
+    uint64_t first_written = Tenure::kNoIndex;
+    uint64_t index = 0;
+    int64_t read_us = INT64_MIN;
+  };
+
+  [[nodiscard]] Claim& claim_on(Tenure& tenure);
+
+  SharedTenures tenures_;
+  std::vector<Claim> claims_;
+  std::vector<std::shared_ptr<const Draft>> drafts_;
+  Participant* participant_ = nullptr;
+  std::shared_ptr<BeforeImages> images_;
+  uint64_t ticket_ = 0;
+  bool has_lasting_effect_ = false;
+  bool has_seen_dirty_ = false;
+};
+
+}  // namespace dyno

@@ -1,0 +1,103 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// A member's terms and votes: Raft's election, with a pre-vote and leases.
+//
+// Whoever hears from a leader votes for nobody for kPromiseUs, unless that leader has returned its
+// lease. Terms are drawn from the wall clock, so that none recurs when all members lose their
+// disks.
+//
+// A member has *forgotten* if it may have lost a vote or an entry. It acknowledges nothing until
+// enough others have told their terms. Until it has a leader's whole log, its vote counts only if
+// all members agree.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <vector>
+
+#include "protocol/log_messages.h"
+#include "ring/consensus/log/entry_log.h"
+#include "ring/consensus/raft/log_links.h"
+#include "ring/core/machine.h"
+
+namespace dyno {
+
+class Election {
+ public:
+  static constexpr int64_t kPromiseUs = 500 * kMicrosPerMs;
+
+  enum class Part : uint8_t { kFollower, kTrying, kCandidate, kLeader };
+  // What must be on disk before take_ballot() or a vote is sent.
+  struct Kept {
+    uint64_t term = 0;
+    NodeIndex vote = kNoNode;
+    bool has_forgotten = true;
+
+    void visit(auto& codec) { codec(term, vote, has_forgotten); }
+    friend bool operator==(const Kept&, const Kept&) = default;
+  };
+
+  // `promised_us`: until when an earlier process may have promised not to vote.
+  Election(const Group& group, const LogLinks& links, const EntryLog& log, Kept kept,
+           int64_t promised_us);
+
+  [[nodiscard]] const Kept& kept() const { return kept_; }
+  [[nodiscard]] uint64_t term() const { return kept_.term; }
+  [[nodiscard]] Part part() const { return part_; }
+  [[nodiscard]] bool leads() const { return part_ == Part::kLeader; }
+  [[nodiscard]] bool may_acknowledge() const { return knows_term_; }
+
+  // Any message tells its sender's term.
+  void observe(Now now, uint64_t term);
+  // The answer to a question of this process.
+  void handle_status(Now now, NodeIndex from, const LogStatus& status);
+  // REQUIRES: the sender leads in term().
+  void follow(Now now, NodeIndex leader);
+  // See GroupMember.
+  void note_busy(Now now, NodeIndex node);
+  void note_whole_log() { kept_.has_forgotten = false; }
+  // What it has started with has turned out to be outdated.
+  void forget(Now now);
+  [[nodiscard]] Vote handle_ballot(Now now, NodeIndex from, const Ballot& ballot);
+  void handle_vote(Now now, NodeIndex from, const Vote& vote);
+  void handle_take_over(Now now, const TakeOver& order);
+  void step_down(Now now);
+  // It neither votes nor stands before then. REQUIRES: it does not lead.
+  void promise(int64_t until_us);
+
+  // `is_ready`: it could serve at once, and so stands sooner than one that cannot.
+  void handle_timeout(Now now, bool is_ready);
+  [[nodiscard]] int64_t next_timeout() const { return leads() ? kNever : due_us_; }
+  // For all other members.
+  [[nodiscard]] std::optional<Ballot> take_ballot();
+
+ private:
+  // By member: whether it has forgotten.
+  using Answers = std::map<NodeIndex, bool>;
+
+  // So many members that remember have answered, or all that are waited for.
+  [[nodiscard]] bool suffice(const Answers& answers, size_t remembering) const;
+  [[nodiscard]] int64_t delay_us(bool is_ready) const;
+  void stand(Now now, uint64_t returned_term);
+  void count_votes(Now now);
+
+  const Group& group_;
+  const LogLinks& links_;
+  const EntryLog& log_;
+  Kept kept_;
+  Part part_ = Part::kFollower;
+  bool knows_term_;
+  Answers terms_;
+  Answers votes_;
+  NodeIndex leader_ = kNoNode;  // The last that it has followed,
+  uint64_t leader_term_ = 0;
+  int64_t promised_us_;
+  int64_t due_us_;
+  bool has_waited_ = false;  // For the members that are to stand first.
+  int64_t trying_since_us_ = 0;
+  int failures_ = 0;  // Of candidacies in a row.
+  std::optional<Ballot> ballot_;
+};
+
+}  // namespace dyno

@@ -1,0 +1,4 @@
+dyno_storage_sources += files(
+  'memory_budget.cc',
+  'store_options.cc',
+)

@@ -1,0 +1,3 @@
+dyno_storage_sources += files(
+  'scrubber.cc',
+)

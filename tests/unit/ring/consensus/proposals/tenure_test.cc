@@ -1,0 +1,194 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// How commands write a leader's entries, and when their replies may be given.
+#include "ring/consensus/proposals/tenure.h"
+
+#include <doctest/doctest.h>
+
+#include "ring/consensus/proposals/entry_writer.h"
+#include "ring/consensus/proposals/shared_logs.h"
+
+namespace dyno::tenure_test {
+namespace {
+
+using enum Receipt::Fate;
+
+// Of two slots of one group, and of another group.
+constexpr Token kKey = 1;
+constexpr Token kNeighbour = Token{1} << 20;
+constexpr Token kOther = Token{1} << 31;
+constexpr Token kNotLed = kOther + 1;
+constexpr int64_t kLeaseUs = 1000;
+
+struct Leading {
+  Leading() { tenure->extend_lease(kLeaseUs); }
+
+  [[nodiscard]] Receipt receipt() const {
+    Receipt made;
+    made.begin(tenures);
+    return made;
+  }
+  Receipt write(const std::vector<Token>& tokens, Stamp stamp = 100,
+                const std::string& frame = "x") {
+    Receipt made = receipt();
+    writer.use(&made);
+    for (const Token token : tokens) CHECK(writer.add(token, stamp, frame) == (token != kNotLed));
+    int stored = 0;
+    writer.commit([&] { ++stored; });
+    CHECK(stored == 1);
+    writer.use(nullptr);
+    return made;
+  }
+  [[nodiscard]] Receipt read(const std::vector<Token>& tokens, int64_t now_us = 0) const {
+    Receipt made = receipt();
+    made.note_read(tokens, now_us);
+    return made;
+  }
+  static void undo(Tenure& of) {
+    (void)of.take_entries();
+    CHECK((of.note_undone() && !of.note_undone()));
+  }
+
+  SharedLogs logs{1, /*is_durable=*/false};
+  const SharedTenure tenure = Tenure::begin({.id = 1, .ranges = {{0, kOther - 1}}}, 7, 10, logs);
+  const SharedTenure other = Tenure::begin({.id = 2, .ranges = {{kOther, kOther}}}, 8, 1, logs);
+  const SharedTenures tenures = std::make_shared<const Tenures>(Tenures{{tenure, other}});
+  EntryWriter writer;
+};
+
+TEST_CASE_FIXTURE(Leading, "commands share an entry until it is taken or full, and none is split") {
+  write({kKey}, 200, "a");
+  write({kKey, kNeighbour}, 100, "b");
+  const std::vector<SharedEntry> first = tenure->take_entries();
+  REQUIRE(first.size() == 1);
+  CHECK((first[0]->term == 7 && first[0]->index == 10 && first[0]->is_own));
+  CHECK((first[0]->frames == "abb" && first[0]->stamp == 100));
+  write({kKey, kKey}, 300, std::string(100'000, 'c'));
+  write({kKey}, 400, "d");
+  const std::vector<SharedEntry> next = tenure->take_entries();
+  REQUIRE(next.size() == 2);
+  CHECK((next[0]->frames.size() == 200'000 && next[1]->frames == "d" && next[1]->index == 12));
+}
+
+TEST_CASE_FIXTURE(Leading, "a write, and all that have seen it, wait for its commit") {
+  const std::vector<Receipt> receipts{write({kKey}), read({kKey}), read({})};
+  CHECK(read({kNeighbour}).empty());
+  Receipt::Fate of_write = kConfirmed;
+  Receipt::Fate of_reads = kConfirmed;
+  SUBCASE("it is outstanding") {
+    of_write = of_reads = kPending;
+    tenure->step_down(0);
+  }
+  SUBCASE("it comes") {
+    tenure->commit(10);
+    other->extend_lease(kLeaseUs);
+    CHECK(read({kKey}).empty());
+  }
+  SUBCASE("it never will, but the keys still have the write") {
+    of_write = kPending;
+    of_reads = kVoid;
+    tenure->lose_from(10, /*is_doubtful=*/false);
+  }
+  SUBCASE("it never will, and the write is undone") {
+    of_write = of_reads = kVoid;
+    tenure->lose_from(10, /*is_doubtful=*/false);
+    undo(*tenure);
+  }
+  SUBCASE("this node will never know") {
+    of_write = kUnknown;
+    of_reads = kVoid;
+    tenure->lose_from(10, /*is_doubtful=*/true);
+  }
+  CHECK(receipts[0].fate() == of_write);
+  CHECK((receipts[1].fate() == of_reads && receipts[2].fate() == of_reads));
+}
+
+TEST_CASE_FIXTURE(Leading, "a read without a lease waits for one that covers it") {
+  CHECK(read({kKey}, kLeaseUs - 1).empty());
+  const Receipt covered = read({kKey}, kLeaseUs);
+  const Receipt late = read({kKey}, 2 * kLeaseUs);
+  CHECK(covered.fate() == kPending);
+  tenure->extend_lease(2 * kLeaseUs);
+  CHECK((covered.fate() == kConfirmed && late.fate() == kPending));
+  tenure->step_down(3 * kLeaseUs);
+  CHECK((covered.fate() == kConfirmed && late.fate() == kVoid));
+}
+
+TEST_CASE_FIXTURE(Leading, "a leader that steps down returns the rest of its lease") {
+  tenure->step_down(10);
+  CHECK(read({kKey}, 10).fate() == kVoid);
+}
+
+TEST_CASE_FIXTURE(Leading, "the commit of a write stands for a lease") {
+  Receipt made = write({kKey});
+  made.note_read(std::vector{kKey}, 2 * kLeaseUs);
+  tenure->commit(10);
+  CHECK(made.fate() == kConfirmed);
+}
+
+TEST_CASE_FIXTURE(Leading, "what is written after the end of a tenure is lost at once") {
+  const Receipt before = write({kKey});
+  CHECK(tenure->end().size() == 1);
+  const Receipt late = write({kNeighbour});
+  CHECK((tenure->is_lost(11) && !tenure->note_undone() && late.fate() == kPending));
+  undo(*tenure);
+  CHECK(late.fate() == kVoid);
+  CHECK((before.fate() == kPending && !tenure->is_decided()));
+  tenure->commit(10);
+  CHECK((before.fate() == kConfirmed && tenure->is_decided()));
+}
+
+TEST_CASE_FIXTURE(Leading, "commands of which a part may last have an unknown outcome") {
+  Receipt made;
+  SUBCASE("in another group") {
+    made = write({kKey, kOther});
+    other->commit(1);
+    CHECK(made.fate() == kPending);
+  }
+  SUBCASE("in no log") {
+    made = write({kKey, kNotLed});
+  }
+  SUBCASE("in an earlier entry") {
+    made = write({kKey});
+    tenure->close_entry();
+    made.add(write({kKey}));
+    tenure->commit(10);
+  }
+  tenure->lose_from(tenure->last(), /*is_doubtful=*/false);
+  CHECK(made.fate() == kUnknown);
+}
+
+TEST_CASE_FIXTURE(Leading, "a flush marks all slots of its logs, and is void if they lose it") {
+  Receipt made = receipt();
+  writer.use(&made);
+  writer.add_flush(*tenure, 100, "flush");
+  writer.add_flush(*other, 100, "flush");
+  writer.commit([] {});
+  CHECK((tenure->mark_of(kNeighbour) == 10 && other->mark_of(kOther) == 1));
+  tenure->lose_from(10, /*is_doubtful=*/false);
+  CHECK(made.fate() == kUnknown);
+  other->lose_from(1, /*is_doubtful=*/false);
+  undo(*tenure);
+  CHECK(made.fate() == kPending);
+  undo(*other);
+  CHECK(made.fate() == kVoid);
+}
+
+TEST_CASE_FIXTURE(Leading, "a pop that was served waits for the last write of its slot") {
+  write({kKey});
+  tenure->commit(10);
+  tenure->close_entry();
+  write({kKey});
+  Receipt served = receipt();
+  served.note_served(std::vector{kKey});
+  CHECK(served.fate() == kPending);
+  tenure->lose_from(11, /*is_doubtful=*/false);
+  CHECK(served.fate() == kUnknown);
+}
+
+TEST_CASE_FIXTURE(Leading, "without a receipt, frames are for the streams") {
+  CHECK((!writer.add(kKey, 100, "x") && writer.empty()));
+}
+
+}  // namespace
+}  // namespace dyno::tenure_test
