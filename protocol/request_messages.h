@@ -79,6 +79,9 @@ struct Leased {
   bool may_use_lease = false;
   void visit(auto& codec) { codec(may_use_lease); }
 };
+// Extension of a read, a Ticket: in the place of its command's reply, it wants that of the blocking
+// pop which had this ticket.
+inline constexpr uint8_t kRecallTag = 140;
 enum class Outcome : uint8_t {
   kDone = 0,        // The reply is the command's own.
   kNotApplied = 1,  // Refused: it was not applied and will not be.
@@ -102,6 +105,13 @@ struct Quiet {
 
   uint32_t us = kEver;
   void visit(auto& codec) { codec(us); }
+};
+
+// Extension of a reply: the command has waited, and another has given it an element.
+inline constexpr uint8_t kServedTag = 140;
+struct WasServed {
+  bool was_served = false;
+  void visit(auto& codec) { codec(was_served); }
 };
 
 // Asks which keys differ. `low` and `high` are the asker's version of the key.

@@ -240,6 +240,7 @@ NextStep Coordinator::dispatch(Now now, Operation& op, NodeIndex node) {
 NextStep Coordinator::begin_here(Now now, Operation& op) {
   const Request& request = op.request;
   const LevelRule& rule = replicas_.rule(request.level);
+  if (request.is_recall) return tickets_.recall(op, pop_replies_);
   if (const std::optional<NextStep> step = tickets_.redeem(op)) return *step;
   op.write.has_lock_order = has_lock_order(request.context);
   // The layout has switched since it was planned.
@@ -285,6 +286,8 @@ void Coordinator::run(Operation& op) {
   run.tenures = op.receipt.tenures();
   run.lease = op.lease;
   run.ticket = op.request.ticket.id;
+  run.has_come_late = op.request.has_come_late;
+  if (op.request.can_be_recalled()) pop_replies_.begin(run.link, op.request.ticket);
   // The sender of a repeated write would take a refusal for an unknown outcome.
   run.may_go_back =
       run.lease != nullptr || (run.tenures != nullptr && !op.request.ticket.is_repeated);
@@ -312,7 +315,14 @@ void Coordinator::blocked(Now now, uint64_t run) {
 void Coordinator::hand_back(Now now, uint64_t run) {
   Operation* op = operations_.find(run);
   DYNO_CHECK(op != nullptr && op->phase() == Operation::Phase::kRunning);
+  if (op->request.can_be_recalled()) keep_reply(now, *op, /*has_taken=*/false);
   proceed(now, *op, op->conclude(Outcome::kNotApplied, std::string(kMovedError)));
+}
+
+void Coordinator::keep_reply(Now now, const Operation& op, bool has_taken) {
+  if (!has_taken) return pop_replies_.end(op.request.ticket);
+  const uint64_t index = op.receipt.tenures()->of(op.tokens.front())->last();
+  pop_replies_.keep(now, op.requester.link, op.request.ticket, index, op.reply);
 }
 
 void Coordinator::ran(Now now, uint64_t run, Ran result) {
@@ -322,6 +332,10 @@ void Coordinator::ran(Now now, uint64_t run, Ran result) {
   op.enter(Operation::Phase::kCommitting);
   op.reply = std::move(result.reply);
   op.quiet = result.quiet;
+  op.was_served = result.was_served;
+  if (op.request.can_be_recalled()) {
+    keep_reply(now, op, result.was_served || result.receipt.has_written());
+  }
   op.logged = is_planted(PlantedFault::kRepliesBeforeSync) ? 0 : result.logged;
   operations_.charge(op, op.reply.size());
   const bool is_led = op.receipt.tenures() != nullptr;
@@ -403,6 +417,7 @@ void Coordinator::end_turn(Now now) {
       return fate != Receipt::Fate::kPending;
     });
   }
+  pop_replies_.drop_old(now);
   exports_.release();
   replies_.send_logged();
   primaries_.tell_steward();
@@ -415,7 +430,8 @@ void Coordinator::finish(Operation& op) {
   if (op.outcome == Outcome::kUnknown) ++counts_.unknown;
   throttle_.leave(op);
   const bool returns =
-      op.outcome == Outcome::kNotApplied && op.requester.is_client && op.reply == kMovedError;
+      op.requester.is_client && ((op.outcome == Outcome::kNotApplied && op.reply == kMovedError) ||
+                                 (op.outcome == Outcome::kUnknown && op.request.can_be_recalled()));
   replies_.answer(op);
   if (returns) outbox_.answers.back().returned = std::make_shared<Request>(op.request);
   operations_.erase(op);

@@ -10,6 +10,7 @@
 //   OperationTable      operations by id, their bytes and timers
 //   ReplySender         answers, and their wait for the log
 //   Forwarder           requests that run at another node
+//   PopReplies          what blocking pops have taken, for nodes that miss the reply
 //   Tickets             writes whose leader fails meanwhile
 //   PrimaryRouter       requests that meet the change of a primary or a leader
 //   MovingLocks         locks on keys that get another owner
@@ -101,8 +102,12 @@ class Coordinator {
   // with kWithdrawnReply if it has not run.
   void withdraw(uint64_t request);
   void handle_withdraw(LinkId link, uint64_t id);
-  // The link has ended, so nobody would learn what its requests take.
+  // The link has ended or its node is down, so its clients may have gone.
   void withdraw_all_of(LinkId link);
+  void link_ended(LinkId link) {
+    withdraw_all_of(link);
+    pop_replies_.link_ended(link);
+  }
   [[nodiscard]] bool is_withdrawn(uint64_t run) const;
 
   // A command that the outbox requested has begun to wait for an element. It will write no frames
@@ -182,6 +187,8 @@ class Coordinator {
   NextStep dispatch(Now now, Operation& op, NodeIndex node);
   NextStep begin_here(Now now, Operation& op);
   void run(Operation& op);
+  // A pop has run.
+  void keep_reply(Now now, const Operation& op, bool has_taken);
   // The fate of its receipt is known.
   NextStep go_on(Now now, Operation& op, Receipt::Fate fate);
   void judge_acks(Now now, const std::vector<uint64_t>& ids);
@@ -204,6 +211,7 @@ class Coordinator {
   OperationTable operations_;
   ReplySender replies_;
   Forwarder forwarder_;
+  PopReplies pop_replies_;
   Tickets tickets_;
   PrimaryRouter primaries_;
   MovingLocks moving_locks_;

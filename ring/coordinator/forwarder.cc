@@ -39,7 +39,10 @@ void Forwarder::send(Now now, Operation& op, NodeIndex node) {
   if (inquiry.is_inquiry) append_extension(kInquiryTag, inquiry, &extensions);
   Leased leased{op.request.may_use_lease};
   if (leased.may_use_lease) append_extension(kLeasedTag, leased, &extensions);
-  if (op.request.ticket.id != 0) append_extension(kTicketTag, op.request.ticket, &extensions);
+  if (op.request.ticket.id != 0) {
+    append_extension(op.request.is_recall ? kRecallTag : kTicketTag, op.request.ticket,
+                     &extensions);
+  }
   const std::optional<int64_t> epoch_ms = replicas_.view().nodes[node].epoch_ms;
   if (op.request.write && op.request.deadline_us != kNever && epoch_ms) {
     Expiry expiry{*epoch_ms + op.request.deadline_us / kMicrosPerMs};
@@ -68,6 +71,10 @@ NextStep Forwarder::handle_reply(Operation& op, NodeIndex from, const ForwardRep
   if (op.phase() != Operation::Phase::kForwarded) return NextStep::kWait;
   op.reply = std::string(reply.bytes);
   if (!read_extension(reply.extensions, kQuietTag, &op.quiet)) op.quiet = {0};
+  if (WasServed served;
+      op.request.is_withdrawable && read_extension(reply.extensions, kServedTag, &served)) {
+    op.was_served = served.was_served;
+  }
   if (outcome == Outcome::kDone || (outcome == Outcome::kUnknown && op.request.runs_once())) {
     if (op.request.runs_once()) state.writer = from;
     return op.conclude(outcome);
@@ -118,7 +125,9 @@ Request Forwarder::request_of(Now now, const Forward& forward) const {
     request.is_inquiry =
         read_extension(forward.extensions, kInquiryTag, &marked) && marked.is_inquiry;
   }
-  if (!read_extension(forward.extensions, kTicketTag, &request.ticket)) request.ticket = {};
+  const uint8_t ticket_tag = request.write ? kTicketTag : kRecallTag;
+  if (!read_extension(forward.extensions, ticket_tag, &request.ticket)) request.ticket = {};
+  request.is_recall = !request.write && request.ticket.id != 0;
   if (Withdrawable marked; read_extension(forward.extensions, kWithdrawableTag, &marked)) {
     request.is_withdrawable = marked.is_withdrawable;
   }
@@ -136,6 +145,9 @@ std::string Forwarder::check_arrival(Now now, const Forward& forward, Request* r
   if (!read_extension(forward.extensions, kExpiryTag, &expiry)) return {};
   // Later its client has gone on, and this would undo what it has written since.
   if (now.unix_ms > expiry.unix_ms) return resp_error("TRYAGAIN the request has arrived too late");
+  // See send() for the sixteenth.
+  const int64_t given_ms = int64_t{forward.timeout_ms} * 16 / 15;
+  request->has_come_late = expiry.unix_ms - now.unix_ms < given_ms - kLastPopsUs / kMicrosPerMs;
   if (expiry.unix_ms - now.unix_ms < forward.timeout_ms) {
     request->deadline_us = now.mono_us + (expiry.unix_ms - now.unix_ms) * kMicrosPerMs;
   }

@@ -11,6 +11,7 @@ ring_sources += files(
   'moving_locks.cc',
   'operation.cc',
   'operation_table.cc',
+  'pop_replies.cc',
   'primary_router.cc',
   'replica_selector.cc',
   'reply_sender.cc',

@@ -174,6 +174,7 @@ class OperationHead {
   std::optional<uint32_t> epoch;  // In which it has begun to run here.
   bool is_withdrawn = false;
   bool is_blocked = false;  // It runs, and waits for an element.
+  bool was_served = false;  // It has got one that way.
   Outcome outcome = Outcome::kDone;
   std::string reply;
   LogPosition logged = 0;  // kDone is answered only when the log has reached it.

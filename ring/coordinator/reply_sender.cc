@@ -7,11 +7,12 @@ namespace dyno {
 
 void ReplySender::answer(Operation& op) {
   if (op.outcome != Outcome::kDone || op.logged == 0 || log_->has(op.logged)) {
-    return send(op.requester, op.outcome, std::move(op.reply), op.forward.writer, op.quiet);
+    return send(op.requester, op.outcome, std::move(op.reply), op.forward.writer, op.quiet,
+                op.was_served);
   }
   operations_.note_reply_held(op.reply.size());
-  unlogged_.emplace(op.logged,
-                    HeldReply{op.requester, std::move(op.reply), op.forward.writer, op.quiet});
+  unlogged_.emplace(op.logged, HeldReply{op.requester, std::move(op.reply), op.forward.writer,
+                                         op.quiet, op.was_served});
 }
 
 bool ReplySender::can_confirm() const {
@@ -30,7 +31,8 @@ void ReplySender::send_logged() {
   while (!unlogged_.empty() && log_->has(unlogged_.begin()->first)) {
     HeldReply held = std::move(unlogged_.extract(unlogged_.begin()).mapped());
     operations_.note_reply_given(held.reply.size());
-    send(held.requester, Outcome::kDone, std::move(held.reply), held.writer, held.quiet);
+    send(held.requester, Outcome::kDone, std::move(held.reply), held.writer, held.quiet,
+         held.was_served);
   }
   while (!confirmations_.empty() && log_->has(confirmations_.front().logged)) {
     outbox_.to_links[confirmations_.front().link] += confirmations_.front().message;
@@ -39,12 +41,13 @@ void ReplySender::send_logged() {
 }
 
 void ReplySender::send(const Requester& to, Outcome outcome, std::string bytes, NodeIndex writer,
-                       Quiet quiet) {
+                       Quiet quiet, bool was_served) {
   if (to.is_client) {
-    outbox_.answers.push_back({to.id, outcome, std::move(bytes), writer, {}, quiet});
+    outbox_.answers.push_back({to.id, outcome, std::move(bytes), writer, {}, quiet, was_served});
   } else {
     std::string extensions;
     if (quiet.us != Quiet::kEver) append_extension(kQuietTag, quiet, &extensions);
+    if (WasServed served{was_served}; was_served) append_extension(kServedTag, served, &extensions);
     ForwardReply reply{static_cast<uint8_t>(outcome), bytes, extensions};
     write_message(MessageKind::kReply, to.id, reply, &outbox_.to_links[to.link]);
   }

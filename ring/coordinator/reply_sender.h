@@ -36,6 +36,7 @@ class ReplySender {
     std::string reply;
     NodeIndex writer = kNoNode;
     Quiet quiet;
+    bool was_served = false;
   };
   // A message that confirms another node's write.
   struct HeldConfirmation {
@@ -44,7 +45,8 @@ class ReplySender {
     std::string message;
   };
 
-  void send(const Requester& to, Outcome outcome, std::string bytes, NodeIndex writer, Quiet quiet);
+  void send(const Requester& to, Outcome outcome, std::string bytes, NodeIndex writer, Quiet quiet,
+            bool was_served);
 
   OperationTable& operations_;
   LogDisk* const log_;

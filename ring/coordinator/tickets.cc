@@ -39,7 +39,7 @@ Tickets::Way Tickets::issue(Now now, Operation& op, NodeIndex node) const {
   const bool is_leader = group != Groups::kNone && leaders.by_group[group].node == node;
   if (!op.forward.is_in_doubt()) {
     ticket = {};
-    if (!is_leader || node == replicas_.self()) return Way::kGo;
+    if (!is_leader || (node == replicas_.self() && !op.request.is_withdrawable)) return Way::kGo;
     const std::array<uint64_t, 4> name{replicas_.self(), lane_, op.id,
                                        static_cast<uint64_t>(now.mono_us)};
     ticket = {.id = XXH3_64bits(name.data(), sizeof name) | 1,
@@ -91,6 +91,36 @@ std::optional<NextStep> Tickets::redeem(Operation& op) const {
   if (found.kind == Outcomes::Found::kNotApplied) return std::nullopt;
   if (found.kind == Outcomes::Found::kUnknown) return op.conclude_unknown();
   return op.conclude(Outcome::kDone, std::string(found.reply));
+}
+
+NextStep Tickets::recall(Operation& op, const PopReplies& pops) const {
+  const Ticket& ticket = op.request.ticket;
+  const auto tell = [&](std::string_view reply) {
+    return op.conclude(Outcome::kDone, std::string(reply));
+  };
+  const auto refuse = [&] {
+    return op.conclude(Outcome::kNotApplied, std::string(kNoLeaderError));
+  };
+  if (ticket.id == 0 || !replicas_.rule(op.request.level).has_leader()) {
+    return tell(kUnknownOutcomeError);
+  }
+  const Tenure* tenure = replicas_.view().leaders->serving->of(op.tokens.front());
+  if (tenure == nullptr) return refuse();
+  if (tenure->group().id != ticket.group) return tell(kUnknownOutcomeError);
+  if (tenure->term() < ticket.term) return refuse();
+  if (tenure->term() == ticket.term) {
+    // The pop was withdrawn ahead of this request, or its link has ended. So it begins no more.
+    const PopReplies::Found kept = pops.find(op.requester.link, ticket);
+    if (kept.kind == PopReplies::Found::kRunning) return refuse();
+    if (kept.kind == PopReplies::Found::kForgotten) return tell(kUnknownOutcomeError);
+    if (kept.kind == PopReplies::Found::kTaken) {
+      return tenure->is_committed(kept.index) ? tell(kept.reply) : refuse();
+    }
+    if (!ticket.is_repeated) return tell(kWithdrawnError);
+  }
+  const Outcomes::Found found = tenure->outcomes().find(ticket.id, ticket.after);
+  if (found.kind == Outcomes::Found::kDone) return tell(found.reply);
+  return tell(found.kind == Outcomes::Found::kNotApplied ? kWithdrawnError : kUnknownOutcomeError);
 }
 
 void Tickets::note_reply(const Operation& op) {

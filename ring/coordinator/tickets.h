@@ -5,12 +5,14 @@
 // does not answer, the write is *in doubt*, and goes to the leader of a later term. That one
 // returns the reply from its log, or runs the write, which no earlier term can commit any more.
 //
-// The reply of a pop that has waited is logged by the command that serves it (EntryWriter).
+// The reply of a pop that has waited is logged by the command that serves it (EntryWriter). A
+// pop has a ticket at its own node too, since its reply can be recalled after it has got UNKNOWN.
 #pragma once
 
 #include <optional>
 
 #include "ring/coordinator/operation.h"
+#include "ring/coordinator/pop_replies.h"
 #include "ring/coordinator/replica_selector.h"
 
 namespace dyno {
@@ -33,6 +35,9 @@ class Tickets {
 
   // At the leader. Nothing: it is to run.
   [[nodiscard]] std::optional<NextStep> redeem(Operation& op) const;
+  // At the leader, for Request::is_recall. The reply is the pop's own, kWithdrawnError if it has
+  // taken nothing and never will, or kUnknownOutcomeError. It is refused if it is too soon to tell.
+  NextStep recall(Operation& op, const PopReplies& pops) const;
   // It has run, and has its reply and its receipt.
   static void note_reply(const Operation& op);
 

@@ -40,9 +40,10 @@ struct Outbox {
     std::shared_ptr<const Tenures> tenures;
     // Not null: each of its commands needs this lease, or else all go back.
     std::shared_ptr<ReadLease> lease;
-    uint64_t ticket = 0;        // For Receipt::begin().
-    bool runs_all_keys = true;  // Otherwise some keys that this node holds have another leader.
-    bool may_go_back = false;   // See Coordinator::hand_back().
+    uint64_t ticket = 0;         // For Receipt::begin().
+    bool runs_all_keys = true;   // Otherwise some keys that this node holds have another leader.
+    bool may_go_back = false;    // See Coordinator::hand_back().
+    bool has_come_late = false;  // See Request.
     // By then the node that has sent it gives up. A command that has to wait must not begin later:
     // it would undo what its client has written since.
     int64_t begins_by_us = kNever;
@@ -60,8 +61,10 @@ struct Outbox {
     Outcome outcome = Outcome::kDone;
     std::string bytes;
     NodeIndex writer = kNoNode;
-    std::shared_ptr<Request> returned = {};  // With kMovedError: the request, which has not run.
+    // With kMovedError: the request, which has not run. With kUnknown: a pop that has a ticket.
+    std::shared_ptr<Request> returned = {};
     Quiet quiet = {};
+    bool was_served = false;  // It has waited for its element.
   };
   // What a client of another node has published, for this node's subscribers.
   struct Publication {

@@ -67,6 +67,10 @@ struct Request {
   bool repeatable = false;
   // It takes something for a client that may go meanwhile: see Coordinator::withdraw().
   bool is_withdrawable = false;
+  // It was on its way for longer than kLastPopsUs, and so does not run if it is withdrawn.
+  bool has_come_late = false;
+  // A read that asks for the reply of the blocking pop which had `ticket`: see Tickets::recall().
+  bool is_recall = false;
   // It asks `only_node` about itself, which answers even while it leaves or is on standby.
   bool is_inquiry = false;
   // It is for a transaction to which `only_node` has granted locks, and likewise runs there until
@@ -83,6 +87,7 @@ struct Request {
   std::string command;
   Ticket ticket = {};  // The coordinator gives it one.
 
+  [[nodiscard]] bool can_be_recalled() const { return is_withdrawable && ticket.id != 0; }
   // A write for one node only is a flush. Its key merely leads there.
   [[nodiscard]] bool is_flush() const { return write && only_node != kNoNode && !is_under_locks; }
 };

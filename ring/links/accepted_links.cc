@@ -59,7 +59,7 @@ void AcceptedLinks::closed(LinkId id) {
   if (found == links_.end()) return;
   streams_.link_down(found->second.peer, id);
   links_.erase(found);
-  coordinator_.withdraw_all_of(id);
+  coordinator_.link_ended(id);
 }
 
 void AcceptedLinks::close(LinkId id, std::string reason) {
@@ -87,6 +87,11 @@ void AcceptedLinks::follow_states() {
   close_if(
       [this](const StreamSource& peer) { return peer.process < view_->nodes[peer.node].process(); },
       Handshake::kHasSuccessor);
+  for (auto& [id, link] : links_) {
+    if (link.peer.node == kNoNode) continue;
+    const bool is_up = view_->nodes[link.peer.node].state != NodeState::kDown;
+    if (std::exchange(link.is_node_up, is_up) && !is_up) coordinator_.withdraw_all_of(id);
+  }
 }
 
 void AcceptedLinks::end_turn() {

@@ -23,6 +23,7 @@ class AcceptedLinks {
     std::string host;          // That it comes from.
     StreamSource peer;         // Without a node before its hello.
     bool is_welcomed = false;  // The peer has seen the welcome.
+    bool is_node_up = false;
     LinkReader reader;
   };
 

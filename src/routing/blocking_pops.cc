@@ -28,6 +28,8 @@ constexpr double kSliceS = 1.0;
 constexpr int64_t kSliceUs = 1000 * kMicrosPerMs;
 constexpr double kEndlessS = 1e9;
 constexpr int64_t kRefusedPauseUs = 100 * kMicrosPerMs;
+// So long a client waits for a lost reply, before it is free to try another node.
+constexpr int64_t kRecallPatienceUs = 10'000 * kMicrosPerMs;
 
 // BLMPOP and BZMPOP: timeout numkeys key... options.
 bool counts_keys(const CommandSpec& spec) {
@@ -173,6 +175,7 @@ struct BlockingPops::Blocking {
   Phase phase = Phase::kDeciding;
   uint64_t place_id = 0;  // 0: it keeps no place.
   bool needs_several = false;
+  bool has_waited = false;              // Its keys had nothing for it at first.
   bool is_awaiting = false;             // Its requests are RING AWAIT.
   std::vector<RequestKey> called = {};  // Their leaders keep its place.
 };
@@ -220,6 +223,7 @@ void BlockingPops::end_waiting(const Client& client) {
 
 void BlockingPops::close() {
   is_closed_ = true;
+  recovery_.close();
   for (const auto& [client, requests] : taking_) withdraw(requests);
 }
 
@@ -347,6 +351,8 @@ void BlockingPops::begin_taking(const Blocked& blocked, std::vector<RoutedReques
     auto unless_refused = [this, blocked, race, i](std::string reply) {
       std::vector<uint64_t>& unanswered = taking_.at(blocked->client);
       std::erase(unanswered, race->requests[i]);
+      const Outbox::Answer& told = in_flight_.present_answer();
+      blocked->has_waited |= told.was_served;
       blocked->note_call(reply);
       if (!race->first_reply) {
         race->first_reply = std::move(reply);
@@ -356,6 +362,9 @@ void BlockingPops::begin_taking(const Blocked& blocked, std::vector<RoutedReques
       blocked->move(Blocking::Phase::kAsking, Blocking::Phase::kDeciding);
       blocked->is_awaiting = false;
       taking_.erase(blocked->client);
+      if (told.outcome == Outcome::kUnknown && told.returned != nullptr) {
+        return recall(blocked, *told.returned, race->then);
+      }
       if (race->first_reply == Coordinator::kWithdrawnReply || race->first_reply == kMovedError) {
         return wait_again(blocked, /*has_looked=*/false);
       }
@@ -366,6 +375,25 @@ void BlockingPops::begin_taking(const Blocked& blocked, std::vector<RoutedReques
         in_flight_.ask(blocked->client, std::move(requests[i]), std::move(unless_refused)));
   }
   taking_[blocked->client] = race->requests;
+}
+
+void BlockingPops::recall(const Blocked& blocked, const Request& pop, InFlightRequests::Then then) {
+  blocked->move(Blocking::Phase::kDeciding, Blocking::Phase::kPaused);
+  const int64_t end_us = std::min(blocked->end_us, monotonic_us() + kRecallPatienceUs);
+  recovery_.recall(
+      pop, [this, blocked, end_us, then = std::move(then)](std::optional<std::string> reply) {
+        if (blocked->phase == Blocking::Phase::kAnswered) {
+          if (reply) put_back(*blocked, *reply);
+          return;
+        }
+        const Client* client = replies_.find_client(blocked->client);
+        const bool waits = client != nullptr && !client->has_sent_all && !client->unblocking;
+        if (!reply && waits && monotonic_us() < end_us) return;
+        blocked->move(Blocking::Phase::kPaused, Blocking::Phase::kDeciding);
+        if (!reply) return answer(*blocked, std::string(kUnknownOutcomeError));
+        if (*reply == kWithdrawnError) return wait_again(blocked, /*has_looked=*/false);
+        then(std::move(*reply));
+      });
 }
 
 void BlockingPops::try_sources(const Blocked& blocked, size_t first, size_t end) {
@@ -601,8 +629,21 @@ bool BlockingPops::waits_on(Blocking& blocking, bool has_looked) {
   return refusal.empty();
 }
 
+bool BlockingPops::put_back(const Blocking& blocking, std::string_view reply) {
+  return recovery_.put_back(blocking.request, *blocking.spec, blocking.words(), reply);
+}
+
 void BlockingPops::answer(Blocking& blocking, std::string reply) {
   blocking.move(Blocking::Phase::kDeciding, Blocking::Phase::kAnswered);
+  Client* client = replies_.find_client(blocking.client);
+  // One that has only finished sending is owed what was there when its command came.
+  const bool has_left = client == nullptr ||
+                        (client->has_sent_all &&
+                         (blocking.has_waited || monotonic_us() - blocking.began_us > kLastPopsUs));
+  if (has_left && put_back(blocking, reply)) {
+    reply.clear();
+    if (client != nullptr) client->close_after_reply = true;
+  }
   replies_.settle(blocking.client, blocking.place, std::move(reply));
   for (const RequestKey& key : blocking.called) {
     RoutedRequest leave{.keys = {key}, .facts = blocking.request.facts, .level = Level::kDcQuorum};

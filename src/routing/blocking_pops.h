@@ -16,6 +16,9 @@
 // waits with RING AWAIT, which takes nothing: at their leaders, or else at a replica of all
 // sources. A move then takes its element under locks (cross_owner.h).
 //
+// If the reply of a slice is lost, the client waits on while it is recalled. An element that
+// arrives for a client that has gone, or has had an error meanwhile, is put back (pop_recovery.h).
+//
 // Reads of streams differ in their requests: see stream_read.h. TS.READ first resolves its cursor,
 // and takes what there is when its time is up.
 #pragma once
@@ -31,6 +34,7 @@
 #include <unordered_map>
 #include <vector>
 
+#include "src/routing/pop_recovery.h"
 #include "src/routing/requests/alarms.h"
 #include "src/routing/requests/in_flight_requests.h"
 
@@ -85,6 +89,8 @@ class BlockingPops {
   // Likewise for several that only wait. The first reply counts, and the others are withdrawn.
   void begin_taking(const Blocked& blocked, std::vector<RoutedRequest> requests,
                     InFlightRequests::Then then);
+  // The outcome of `pop` is unknown. `then` gets its reply, if that is found in time.
+  void recall(const Blocked& blocked, const Request& pop, InFlightRequests::Then then);
   // Those from `first` up to, not including, `end`; then it waits.
   void try_sources(const Blocked& blocked, size_t first, size_t end);
   // Whether the keys are locked apart.
@@ -115,6 +121,7 @@ class BlockingPops {
   // would claim that there was nothing to take.
   [[nodiscard]] bool waits_on(Blocking& blocking, bool has_looked = true);
   void answer(Blocking& blocking, std::string reply);
+  bool put_back(const Blocking& blocking, std::string_view reply);
 
   ClientHome& home_;
   const Config& config_;
@@ -125,6 +132,7 @@ class BlockingPops {
   // The unanswered requests of begin_taking(), by client.
   std::unordered_map<uint64_t, std::vector<uint64_t>> taking_;
   Alarms alarms_;  // One for each paused command.
+  PopRecovery recovery_{in_flight_, alarms_};
   std::mt19937_64 places_{std::random_device()()};
   bool is_closed_ = false;
 };

@@ -1,6 +1,7 @@
 dyno_routing_sources = files(
   'blocking_pops.cc',
   'moved_requests.cc',
+  'pop_recovery.cc',
   'request_router.cc',
   'ring_compactions.cc',
   'ring_gate.cc',

@@ -108,6 +108,7 @@ foreach name : [
   'ring_levels',
   'ring_partial_cuts',
   'ring_locks',
+  'ring_lost_pops',
   'ring_min_replicas',
   'ring_moves',
   'ring_one_server',

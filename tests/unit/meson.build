@@ -148,6 +148,7 @@ unit_names = [
   'ring/coordinator/level_rules',
   'ring/coordinator/operation',
   'ring/coordinator/operation_table',
+  'ring/coordinator/pop_replies',
   'ring/coordinator/primary_router',
   'ring/coordinator/replica_selector',
   'ring/coordinator/reply_sender',

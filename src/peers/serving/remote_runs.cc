@@ -143,6 +143,10 @@ size_t RemoteRuns::prefetch(std::span<const Outbox::Run> runs) {
 
 void RemoteRuns::start(Outbox::Run& run) {
   if (!current_) current_ = std::make_unique<Job>();
+  // It could take an element that was pushed after its client had gone.
+  if (run.has_come_late && lane_.coordinator().is_withdrawn(run.run)) [[unlikely]] {
+    return lane_.ran(ring_now(), run.run, {std::string(Coordinator::kWithdrawnReply)});
+  }
   current_->run = std::move(run);
   current_->order.reset();
   if (has_lock_order(current_->run.context)) [[unlikely]] {

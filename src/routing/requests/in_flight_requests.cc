@@ -187,7 +187,9 @@ void InFlightRequests::deliver(const std::vector<OwedReply>& group, NodeIndex wr
 
 void InFlightRequests::deliver(const Step& step, NodeIndex writer, Outbox::Answer& answer) {
   if (!step.only_reads) note_writer(step.client, writer);
+  present_answer_ = &answer;
   step.then(reply_for(step.only_reads && !step.is_plain, std::move(answer.bytes)));
+  present_answer_ = nullptr;
 }
 
 void InFlightRequests::reroute(Unanswered unanswered, Request request) {

@@ -75,6 +75,8 @@ class InFlightRequests {
   void send(Request request, uint64_t writer, uint64_t reader, Then then);
   // See Coordinator::withdraw(). REQUIRES: an unanswered request of the kind kPop.
   void withdraw(uint64_t id);
+  // The whole answer, but for its bytes. Only for a `then` of ask(), while it is called.
+  [[nodiscard]] const Outbox::Answer& present_answer() const { return *present_answer_; }
 
   // Handles the lane's answer to a request that was begun here.
   void answer(Outbox::Answer& answer, int64_t now_us);
@@ -137,6 +139,7 @@ class InFlightRequests {
   Rerouter* rerouter_ = nullptr;
   Compactor* compactor_ = nullptr;
   Pool<Unanswered> unanswered_;  // By the id of the request.
+  const Outbox::Answer* present_answer_ = nullptr;
   RequestTimes times_;
 };
 

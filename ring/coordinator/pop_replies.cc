@@ -1,0 +1,89 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "ring/coordinator/pop_replies.h"
+
+#include <algorithm>
+
+namespace dyno {
+namespace {
+
+// A node that gets no replies soon sends no more pops, so one that still does has the older ones.
+constexpr int64_t kPopOvertakenUs = 3000 * kMicrosPerMs;
+// A link that delivers nothing has ended long before.
+constexpr int64_t kPopDeliveredUs = 30'000 * kMicrosPerMs;
+constexpr size_t kPopBytesOfLinkMax = size_t{4} << 20;
+constexpr size_t kPopOverheadBytes = 128;
+
+}  // namespace
+
+void PopReplies::begin(LinkId link, const Ticket& ticket) {
+  links_.try_emplace(link);
+  running_.insert({ticket.id, ticket.term});
+}
+
+void PopReplies::keep(Now now, LinkId link, const Ticket& ticket, uint64_t index,
+                      std::string_view reply) {
+  end(ticket);
+  OfLink& of = links_[link];
+  if (!of.has_ended) drop_until(of, now.mono_us - kPopOvertakenUs);
+  while (of.bytes > kPopBytesOfLinkMax) drop_first(of);
+  of.replies.push_back(replies_.emplace(
+      Name{ticket.id, ticket.term}, Kept{ticket.group, index, now.mono_us, std::string(reply)}));
+  of.bytes += kPopOverheadBytes + reply.size();
+}
+
+void PopReplies::link_ended(LinkId link) {
+  if (const auto found = links_.find(link); found != links_.end()) found->second.has_ended = true;
+}
+
+void PopReplies::drop_old(Now now) {
+  if (now.mono_us < next_look_us_) return;
+  next_look_us_ = now.mono_us + 1000 * kMicrosPerMs;
+  for (auto at = links_.begin(); at != links_.end();) {
+    OfLink& of = at->second;
+    if (of.has_ended) {
+      of.end_us = std::min(of.end_us, now.mono_us + kKeptUs);
+    } else {
+      drop_until(of, now.mono_us - kPopDeliveredUs);
+    }
+    if (now.mono_us < of.end_us) {
+      ++at;
+      continue;
+    }
+    drop_until(of, kNever);
+    for (const auto& [group, index] : of.dropped) {
+      of_former_links_[group] = std::max(of_former_links_[group], index);
+    }
+    at = links_.erase(at);
+  }
+}
+
+void PopReplies::drop_until(OfLink& link, int64_t until_us) {
+  while (!link.replies.empty() && link.replies.front()->second.at_us < until_us) drop_first(link);
+}
+
+void PopReplies::drop_first(OfLink& link) {
+  const Kept& kept = link.replies.front()->second;
+  link.dropped[kept.group] = std::max(link.dropped[kept.group], kept.index);
+  link.bytes -= kPopOverheadBytes + kept.reply.size();
+  replies_.erase(link.replies.front());
+  link.replies.pop_front();
+}
+
+PopReplies::Found PopReplies::find(LinkId link, const Ticket& ticket) const {
+  const Name name{ticket.id, ticket.term};
+  if (running_.contains(name)) return {Found::kRunning};
+  if (const auto kept = replies_.find(name); kept != replies_.end()) {
+    return {Found::kTaken, kept->second.index, kept->second.reply};
+  }
+  const auto may_have_had_it = [&](const Dropped& dropped) {
+    const auto last = dropped.find(ticket.group);
+    return last != dropped.end() && last->second > ticket.after;
+  };
+  bool is_forgotten = may_have_had_it(of_former_links_);
+  for (const auto& [id, of] : links_) {
+    is_forgotten |= (id == link || of.has_ended) && may_have_had_it(of.dropped);
+  }
+  return {is_forgotten ? Found::kForgotten : Found::kNothingTaken};
+}
+
+}  // namespace dyno
