@@ -78,4 +78,37 @@ struct InvalidationsTaken {
   void visit(auto& codec) { codec(session, incarnation, gone); }
 };
 
+// kPublications: a batch of what the sender has published. From version 3 on.
+struct Publications {
+  enum Kind : uint8_t {
+    kMessages = 0,
+    kEvents = 1,        // Keyspace notifications.
+    kLostAnything = 2,  // The sender may have failed to publish a message,
+    kLostEvents = 3,    // or a keyspace notification.
+    kFarewell = 4,      // Its process ends, and has published all.
+    kProbe = 5,         // No batch: it wants an answer, and `number` is that of its next one.
+  };
+
+  uint32_t incarnation = 0;
+  uint32_t round = 0;          // How often the sender has gone back after a gap.
+  uint64_t number = 0;         // Counts the batches of the process, from 1.
+  uint64_t oldest = 0;         // No earlier batch will come,
+  uint64_t missed_ago_us = 0;  // and the last of those was published at least so long ago.
+  uint8_t kind = kMessages;
+  std::string_view messages = {};  // Whole messages of the kind kPublished.
+  void visit(auto& codec) {
+    codec(incarnation, round, number, oldest, missed_ago_us, kind, messages);
+  }
+};
+
+// kPublicationsTaken: the answer to a probe, a gap or a farewell, and to some batches.
+struct PublicationsTaken {
+  uint32_t incarnation = 0;  // Of the node that has published them.
+  uint32_t taker = 0;        // The sender's incarnation.
+  uint32_t round = 0;        // Of the message that it answers.
+  uint64_t through = 0;
+  bool has_gap = false;  // It wants the later batches again.
+  void visit(auto& codec) { codec(incarnation, taker, round, through, has_gap); }
+};
+
 }  // namespace dyno

@@ -83,7 +83,7 @@ std::string_view kind_name(MessageKind kind) {
   if (kind == MessageKind::kBusy) return "busy";
   if (kind == MessageKind::kProof) return "proof";
   if (kind >= MessageKind::kBacklog && kind <= MessageKind::kDiagnosis) return "figures";
-  if (kind >= MessageKind::kListeners && kind <= MessageKind::kInvalidationsTaken)
+  if (kind >= MessageKind::kListeners && kind <= MessageKind::kPublicationsTaken)
     return "news of clients";
   auto index = static_cast<size_t>(kind);
   if (kind >= MessageKind::kEpoch && kind <= MessageKind::kJoinAnswer) {

@@ -118,6 +118,8 @@ enum class MessageKind : uint8_t {
   kChanges = 123,
   kInvalidations = 124,
   kInvalidationsTaken = 125,
+  kPublications = 126,
+  kPublicationsTaken = 127,
 };
 [[nodiscard]] std::string_view kind_name(MessageKind kind);
 

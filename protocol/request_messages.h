@@ -213,8 +213,8 @@ struct Held {
   void visit(auto& codec) { codec(held); }
 };
 
-// A message that a client of the dialer has published. Sent with the flag kSkip; neither
-// acknowledged nor repeated.
+// A message that a client of the dialer has published. Sent by itself only to and by nodes of
+// version 2, with the flag kSkip; otherwise in Publications (client_messages.h).
 struct Published {
   bool sharded = false;  // By SPUBLISH.
   std::string_view channel;

@@ -107,9 +107,6 @@ class Lane final : private OwnLinks::Listener {
   void publish(std::vector<Frame> frames);
 
   // See LaneNews.
-  [[nodiscard]] size_t broadcast(Published published, const LaneNews::Unsent& unsent) {
-    return news_.broadcast(published, unsent);
-  }
   [[nodiscard]] bool offer(NodeIndex node, std::string_view messages, size_t unsent) {
     return news_.offer(node, messages, unsent);
   }
@@ -130,8 +127,6 @@ class Lane final : private OwnLinks::Listener {
   [[nodiscard]] const Coordinator& coordinator() const { return coordinator_; }
   // The lane's own link to the node is up, or is dialed on demand and the node is up.
   [[nodiscard]] bool is_linked(NodeIndex node) const { return own_.is_linked(node); }
-  // In a large ring only lane 0 has a link to every node, so it has to do all broadcasts.
-  [[nodiscard]] bool may_broadcast() const { return !own_.has_links_on_demand(); }
   // Of the process at the other end of the own link, or of the last one there; 0: there was none.
   [[nodiscard]] uint32_t incarnation_of(NodeIndex node) const { return own_.incarnation_of(node); }
   // Where the own link to the node leads, or which address was tried last.

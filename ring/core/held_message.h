@@ -75,6 +75,8 @@ class HeldMessages {
       case MessageKind::kChanges:
       case MessageKind::kInvalidations:
       case MessageKind::kInvalidationsTaken:
+      case MessageKind::kPublications:
+      case MessageKind::kPublicationsTaken:
         return true;
       default:
         return false;

@@ -7,31 +7,15 @@
 namespace dyno {
 namespace {
 
-// How much may be queued for a node when a publication is added; streams and heartbeats come after.
-constexpr size_t kBroadcastBytesMax = size_t{8} << 20;
+// How much may be queued for a node when news are added; streams and heartbeats come after.
+constexpr size_t kOfferedBytesMax = size_t{8} << 20;
 
 }  // namespace
-
-size_t LaneNews::broadcast(Published published, const Unsent& unsent) {
-  std::string bytes;
-  write_message(MessageKind::kPublished, 0, published, &bytes, kSkip);
-  size_t left_out = 0;
-  for (const auto& [node, link] : links_.all()) {
-    if (link.state != OwnLinks::State::kUp) continue;
-    std::string& out = outbox_.to_nodes[node];
-    if (out.size() + unsent(node) > kBroadcastBytesMax) {
-      ++left_out;
-    } else {
-      out += bytes;
-    }
-  }
-  return left_out;
-}
 
 bool LaneNews::offer(NodeIndex node, std::string_view messages, size_t unsent) {
   if (!links_.is_linked(node)) return true;
   std::string& out = outbox_.to_nodes[node];
-  if (out.size() + unsent > kBroadcastBytesMax) return false;
+  if (out.size() + unsent > kOfferedBytesMax) return false;
   out += messages;
   return true;
 }
@@ -76,6 +60,8 @@ std::optional<Handled> LaneNews::handle(NodeIndex from, const PeerMessage& messa
     case MessageKind::kChanges:
     case MessageKind::kInvalidations:
     case MessageKind::kInvalidationsTaken:
+    case MessageKind::kPublications:
+    case MessageKind::kPublicationsTaken:
       outbox_.client_news.push_back({from, message.kind, std::string(message.body)});
       return Handled::kDone;
     case MessageKind::kPublished:

@@ -29,9 +29,6 @@ class LaneNews {
         links_(links),
         store_(store) {}
 
-  // Sends what a client has published to every node that this lane has a link to, once. Returns how
-  // many nodes it left out because too much waits for them.
-  [[nodiscard]] size_t broadcast(Published published, const Unsent& unsent);
   // Sends whole messages that may be lost, if there is a link to the node. False if they are left
   // out because too much waits for it.
   [[nodiscard]] bool offer(NodeIndex node, std::string_view messages, size_t unsent);

@@ -31,6 +31,8 @@ class RingVersion {
   void greeted(NodeIndex node, const PeerTraits& traits);
 
   [[nodiscard]] uint16_t own() const { return own_; }
+  // Of its latest greeting; 0 if there was none.
+  [[nodiscard]] uint16_t of(NodeIndex node) const { return versions_[node].load(); }
   // What peers may assume of the nodes that they have not met.
   [[nodiscard]] uint16_t to_tell(const Topology& topology) const;
   // The error for a command that would create `things`, which came with the version `needed`; empty

@@ -45,6 +45,8 @@ constexpr FieldMetric kFieldMetrics[] = {
     {"evicted_keys", "keys_evicted_total", "Keys that were evicted for lack of memory."},
     {"pubsub_messages_dropped", "pubsub_messages_dropped_total",
      "Messages dropped because a peer or a thread was too far behind."},
+    {"pubsub_clients_closed", "pubsub_clients_closed_total",
+     "Subscribers disconnected because they may have missed a message."},
     {"acl_access_denied_auth", "authentication_failures_total",
      "Attempts to authenticate that failed."},
     {"network_threads", "network_threads", "Threads that may serve clients."},

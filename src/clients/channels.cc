@@ -6,6 +6,7 @@
 #include <mutex>
 #include <utility>
 
+#include "engine/base/system_clock.h"
 #include "protocol/byte_buffer.h"
 #include "protocol/glob.h"
 #include "protocol/resp_reply.h"
@@ -42,6 +43,37 @@ std::string message_bytes(ChannelKind kind, std::string_view name, std::string_v
   return std::string(bytes.view().substr(1));
 }
 
+bool may_match_key_events(ChannelKind kind, std::string_view name) {
+  constexpr std::string_view kHead = "__key";
+  if (kind != ChannelKind::kPattern)
+    return kind == ChannelKind::kChannel && name.starts_with(kHead);
+  const std::string_view literal = name.substr(0, name.find_first_of("*?[\\"));
+  return literal.starts_with(kHead) || (literal != name && kHead.starts_with(literal));
+}
+
+// Libraries subscribe to further events of a Sentinel beside these, all with such a sign.
+bool listens_to_sentinel(const Client& client) {
+  return std::ranges::any_of(kSentinelChannels, [&](std::string_view channel) {
+    const auto matches = [&](const std::string& pattern) { return glob_match(pattern, channel); };
+    return client.subscriptions[index_of(ChannelKind::kChannel)].contains(channel) ||
+           std::ranges::any_of(client.subscriptions[index_of(ChannelKind::kPattern)], matches);
+  });
+}
+
+bool may_have_missed(const Client& client, Missed missed) {
+  const bool is_of_sentinel = listens_to_sentinel(client);
+  for (size_t index = 0; index < kChannelKinds; ++index) {
+    for (const std::string& name : client.subscriptions[index]) {
+      // Sentinel's events come from this node, and Tracking deals with lost invalidations itself.
+      if (is_of_sentinel && (name.starts_with('+') || name.starts_with('-'))) continue;
+      if (name == "__redis__:invalidate") continue;
+      if (missed == Missed::kAnything) return true;
+      if (may_match_key_events(static_cast<ChannelKind>(index), name)) return true;
+    }
+  }
+  return false;
+}
+
 }  // namespace
 
 // Updates the client's flag for subscriptions, which its commands check, and the counts that other
@@ -72,6 +104,7 @@ void Channels::subscribe(Client& client, ChannelKind kind, std::string_view name
   }
   const auto index = index_of(kind);
   if (!client.subscriptions[index].emplace(name).second) return;
+  if (!client.subscribed) client.subscribed_us = monotonic_us();
   client.subscription_bytes += kSubscriptionBytes + 2 * name.size();
   {
     std::lock_guard lock(mutex_);
@@ -94,6 +127,7 @@ void Channels::unsubscribe(Client& client, ChannelKind kind, std::string_view na
     std::lock_guard lock(mutex_);
     auto found = names_[index].find(name);
     found->second.here.erase(client.id);
+    closing_.erase(client.id);
     if (found->second.here.empty()) --names_here_[index];
     if (found->second.empty()) names_[index].erase(found);
     subscriptions_.fetch_sub(1);
@@ -162,13 +196,47 @@ Channels::Audience Channels::publish(ChannelKind kind, std::string_view channel,
         Publication{each.kind, std::move(each.name), std::move(bytes), speaker});
     for (auto& [thread, listeners] : each.threads) {
       auto deliver = [this, home = thread, publication, ids = std::move(listeners)]() mutable {
-        if (!home->deliver(publication, std::move(ids))) note_dropped(1);
+        if (!home->deliver(publication, std::move(ids))) close_listeners_of(*publication, *home);
       };
       HeldPublications::is_holding() ? HeldPublications::send(std::move(deliver)) : deliver();
       if (thread->is_late()) audience.late = thread;
     }
   }
   return audience;
+}
+
+void Channels::close_listeners_of(const Publication& publication, ClientHome& home) {
+  note_dropped(1);
+  const std::lock_guard lock(mutex_);
+  const auto found = names(publication.kind).find(publication.name);
+  if (found == names(publication.kind).end()) return;
+  for (const auto& [id, thread] : found->second.here) {
+    if (thread != &home || !closing_.insert(id).second) continue;
+    home.reach(id, [this](ClientHome& its, Client& client) { close_listener(its, client); });
+  }
+}
+
+bool Channels::close_listeners(Missed missed, int64_t before_us) {
+  std::unordered_map<uint64_t, ClientHome*> all;
+  const std::shared_lock lock(mutex_);
+  for (const Names& of_kind : names_) {
+    for (const auto& [name, each] : of_kind) all.insert(each.here.begin(), each.here.end());
+  }
+  for (const auto& [id, home] : all) {
+    home->reach(id, [this, missed, before_us](ClientHome& its, Client& client) {
+      if (client.subscribed_us <= before_us && may_have_missed(client, missed)) {
+        close_listener(its, client);
+      }
+    });
+  }
+  return !all.empty();
+}
+
+void Channels::close_listener(ClientHome& home, Client& client) {
+  // It gets no message from behind the gap.
+  unsubscribe_all(client);
+  closed_.fetch_add(1);
+  home.close_client(client.id, CloseReason::kMissedMessage);
 }
 
 size_t Channels::count(ChannelKind kind) const {

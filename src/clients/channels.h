@@ -2,11 +2,11 @@
 //
 // Publish and subscribe: who listens to which channels, and who receives a message. Thread-safe.
 //
-// Messages are not stored: each is delivered at most once to every subscription that exists when it
-// is published. Under the lock, publish() only looks up the listeners. Their threads copy the
-// message to them, in the order of the calls to deliver() (src/network/loop/pushes.h), so that a
-// listener gets the messages of one publisher in order. A client with subscriptions never moves to
-// another thread.
+// Messages are not stored: each is delivered once to every subscription that exists when it is
+// published, or else the subscriber is disconnected. Under the lock, publish() only looks up the
+// listeners. Their threads copy the message to them, in the order of the calls to deliver()
+// (src/network/loop/pushes.h), so that a listener gets the messages of one publisher in order. A
+// client with subscriptions never moves to another thread.
 #pragma once
 
 #include <array>
@@ -18,6 +18,7 @@
 #include <string>
 #include <string_view>
 #include <unordered_map>
+#include <unordered_set>
 #include <vector>
 
 #include "engine/keyspace/name_hash.h"
@@ -36,6 +37,13 @@ inline constexpr size_t kChannelKinds = 3;
 
 // Who publishes. A Sentinel's events name ports, which are others for clients with TLS.
 enum class Speaker : uint8_t { kClient, kSentinel, kTlsSentinel };
+
+// Only a node's own Sentinel publishes to these.
+inline constexpr std::array<std::string_view, 4> kSentinelChannels = {"+switch-master", "+slave",
+                                                                      "+sdown", "-sdown"};
+
+// What may not have arrived from another node.
+enum class Missed : uint8_t { kAnything, kKeyEvents };
 
 // A message as its listeners receive it, without the first byte, which depends on their protocol.
 struct Publication {
@@ -75,6 +83,10 @@ class Channels {
   Audience publish(ChannelKind kind, std::string_view channel, std::string_view message,
                    Speaker speaker = Speaker::kClient);
 
+  // Disconnects the clients that have listened to such messages since before that time, on the
+  // monotonic clock. False if nobody listens at all.
+  bool close_listeners(Missed missed, int64_t before_us);
+
   // The names that anybody in the ring listens to. The next three are of this node's clients.
   [[nodiscard]] size_t count_in_ring(ChannelKind kind) const;
   [[nodiscard]] size_t count(ChannelKind kind) const;
@@ -85,6 +97,8 @@ class Channels {
   // Counts messages that were dropped because a thread or another node was too far behind.
   void note_dropped(size_t count) { dropped_.fetch_add(static_cast<int64_t>(count)); }
   [[nodiscard]] int64_t dropped() const { return dropped_.load(); }
+  // The listeners that were disconnected because they may have missed a message.
+  [[nodiscard]] int64_t closed() const { return closed_.load(); }
 
  private:
   struct Listeners {
@@ -100,16 +114,22 @@ class Channels {
   [[nodiscard]] const Names& names(ChannelKind kind) const { return names_[index_of(kind)]; }
 
   void note_change(Client& client, ChannelKind kind, std::string_view name);
+  // That thread has not taken the message.
+  void close_listeners_of(const Publication& publication, ClientHome& home);
+  // On the client's thread.
+  void close_listener(ClientHome& home, Client& client);
 
   // The clients of sentinel.listen hear only a Sentinel, and are in no count. Null in that object.
   const std::unique_ptr<Channels> of_sentinel_port_;
   std::atomic<Observer*> observer_{nullptr};
   mutable std::shared_mutex mutex_;
-  std::array<Names, kChannelKinds> names_;  // Guarded by mutex_, as is the next.
+  std::array<Names, kChannelKinds> names_;  // Guarded by mutex_, as are the next two.
   std::array<size_t, kChannelKinds> names_here_{};
+  std::unordered_set<uint64_t> closing_;  // Listeners whose threads are about to close them.
   // Lets publishers skip the lock while there are no subscriptions.
   std::atomic<int64_t> subscriptions_{0};
   std::atomic<int64_t> dropped_{0};
+  std::atomic<int64_t> closed_{0};
 };
 
 }  // namespace dyno

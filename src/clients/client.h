@@ -126,6 +126,7 @@ enum class CloseReason : uint8_t {
   kOutputLimit,
   kQueryLimit,
   kMemory,  // maxmemory-clients
+  kMissedMessage,
 };
 
 // A text that CLIENT LIST can show: printable ASCII without spaces.
@@ -289,7 +290,7 @@ class Client : public LoopMember, public Session {
   // observer of commands.
   mutable bool has_changed_catalog = false;
   mutable std::shared_ptr<PendingAudit> pending_audit;  // Of the command that blocks it. Likewise.
-  int64_t broadcast_ms = 0;                             // When it last published to other nodes.
+  int64_t subscribed_us = 0;  // Since when it has subscriptions, on the monotonic clock.
   CloseReason closing = CloseReason::kNone;
   int64_t soft_limit_since_ms = 0;
   int64_t last_use_ms = 0;  // When it last sent a request, or read some of a reply.

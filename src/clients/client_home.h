@@ -42,8 +42,6 @@ class ClientHome {
   [[nodiscard]] virtual bool show(uint64_t id, std::string line) = 0;
   // True when the backlog is so long that publishers should wait.
   [[nodiscard]] virtual bool is_late() const = 0;
-  // On a ring: sends a message to listeners on other nodes.
-  virtual void broadcast(ChannelKind kind, std::string_view channel, std::string_view message) = 0;
 
   // --- This thread only ---
 

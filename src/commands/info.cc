@@ -232,6 +232,7 @@ void add_stats(const Info::Parts& parts, std::string* text) {
   s.add("pubsub_patterns", count(ChannelKind::kPattern));
   s.add("pubsubshard_channels", count(ChannelKind::kShardChannel));
   s.add("pubsub_messages_dropped", channels.dropped());
+  s.add("pubsub_clients_closed", channels.closed());
   s.add("latest_fork_usec", int64_t{0});
   s.add("total_forks", int64_t{0});
   s.add("migrate_cached_sockets", int64_t{0});

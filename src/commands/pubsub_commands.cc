@@ -5,7 +5,6 @@
 // ClusterWideCommands joins those of all nodes.
 //
 // Confirmations are not replies but messages to the subscriber: CLIENT REPLY does not silence them.
-#include <array>
 #include <optional>
 
 #include "engine/execution/subcommands.h"
@@ -14,6 +13,7 @@
 #include "src/clients/channels.h"
 #include "src/clients/sentinel_port.h"
 #include "src/commands/families.h"
+#include "src/peers/news/client_news.h"
 #include "src/peers/ring_node.h"
 
 namespace dyno {
@@ -86,9 +86,7 @@ void unsubscribe(Context& c) {
 template <ChannelKind Kind>
 void publish(Context& c) {
   // Clients would take the message for this node's, and connect to the address in it.
-  constexpr std::array<std::string_view, 4> kOfSentinel = {"+switch-master", "+slave", "+sdown",
-                                                           "-sdown"};
-  if (Kind == ChannelKind::kChannel && contains(kOfSentinel, c.args[1])) {
+  if (Kind == ChannelKind::kChannel && contains(kSentinelChannels, c.args[1])) {
     return c.error("ERR only Sentinel publishes to this channel");
   }
   Client& client = client_of(c);
@@ -99,14 +97,15 @@ void publish(Context& c) {
       parts_of<PubSubFamily>(c).channels.publish(Kind, c.args[1], c.args[2]);
   if (audience.late != nullptr) client.awaited_thread = audience.late;
   if (ring != nullptr) {
+    PublicationSender& sender = ring->client_news().publications();
     if (HeldPublications::is_holding()) {
       HeldPublications::send(
-          [home = client.thread, channel = std::string(c.args[1]),
-           message = std::string(c.args[2])] { home->broadcast(Kind, channel, message); });
+          [&sender, channel = std::string(c.args[1]), message = std::string(c.args[2])] {
+            sender.send({Kind == ChannelKind::kShardChannel, channel, message});
+          });
     } else {
-      client.thread->broadcast(Kind, c.args[1], c.args[2]);
+      sender.send({Kind == ChannelKind::kShardChannel, c.args[1], c.args[2]});
     }
-    client.broadcast_ms = c.now_ms;
   }
   c.reply.integer(audience.subscriptions);
 }

@@ -318,15 +318,6 @@ bool NetworkThread::unblock(const ClientFacts& facts, Unblocking how) {
   return true;
 }
 
-void NetworkThread::broadcast(ChannelKind kind, std::string_view channel,
-                              std::string_view message) {
-  // The lane belongs to the thread that drives the loop, which may be another one by now.
-  loop_.post([this, publication = Outbox::Publication{kind == ChannelKind::kShardChannel,
-                                                      std::string(channel), std::string(message)}] {
-    lane_->broadcast(publication);
-  });
-}
-
 void NetworkThread::hand_over_pending(uint64_t id) {
   clients_.when_back(id, [this](Client& client) {
     const bool has_batch = client.pending.hand_over(&client.out);

@@ -93,7 +93,6 @@ class NetworkThread final : public LaneHost {
     return pushes_.show(id, std::move(line));
   }
   [[nodiscard]] bool is_late() const override { return pushes_.is_late(); }
-  void broadcast(ChannelKind kind, std::string_view channel, std::string_view message) override;
   [[nodiscard]] Client* find_client(uint64_t id) override { return clients_.find(id); }
   void send_message(Client& client, std::string_view bytes) override {
     pushes_.send(client, bytes);

@@ -17,8 +17,7 @@ class EventRelay {
  public:
   virtual ~EventRelay() = default;
 
-  // Every replica expires a key by itself. The one that runs its writes announces it for all:
-  // at the others, the next write may replace the key first. Else the first that serves reads.
+  // See ExpiryAnnouncer.
   [[nodiscard]] virtual bool announces_expiry(Token token) const = 0;
   virtual void send(std::string_view channel, std::string_view message) = 0;
 };

@@ -346,13 +346,6 @@ std::optional<size_t> LaneDriver::unsent_on(LinkId id) const {
   return found == accepted_.end() ? std::nullopt : std::optional(found->second->unsent());
 }
 
-void LaneDriver::broadcast(const Outbox::Publication& publication) {
-  const auto unsent = [this](NodeIndex node) { return unsent_to(node); };
-  Published published{publication.sharded, publication.channel, publication.message};
-  if (!lane_->may_broadcast()) return funnel_.send(published);
-  node_.context().channels.note_dropped(lane_->broadcast(published, unsent));
-}
-
 void LaneDriver::turn() {
   if (runs_.is_behind()) runs_.catch_up();
   runs_.run_queued();

@@ -31,7 +31,6 @@
 #include "src/peers/links/busy_signal.h"
 #include "src/peers/links/link_authentication.h"
 #include "src/peers/links/peer_link.h"
-#include "src/peers/publication_funnel.h"
 #include "src/peers/serving/remote_runs.h"
 #include "src/peers/store/collector.h"
 #include "src/peers/store/ring_store.h"
@@ -111,8 +110,6 @@ class LaneDriver {
   [[nodiscard]] int64_t sleep_ms() const;
   // Hands over a command's writes from a thread that had left the loop.
   void publish(std::vector<Frame> frames);
-  // Sends a message to listeners on other nodes.
-  void broadcast(const Outbox::Publication& publication);
   // See Lane::offer().
   [[nodiscard]] bool offer(NodeIndex node, std::string_view messages) {
     return lane_->offer(node, messages, unsent_to(node));
@@ -179,7 +176,6 @@ class LaneDriver {
   std::atomic<Stamp> horizon_{0};  // That of view_.
   std::atomic<bool> has_closed_{false};
 
-  PublicationFunnel funnel_{node_, [](NodeIndex) { return true; }};
   std::map<NodeIndex, std::unique_ptr<PeerLink>> own_links_;
   std::map<LinkId, std::unique_ptr<PeerLink>> accepted_;
   std::vector<std::unique_ptr<PeerLink>> greeting_;

@@ -5,7 +5,6 @@ dyno_server_sources += files(
   'lane_driver_dial.cc',
   'lane_driver_eviction.cc',
   'lane_driver_greetings.cc',
-  'publication_funnel.cc',
   'ring_node.cc',
 )
 subdir('links')

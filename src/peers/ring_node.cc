@@ -514,6 +514,20 @@ void RingNode::drain(bool hurries) {
     if (i == 0) wish(NodeState::kLeaving);
     std::this_thread::sleep_for(kLook);
   }
+  // Otherwise the other nodes close their subscribers.
+  if (!std::ranges::all_of(lanes_, &LaneDriver::has_closed) || !logs_.drafts().empty() ||
+      !logs_.messages().is_settled()) {
+    return;
+  }
+  PublicationSender& publications = client_news_->publications();
+  publications.say_farewell();
+  for (int i = 0; i < kLooks && !publications.has_said_farewell(); ++i) {
+    std::this_thread::sleep_for(kLook);
+  }
+}
+
+bool RingNode::shares_catalog(NodeIndex node) const {
+  return catalog_ != nullptr && catalog_->is_shared_by(node);
 }
 
 void RingNode::hand_over_writes(bool hurries) {

@@ -75,7 +75,7 @@ class RingNode final : public RingListener, public NewsHost {
   [[nodiscard]] LaneOptions lane_options(HintDisk& disk, LogDisk* log) const;
   [[nodiscard]] const LinkEncryption& encryption() const { return encryption_; }
   [[nodiscard]] Replica& replica() override { return replica_; }
-  [[nodiscard]] SharedLogs& logs() { return logs_; }
+  [[nodiscard]] SharedLogs& logs() override { return logs_; }
   [[nodiscard]] NodeLocks& locks() { return locks_; }
   [[nodiscard]] Backlog& backlog() { return backlog_; }
   [[nodiscard]] FigureExchange& figure_exchange() { return figure_exchange_; }
@@ -149,6 +149,8 @@ class RingNode final : public RingListener, public NewsHost {
   [[nodiscard]] std::vector<GroupReport> groups(const View& view) const;
   [[nodiscard]] LevelRule rule_of(const View& view, bool write) const override;
   [[nodiscard]] uint64_t detours() const override { return figures().counts.failed_over; }
+  [[nodiscard]] uint16_t version_of(NodeIndex node) const override { return version_.of(node); }
+  [[nodiscard]] bool shares_catalog(NodeIndex node) const override;
   void post(std::function<void()> task) override { lane_of(0).run_here(std::move(task)); }
   [[nodiscard]] bool offer(NodeIndex node, std::string_view messages) override {
     return lane_of(0).offer(node, messages);

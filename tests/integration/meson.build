@@ -128,6 +128,7 @@ foreach name : [
   'ring_sparse',
   'ring_strangers',
   'ring_streams',
+  'ring_subscribers',
   'ring_read_leases',
   'ring_takeover',
   'ring_tls',

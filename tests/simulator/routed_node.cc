@@ -185,7 +185,6 @@ class RoutedNode::Thread final : public LaneHost {
   }
   bool show(uint64_t, std::string) override { return is_not_simulated(); }
   [[nodiscard]] bool is_late() const override { return is_not_simulated(); }
-  void broadcast(ChannelKind, std::string_view, std::string_view) override { is_not_simulated(); }
   void send_message(Client&, std::string_view) override { is_not_simulated(); }
   void begin_ring_pop(Client&) override { is_not_simulated(); }
   void await_disk() override { is_not_simulated(); }

@@ -29,7 +29,6 @@ class IdleHome final : public ClientHome {
     return true;
   }
   bool is_late() const override { return lags; }
-  void broadcast(ChannelKind, std::string_view, std::string_view) override {}
   Client* find_client(uint64_t) override { return nullptr; }
   void send_message(Client&, std::string_view bytes) override { messages.emplace_back(bytes); }
   void hand_over_pending(uint64_t) override {}

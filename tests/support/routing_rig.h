@@ -72,7 +72,6 @@ class TestHome final : public ClientHome {
   }
   bool show(uint64_t, std::string) override { return unused(); }
   bool is_late() const override { return unused(); }
-  void broadcast(ChannelKind, std::string_view, std::string_view) override { unused(); }
   void send_message(Client&, std::string_view) override { unused(); }
 
   std::map<uint64_t, std::unique_ptr<Client>> clients_;

@@ -133,6 +133,11 @@ EntryStore::Rollback Draft::roll_back(EntryStore& store) {
 
 void Draft::close() {
   std::unique_lock lock(mutex_);
+  // A later leader may commit what this one has prepared, but has none of its messages.
+  if (state() == State::kAborted && !sends_.empty() && !decider_.empty() &&
+      !tenure_->is_leading()) {
+    logs_.messages().note_loss();
+  }
   const LockPin pin = std::move(pin_);
   const std::shared_ptr<BeforeImages> images = std::move(images_);
   lock.unlock();

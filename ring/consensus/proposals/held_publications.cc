@@ -34,6 +34,7 @@ void HeldPublications::release_some() {
     if (fate == Receipt::Fate::kConfirmed) {
       for (const Send& send : held->sends) send();
     }
+    if (fate == Receipt::Fate::kUnknown) note_loss();
     held = held_.erase(held);
   }
   has_any_.store(!held_.empty());

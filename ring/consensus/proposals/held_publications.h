@@ -2,7 +2,7 @@
 //
 // What the commands of a leader publish, such as PUBLISH in a script and keyspace notifications.
 // Like their replies, it is sent when all that they have written or seen is committed. If that
-// fails, it is dropped. Thread-safe.
+// fails, it is dropped, which is a loss if the writes may have taken effect. Thread-safe.
 #pragma once
 
 #include <algorithm>
@@ -61,6 +61,10 @@ class HeldPublications {
   void release() {
     if (has_any_.load()) release_some();
   }
+  void note_loss() { has_lost_.store(true); }
+  [[nodiscard]] bool take_loss() { return has_lost_.exchange(false); }
+  // Nothing waits, and no loss is left to take.
+  [[nodiscard]] bool is_settled() const { return !has_any_.load() && !has_lost_.load(); }
 
  private:
   struct Held {
@@ -72,6 +76,7 @@ class HeldPublications {
 
   static inline constinit thread_local Scope* current = nullptr;
   std::atomic<bool> has_any_{false};
+  std::atomic<bool> has_lost_{false};
   std::mutex mutex_;  // Guards held_.
   std::deque<Held> held_;
 };

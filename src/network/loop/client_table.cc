@@ -4,23 +4,16 @@
 #include <algorithm>
 #include <utility>
 
-#include "engine/base/system_clock.h"
 #include "protocol/check.h"
 
 namespace dyno {
 namespace {
 
-// After this time, a client's publications are on their way to the other nodes.
-constexpr int64_t kBroadcastMs = 1000;
-
 bool is_at_rest(const Client& client) {
   const bool waits = client.waiter != nullptr || client.paused || client.parked || client.held;
   const bool has_work =
       client.scheduled || client.parsed != 0 || !client.out.empty() || client.waits_for_write;
-  // Messages keep their order only on the links of one thread.
-  const bool publishes =
-      client.broadcast_ms != 0 && unix_time_ms() - client.broadcast_ms < kBroadcastMs;
-  const bool is_bound = client.monitor || client.subscribed || publishes;
+  const bool is_bound = client.monitor || client.subscribed;
   return !waits && !has_work && client.pending.empty() && !client.detached && !is_bound &&
          !client.close_after_reply && client.closing == CloseReason::kNone;
 }

@@ -23,7 +23,7 @@ namespace dyno {
 class Pushes {
  public:
   // Above the first backlog, publishers wait. Other nodes cannot be held back like that; above the
-  // second, their messages are dropped.
+  // second, their messages are dropped, and the listeners closed.
   static constexpr int64_t kLateBytes = int64_t{8} << 20;
   static constexpr int64_t kBacklogBytesMax = int64_t{64} << 20;
 

@@ -20,6 +20,8 @@ void ClientNews::received(Outbox::Figures message) {
     if (message.kind == MessageKind::kChanges) take(KeyChanges(), feeds_);
     if (message.kind == MessageKind::kInvalidations) take(Invalidations(), receiver_);
     if (message.kind == MessageKind::kInvalidationsTaken) take(InvalidationsTaken(), sender_);
+    if (message.kind == MessageKind::kPublications) take(Publications(), deliveries_);
+    if (message.kind == MessageKind::kPublicationsTaken) take(PublicationsTaken(), publications_);
     release();
   });
 }
@@ -39,6 +41,10 @@ void ClientNews::look() {
   feeds_.look(*view);
   sender_.look();
   receiver_.look();
+  if (ring_.logs().messages().take_loss()) publications_.note_loss(Missed::kAnything);
+  if (expiries_.take_loss(*view)) publications_.note_loss(Missed::kKeyEvents);
+  publications_.look(*view);
+  deliveries_.look(*view);
   release();
 }
 

@@ -10,7 +10,10 @@
 #include "ring/core/outbox.h"
 #include "src/peers/news/change_feeds.h"
 #include "src/peers/news/change_relay.h"
+#include "src/peers/news/expiry_announcer.h"
 #include "src/peers/news/listener_census.h"
+#include "src/peers/news/publication_receiver.h"
+#include "src/peers/news/publication_sender.h"
 #include "src/peers/news/redirect_receiver.h"
 #include "src/peers/news/redirect_sender.h"
 
@@ -23,8 +26,10 @@ class ClientNews {
   explicit ClientNews(NewsHost& ring)
       : ring_(ring), census_(ring), relay_(ring), feeds_(ring), sender_(ring), receiver_(ring) {}
 
-  // Any thread, like the next two.
+  // Any thread, like the next four.
   [[nodiscard]] ChangeFeeds& feeds() { return feeds_; }
+  [[nodiscard]] PublicationSender& publications() { return publications_; }
+  [[nodiscard]] ExpiryAnnouncer& expiries() { return expiries_; }
   void received(Outbox::Figures message);
   // Calls `then`, on the thread of lane 0, when the nodes of the data center count this node's
   // subscribers, and tell it of changed keys if it has use for that; or after half a second.
@@ -48,6 +53,9 @@ class ClientNews {
   ChangeFeeds feeds_;
   RedirectSender sender_;
   RedirectReceiver receiver_;
+  PublicationSender publications_{ring_};
+  PublicationReceiver deliveries_{ring_};
+  ExpiryAnnouncer expiries_{ring_};
   std::vector<Waiting> waiting_;
 };
 

@@ -26,6 +26,11 @@ class NewsHost : public RingState {
   [[nodiscard]] virtual LevelRule rule_of(const View& view, bool write) const = 0;
   // How many requests have gone to another rack than they were meant for.
   [[nodiscard]] virtual uint64_t detours() const = 0;
+  // The node's version of the peer protocol; 0 if it has never greeted this one.
+  [[nodiscard]] virtual uint16_t version_of(NodeIndex node) const = 0;
+  // Both have ring.scope = "ring".
+  [[nodiscard]] virtual bool shares_catalog(NodeIndex node) const = 0;
+  [[nodiscard]] virtual SharedLogs& logs() = 0;
   // Has the thread of lane 0 call it.
   virtual void post(std::function<void()> task) = 0;
   // That thread. See Lane::offer().

@@ -10,6 +10,7 @@ import urllib.request
 
 import local_ring
 from held_link import HeldLink
+from resp_client import Closed
 
 
 class LedRing(local_ring.Ring):
@@ -129,6 +130,12 @@ class DeposedLeaderTest(unittest.TestCase):
                 self.assertRegex(client.read_reply(), b"^TRYAGAIN|^NOREPLICAS")
                 ring.await_normal(ring.nodes)
                 ring.await_leader(leader, "k")
+                # A long cut closes the listener, which must have had no message before.
+                try:
+                    self.assertEqual(listener.call("PING"), [b"pong", b""])
+                except (Closed, ConnectionError):
+                    listener = self.enterContext(ring.client(leader))
+                    listener.must("PSUBSCRIBE", "*")
                 self.assertEqual(client.call("EVAL", script, 1, "kept", "second"), 1)
                 self.assertEqual([listener.read()[3] for _ in range(2)], [b"kept", b"second"])
                 self.assertEqual(client.call("EXISTS", "undone"), 0)

@@ -310,26 +310,20 @@ TEST_CASE("replicas become equal by themselves, whatever one of them missed") {
   CHECK(ring.stores[2]->registers["a"].value == "only here");
 }
 
-TEST_CASE("what a client publishes reaches every other node once") {
+TEST_CASE("news are offered to a node that is linked, and not far behind") {
   SmallRing ring;
-  auto publish = [&](size_t unsent) {
-    Published published{false, "news", "hello"};
-    return ring.lanes[0]->broadcast(published,
-                                    [&](NodeIndex node) { return node == 1 ? unsent : 0; });
-  };
-  CHECK(publish(0) == 0);
-  ring.settle();
-  CHECK(ring.heard == std::vector<std::string>{"1 news hello", "2 news hello"});
-  ring.heard.clear();
-  // A node that is far behind misses it.
-  CHECK(publish(size_t{100} << 20) == 1);
-  ring.settle();
-  CHECK(ring.heard == std::vector<std::string>{"2 news hello"});
-  ring.heard.clear();
-  ring.cut(0, 2);
-  CHECK(publish(0) == 0);
+  std::string message;
+  Published published{false, "news", "hello"};
+  write_message(MessageKind::kPublished, 0, published, &message, kSkip);
+  CHECK(ring.lanes[0]->offer(1, message, 0));
+  CHECK(!ring.lanes[0]->offer(2, message, size_t{100} << 20));
   ring.settle();
   CHECK(ring.heard == std::vector<std::string>{"1 news hello"});
+  ring.heard.clear();
+  ring.cut(0, 2);
+  CHECK(ring.lanes[0]->offer(2, message, 0));
+  ring.settle();
+  CHECK(ring.heard.empty());
 }
 
 }  // namespace

@@ -27,8 +27,10 @@ struct Example : LaneParts {
 };
 
 TEST_CASE_FIXTURE(Example, "a node for which much waits is left out") {
-  CHECK(news.broadcast({false, "channel", "text"},
-                       [](NodeIndex node) { return node == 2 ? kMuch : 0; }) == 1);
+  std::string message;
+  Published published{false, "channel", "text"};
+  write_message(MessageKind::kPublished, 0, published, &message, kSkip);
+  CHECK(news.offer(1, message, 0));
   CHECK(!news.offer(2, "bytes", kMuch));
   CHECK(outbox.to_nodes[2].empty());
   const Message sent = take_one(outbox.to_nodes[1], MessageKind::kPublished);
