@@ -110,6 +110,9 @@ one_by_one = ['unity=off']
 allocator = get_option('allocator')
 needed = [
   ['boost', ['>=1.81'], 'libboost-dev, or libboost1.81-dev on Debian 12'],
+  ['geos_c', [], 'libgeos-dev'],
+  ['icui18n', [], 'libicu-dev'],
+  ['icuuc', [], 'libicu-dev'],
   ['stemmer', [], 'libstemmer-dev'],
   ['utf8proc', [], 'libutf8proc-dev'],
   ['liblz4', [], 'liblz4-dev'],
@@ -128,7 +131,7 @@ if allocator != 'system'
 endif
 libraries = {}
 foreach row : needed
-  if row[0] in ['lua5.1-cjson', 'mimalloc', 'stemmer', 'utf8proc']
+  if row[0] in ['geos_c', 'icui18n', 'icuuc', 'lua5.1-cjson', 'mimalloc', 'stemmer', 'utf8proc']
     library = cpp.find_library(row[0], required: false)
   else
     library = dependency(row[0], required: false)

@@ -39,7 +39,13 @@ dyno_search = static_library(
   cpp_pch: '../scripts/precompiled/engine.h',
   include_directories: root,
   implicit_include_directories: false,
-  dependencies: engine_deps + [libraries['stemmer'], libraries['utf8proc']],
+  dependencies: engine_deps + [
+    libraries['geos_c'],
+    libraries['icui18n'],
+    libraries['icuuc'],
+    libraries['stemmer'],
+    libraries['utf8proc'],
+  ],
 )
 engine_dep = declare_dependency(
   link_with: [dyno_search, dyno_engine],

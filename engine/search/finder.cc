@@ -5,6 +5,8 @@
 #include <bit>
 #include <set>
 
+#include "engine/search/spelling.h"
+
 namespace dyno::search {
 namespace {
 
@@ -34,7 +36,8 @@ Finder::Finder(const Index& index, const Request& request, const PartOrder& orde
       request_(request),
       order_(order),
       effort_(effort),
-      matcher_(make_matcher(request.query, index, effort, &scored_)) {
+      matcher_(make_matcher(request.query, index, effort, &scored_,
+                            request.is_profiled ? &profile_ : nullptr)) {
   for_each_gap(order, [&](const Numbered& first, const Numbered& last) {
     shows_all_ &= index.tokens().estimate(first, last) == 0;
   });
@@ -77,6 +80,27 @@ void Finder::find_tags(Part* part) const {
   });
 }
 
+void Finder::find_near_words(Part* part) const {
+  part->total = statistics().documents;
+  const std::vector<Request::Spelling::Word>& words = request_.spelling.words;
+  for (uint32_t i = 0; i < words.size() && !effort_.has_failed(); ++i) {
+    index_.terms().for_each(Terms::kWords, "", [&](TermId id, std::string_view text) {
+      if (text.empty() || !is_spelled_alike(request_, words[i].text, text, effort_)) {
+        return !effort_.has_failed();
+      }
+      const Term& term = index_.terms()[id];
+      NearWord near{i, std::string(text), shown_documents(term)};
+      term.for_each([&](const Posting& posting) {
+        near.is_in_fields =
+            near.is_in_fields ||
+            (is_shown(posting.doc) && std::ranges::binary_search(words[i].fields, posting.field));
+      });
+      if (near.documents != 0) part->near_words.push_back(std::move(near));
+      return effort_.spend(term.documents) && effort_.hold(sizeof(NearWord) + text.size());
+    });
+  }
+}
+
 void Finder::count(Part* part) const {
   part->total = statistics().documents;
   part->waiting_vectors = index_.waiting_vectors();
@@ -115,7 +139,7 @@ std::vector<DocId> Finder::list_nearest(size_t count) {
     for (const DocId doc : list_matches()) {
       if (!effort_.spend()) break;
       if (!index_.has(doc, clause.field)) continue;
-      found->push_back({vectors.rows().distance(clause.vector.data(), doc), doc});
+      found->push_back({vectors.distance(clause.vector.data(), doc), doc});
     }
   }
   const auto cut = found->begin() + static_cast<ptrdiff_t>(std::min(count, found->size()));
@@ -130,7 +154,7 @@ std::vector<DocId> Finder::list_nearest(size_t count) {
 std::optional<double> Finder::distance_of(DocId doc, size_t vector) const {
   const VectorClause& clause = request_.vector_clause(vector);
   if (!index_.has(doc, clause.field)) return std::nullopt;
-  const double distance = index_.vectors(clause.field).rows().distance(clause.vector.data(), doc);
+  const double distance = index_.vectors(clause.field).distance(clause.vector.data(), doc);
   if (vector < request_.query.ranges.size() && distance > clause.radius) return std::nullopt;
   return distance;
 }
@@ -148,6 +172,20 @@ double Finder::score_of(DocId doc, Scorer& scorer) {
   return std::tanh(score / static_cast<double>(request_.settings.tanh_factor));
 }
 
+std::vector<std::string> Finder::explanation_of(DocId doc, Scorer& scorer) {
+  std::vector<std::string> lines(1);
+  scorer.explain_to(&lines);
+  (void)score_of(doc, scorer);
+  scorer.explain_to(nullptr);
+  std::string& heading = lines.front();
+  heading = "Final " + std::string(kScoringNames[static_cast<size_t>(request_.scoring)]) +
+            ": document score " + number_text(index_[doc].score);
+  if (!request_.scores_terms()) return lines;
+  heading += ", words with their weights " + number_text(matcher_->score(doc, scorer));
+  if (minds_distance(request_.scoring)) heading += ", slop " + number_text(matcher_->spread(doc));
+  return lines;
+}
+
 std::vector<MatchedWord> Finder::matched_words(DocId doc, Scorer& scorer) {
   std::vector<Occurrence> found;
   matcher_->add_occurrences(doc, &found);
@@ -156,7 +194,7 @@ std::vector<MatchedWord> Finder::matched_words(DocId doc, Scorer& scorer) {
   for (const Occurrence& each : found) {
     if (!seen.emplace(each.field, each.word).second) continue;
     words.push_back({each.field, std::string(index_.terms().text_of(each.word)), each.term,
-                     scorer.coarse_rarity_of(each.term)});
+                     scorer.coarse_rarity_of(each.term), index_.language_of(doc)});
   }
   return words;
 }
@@ -165,6 +203,7 @@ Row Finder::row_of(const Hit& hit, Scorer& scorer) {
   Row row{std::string(hit.key)};
   row.rank = {hit.rank.is_missing, hit.rank.number, std::string(hit.rank.text)};
   if (request_.shows_scores) row.score = score_of(hit.doc, scorer);
+  if (request_.explains_scores) row.explanation = explanation_of(hit.doc, scorer);
   if (request_.query.nearest) row.distance = *distance_of(hit.doc, request_.query.ranges.size());
   for (const Request::Yield& yield : request_.yields) {
     const std::optional<double> distance = distance_of(hit.doc, yield.vector);

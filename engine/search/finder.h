@@ -25,6 +25,10 @@ class Finder {
   // Each is the key of a row.
   void find_tags(Part* part) const;
   void count(Part* part) const;
+  // Sets the total too.
+  void find_near_words(Part* part) const;
+  // What the clauses have done so far, if the request asks for that.
+  [[nodiscard]] const Profile& profile() const { return profile_; }
 
  private:
   struct Hit {
@@ -43,6 +47,7 @@ class Finder {
   [[nodiscard]] std::vector<DocId> list_nearest(size_t count);
   [[nodiscard]] std::optional<double> distance_of(DocId doc, size_t vector) const;
   [[nodiscard]] double score_of(DocId doc, Scorer& scorer);
+  [[nodiscard]] std::vector<std::string> explanation_of(DocId doc, Scorer& scorer);
   [[nodiscard]] Hit hit_of(DocId doc, Scorer& scorer);
   [[nodiscard]] std::vector<MatchedWord> matched_words(DocId doc, Scorer& scorer);
   [[nodiscard]] Row row_of(const Hit& hit, Scorer& scorer);
@@ -53,6 +58,7 @@ class Finder {
   Effort& effort_;
   bool shows_all_ = true;
   std::vector<TermId> scored_;
+  Profile profile_;
   std::unique_ptr<Matcher> matcher_;
 };
 

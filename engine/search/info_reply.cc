@@ -50,6 +50,14 @@ class Pairs {
   size_t count_ = 0;
 };
 
+void add_vamana(const Field& field, const VamanaOptions& options, Pairs* pairs) {
+  pairs->add("graph_max_degree", options.degree);
+  pairs->add("construction_window_size", field.building_breadth);
+  pairs->add("compression", options.compression.empty() ? "NO_COMPRESSION" : options.compression);
+  if (options.reduced_dimensions != 0) pairs->add("reduced_dim", options.reduced_dimensions);
+  if (!options.compression.empty()) pairs->add("training_threshold", options.training_threshold);
+}
+
 void reply_field(const Field& field, Reply& reply) {
   Pairs pairs(reply);
   pairs.add("identifier", field.identifier);
@@ -57,13 +65,18 @@ void reply_field(const Field& field, Reply& reply) {
   pairs.add("type", kFieldKindNames[static_cast<size_t>(field.kind)]);
   if (field.kind == FieldKind::kText) pairs.add("WEIGHT").number(field.weight);
   if (field.kind == FieldKind::kTag) pairs.add("SEPARATOR", field.separator);
+  if (field.kind == FieldKind::kGeoshape) {
+    pairs.add("coord_system", field.is_spherical ? "SPHERICAL" : "FLAT");
+  }
   if (field.kind == FieldKind::kVector) {
-    pairs.add("algorithm", field.has_graph ? "HNSW" : "FLAT");
+    pairs.add("algorithm", field.vamana ? "SVS-VAMANA" : field.has_graph ? "HNSW" : "FLAT");
     pairs.add("data_type", kComponentNames[static_cast<size_t>(field.shape.component)]);
     pairs.add("dim", field.shape.dimensions);
     pairs.add("distance_metric", kMetricNames[static_cast<size_t>(field.shape.metric)]);
   }
-  if (field.has_graph) {
+  if (field.vamana) {
+    add_vamana(field, *field.vamana, &pairs);
+  } else if (field.has_graph) {
     pairs.add("M", field.links);
     pairs.add("ef_construction", field.building_breadth);
   }

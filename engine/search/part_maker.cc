@@ -22,6 +22,7 @@ class PartMaker {
     // A row that has moved or ceased to match leaves a gap, which further attempts fill with spare
     // rows. The reply leaves out those that it does not need.
     constexpr size_t kFewRows = 8;
+    const Stopwatch watch;
     for (size_t spare = 0;;) {
       effort_.release_all();
       since_ = live_.catch_up(reader_);
@@ -30,6 +31,7 @@ class PartMaker {
       const Backlog& backlog = *live_.backlog();
       if (backlog.was_provisional(since_) && !reader_.setting().is_in_transaction()) continue;
       if (backlog.has_begun_anew(since_)) continue;
+      for (Profile& profile : part.profiles) profile.taken_ns = watch.taken_ns();
       if (gaps_ <= spare || !has_more_) return part;
       spare = 2 * gaps_ + kFewRows;
     }
@@ -39,9 +41,11 @@ class PartMaker {
   Part find(size_t spare) {
     Part part;
     const size_t wanted = request_.count == 0 ? 0 : request_.offset + request_.count + spare;
+    const Stopwatch finding;
     live_.read([&](const Index& index) {
       Finder finder(index, request_, order_, effort_);
       if (request_.kind == Request::Kind::kTagValues) return finder.find_tags(&part);
+      if (request_.kind == Request::Kind::kSpelling) return finder.find_near_words(&part);
       if (request_.needs_statistics()) {
         statistics_ =
             order_.round == PartOrder::Round::kRows ? order_.statistics : finder.statistics();
@@ -51,7 +55,13 @@ class PartMaker {
       } else {
         finder.find_rows(statistics_, wanted, &part, spare);
       }
+      if (request_.is_profiled) part.profiles.push_back(finder.profile());
     });
+    const Stopwatch loading;
+    for (Profile& profile : part.profiles) {
+      profile.finding_ns = finding.taken_ns();
+      profile.found = part.total;
+    }
     if (request_.kind == Request::Kind::kAggregate && part.total > Query::kRowsMax) {
       effort_.fail("ERR an aggregation reads at most 1000000 documents");
     }
@@ -69,6 +79,10 @@ class PartMaker {
     }
     gaps_ = 0;
     if (request_.loads_values()) load(&part, /*only_ranks=*/false);
+    for (Profile& profile : part.profiles) {
+      profile.loading_ns = loading.taken_ns();
+      profile.loaded = request_.loads_values() ? part.rows.size() : 0;
+    }
     return part;
   }
 
@@ -235,6 +249,7 @@ Part make_hybrid_part(LiveIndex& live, const Request& request, const PartOrder& 
     row.is_of_vector = true;
     part.rows.push_back(std::move(row));
   }
+  part.profiles.insert(part.profiles.end(), near.profiles.begin(), near.profiles.end());
   part.taken_us = monotonic_us() - began_us;
   return part;
 }

@@ -53,6 +53,17 @@ void reply_rank(const Request& request, const Rank& rank, Reply& reply) {
   reply.bulk(is_text ? "$" + rank.text : "#" + format_double(rank.number));
 }
 
+void reply_score(const Row& row, Reply& reply) {
+  if (row.explanation.empty()) return reply.number(row.score);
+  reply.array(2);
+  reply.number(row.score);
+  if (row.explanation.size() == 1) return reply.bulk(row.explanation.front());
+  reply.array(2);
+  reply.bulk(row.explanation.front());
+  reply.array(row.explanation.size() - 1);
+  for (const std::string& line : std::span(row.explanation).subspan(1)) reply.bulk(line);
+}
+
 void reply_computed(const Value& value, Reply& reply) {
   if (!value.shown.empty()) return reply.bulk(value.shown);
   if (value.is_null()) return reply.null();
@@ -109,6 +120,7 @@ Part join_hybrid_parts(const Request& request, std::vector<Part> parts) {
   std::vector<Part> of_vector(1);
   for (Part& part : parts) {
     whole.taken_us = std::max(whole.taken_us, part.taken_us);
+    std::ranges::move(part.profiles, std::back_inserter(whole.profiles));
     for (Row& row : std::exchange(part.rows, {})) {
       (row.is_of_vector ? of_vector.front() : part).rows.push_back(std::move(row));
     }
@@ -132,6 +144,8 @@ Part join_parts(const Request& request, std::vector<Part> parts) {
     whole.skipped += part.skipped;
     whole.top_score = std::max(whole.top_score, part.top_score);
     std::ranges::move(part.rows, std::back_inserter(whole.rows));
+    std::ranges::move(part.near_words, std::back_inserter(whole.near_words));
+    std::ranges::move(part.profiles, std::back_inserter(whole.profiles));
     if (part.unfit != 0 && (whole.unfit == 0 || part.unfit_key < whole.unfit_key)) {
       whole.unfit_key = part.unfit_key;
       whole.unfit_problem = part.unfit_problem;
@@ -193,7 +207,7 @@ void reply_search(const Request& request, const Part& whole, Reply& reply) {
       reply.bulk(row.key);
       if (request.shows_scores) {
         label(reply, "score");
-        reply.number(row.score);
+        reply_score(row, reply);
       }
       if (request.shows_payloads) {
         label(reply, "payload");

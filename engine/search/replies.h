@@ -20,6 +20,9 @@ namespace dyno::search {
 void reply_search(const Request& request, const Part& whole, Reply& reply);
 void reply_records(std::span<const Record> records, size_t total, Reply& reply);
 void reply_hybrid(const Table& table, int64_t taken_us, Reply& reply);
+// `taken_ns` is what the client's node has spent on the parts.
+void reply_profile(const Request& request, std::span<const Profile> profiles, int64_t taken_ns,
+                   Reply& reply);
 void reply_tags(const Part& whole, Reply& reply);
 void reply_info(const Definition& definition, const Part& whole, Reply& reply);
 

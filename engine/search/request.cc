@@ -19,8 +19,9 @@ int64_t allowed_timeout(int64_t timeout_ms) {
 
 class RequestReader {
  public:
-  RequestReader(Args args, Request* request)
+  RequestReader(Args args, const Synonyms* synonyms, Request* request)
       : args_(args), in_(args, 2), request_(*request), definition_(*request->definition) {
+    options_.synonyms = synonyms;
     const Settings& settings = request_.settings;
     request_.timeout_ms = allowed_timeout(settings.timeout_ms);
     request_.scoring = settings.scoring;
@@ -34,15 +35,19 @@ class RequestReader {
   }
 
   std::string read() {
-    const std::string name = to_upper(args_[0]);
+    std::string name = to_upper(args_[0]);
+    if (name == "FT.PROFILE") name = read_profiled();
     if (name == "FT.INFO") {
       request_.kind = Request::Kind::kInfo;
-    } else if (name == "FT.CREATE" || name == "FT.ALTER") {
+    } else if (name == "FT.CREATE" || name == "FT.ALTER" || name == "FT.SYNUPDATE") {
       request_.kind = Request::Kind::kPresence;
       request_.timeout_ms = Request::kTimeoutMsMax;
     } else if (name == "FT.HYBRID") {
       request_.kind = Request::Kind::kHybrid;
       read_hybrid();
+    } else if (name == "FT.SPELLCHECK") {
+      request_.kind = Request::Kind::kSpelling;
+      read_spelling();
     } else if (name == "FT.TAGVALS") {
       request_.kind = Request::Kind::kTagValues;
       request_.tag_field = field_of(FieldKind::kTag);
@@ -54,6 +59,13 @@ class RequestReader {
     } else {
       request_.kind = name == "FT.AGGREGATE" ? Request::Kind::kAggregate : Request::Kind::kSearch;
       read_query();
+    }
+    if (request_.is_profiled && request_.cursor_count != 0) {
+      in_.fail("FT.PROFILE does not support cursor");
+    }
+    for (const std::string& group : synonym_groups_) {
+      const WordSet& words = options_.synonyms->words_by_group().at(group);
+      request_.synonyms.push_back({group, {words.begin(), words.end()}});
     }
     return in_.error();
   }
@@ -68,6 +80,56 @@ class RequestReader {
   void parse(std::string_view text, Query* query) {
     query->expansions_max = static_cast<size_t>(request_.settings.expansions_max);
     in_.fail(parse_query(text, definition_, options_, query));
+    synonym_groups_.merge(query->synonym_groups);
+  }
+
+  // Returns the name of the command.
+  std::string read_profiled() {
+    static constexpr std::string_view kProfiled[] = {"SEARCH", "AGGREGATE", "HYBRID"};
+    const std::optional<size_t> chosen = in_.take_one_of<size_t>(kProfiled);
+    if (!chosen) in_.expect("SEARCH, AGGREGATE or HYBRID");
+    request_.is_profiled = true;
+    request_.limits_profile = in_.take("LIMITED");
+    if (!in_.take("QUERY")) in_.expect("QUERY");
+    return "FT." + std::string(kProfiled[chosen.value_or(0)]);
+  }
+
+  // Words are then looked for under only those of their forms that the name stands for.
+  void keep_expansion(std::string_view name) {
+    options_.finds_stems &= is_word(name, "SBSTEM");
+    options_.finds_sounds &= is_word(name, "PHONETIC");
+    if (!is_word(name, "SYNONYM")) options_.synonyms = nullptr;
+  }
+
+  void read_spelling() {
+    Request::Spelling& spelling = request_.spelling;
+    const std::string_view text = in_.text("a query");
+    while (in_.has_more()) {
+      if (in_.take("DISTANCE")) {
+        spelling.edits = static_cast<size_t>(in_.integer("a distance", 1, 4));
+      } else if (in_.take("TERMS")) {
+        const bool includes = in_.take("INCLUDE");
+        if (!includes && !in_.take("EXCLUDE")) in_.expect("INCLUDE or EXCLUDE");
+        (includes ? spelling.included : spelling.excluded).emplace(in_.text("a dictionary"));
+      } else if (in_.take("DIALECT")) {
+        options_.dialect = static_cast<int>(in_.integer("a dialect", 1, 4));
+      } else if (!read_common_option()) {
+        in_.expect("DISTANCE, TERMS or DIALECT");
+      }
+    }
+    keep_expansion("");
+    Query query;
+    parse(text, &query);
+    note_spelled(query.root);
+  }
+
+  void note_spelled(const Clause& clause) {
+    for (const Clause& child : clause.children) note_spelled(child);
+    if (clause.kind != Clause::Kind::kWord && clause.kind != Clause::Kind::kPhrase) return;
+    for (const TermPattern& pattern : clause.patterns) {
+      if (pattern.form != TermPattern::Form::kExact || pattern.text.empty()) continue;
+      request_.spelling.words.push_back({pattern.text, clause.fields});
+    }
   }
 
   void read_query() {
@@ -79,7 +141,10 @@ class RequestReader {
       if (read_query_option() || (is_search() ? read_search_option() : read_aggregate_option())) {
         continue;
       }
-      in_.expect("an option", {"EXPANDER", "EXPLAINSCORE", "FORMAT"});
+      in_.expect("an option", {"EXPLAINSCORE"});
+    }
+    if (request_.explains_scores && !request_.shows_scores) {
+      in_.fail("EXPLAINSCORE must be accompanied with WITHSCORES");
     }
     if (!in_.error().empty()) return;
     Query& query = request_.query;
@@ -120,7 +185,7 @@ class RequestReader {
         read_load();
       } else if (!in_.take("NOSORT") && !read_common_option() && !read_cursor_option() &&
                  !request_.pipeline.read_step(in_)) {
-        in_.expect("an option", {"EXPLAINSCORE", "FORMAT"});
+        in_.expect("an option", {"EXPLAINSCORE"});
       }
     }
     if (request_.cursor_count == 0) {
@@ -150,6 +215,7 @@ class RequestReader {
     search.settings = request_.settings;
     search.count = request_.fusion.window;
     search.computes = true;
+    search.is_profiled = request_.is_profiled;
     search.shows_all = request_.shows_all;
     search.shows_arrays = request_.shows_arrays;
     search.shown = request_.shown;
@@ -208,7 +274,13 @@ class RequestReader {
 
   bool read_query_option() {
     if (in_.take("VERBATIM")) {
-      options_.is_verbatim = true;
+      keep_expansion("");
+    } else if (in_.take("EXPANDER")) {
+      if (in_.take_any({"SBSTEM", "SYNONYM", "PHONETIC"})) {
+        keep_expansion(args_[in_.position() - 1]);
+      } else if (!in_.take("DEFAULT")) {
+        in_.expect("DEFAULT, SBSTEM, SYNONYM or PHONETIC");
+      }
     } else if (in_.take("NOSTOPWORDS")) {
       options_.keeps_stopwords = true;
     } else if (in_.take("DIALECT")) {
@@ -232,6 +304,10 @@ class RequestReader {
   bool read_common_option() {
     if (in_.take("TIMEOUT")) {
       request_.timeout_ms = allowed_timeout(in_.integer("milliseconds", 0, INT64_MAX));
+      return true;
+    }
+    if (in_.take("FORMAT")) {
+      if (!in_.take("STRING")) in_.expect("STRING", {"EXPAND"});
       return true;
     }
     if (!in_.take("PARAMS")) return false;
@@ -289,6 +365,8 @@ class RequestReader {
       request_.has_content = false;
     } else if (in_.take("WITHSCORES")) {
       request_.shows_scores = true;
+    } else if (in_.take("EXPLAINSCORE")) {
+      request_.explains_scores = true;
     } else if (in_.take("WITHPAYLOADS")) {
       request_.shows_payloads = true;
     } else if (in_.take("WITHSORTKEYS")) {
@@ -412,7 +490,7 @@ class RequestReader {
     const std::optional<FieldId> id = definition_.find(*sort_name_);
     if (const std::optional<size_t> vector = find_yield(*sort_name_)) {
       order = {By::kDistance, is_descending_, 0, *vector};
-    } else if (!id || definition_.fields[*id].kind == FieldKind::kVector) {
+    } else if (!id || definition_.fields[*id].kind >= FieldKind::kVector) {
       in_.fail("Property " + cited(*sort_name_) + " not loaded nor in schema");
     } else {
       const Field& field = definition_.fields[*id];
@@ -465,6 +543,7 @@ class RequestReader {
   Request& request_;
   const Definition& definition_;
   QueryOptions options_;
+  WordSet synonym_groups_;
   std::vector<Clause> filters_;
   std::vector<std::pair<std::string_view, std::string_view>> named_;  // By RETURN or LOAD, and AS.
   std::set<std::string> shown_names_;
@@ -475,17 +554,19 @@ class RequestReader {
 }  // namespace
 
 std::optional<Request> Request::parse(Args args, SharedDefinition definition,
-                                      const Settings& settings, std::string* error) {
+                                      const Settings& settings, std::string* error,
+                                      const Synonyms* synonyms) {
   Request request;
   request.definition = std::move(definition);
   request.settings = settings;
-  *error = RequestReader(args, &request).read();
+  *error = RequestReader(args, synonyms, &request).read();
   if (!error->empty()) return std::nullopt;
   return request;
 }
 
 uint64_t Request::digest() const {
-  const std::string bytes = body_bytes(settings);
+  std::string bytes = body_bytes(settings);
+  for (const SynonymGroup& group : synonyms) bytes += body_bytes(group);
   return XXH3_64bits_withSeed(bytes.data(), bytes.size(), definition->digest);
 }
 
@@ -503,14 +584,14 @@ bool Request::has_changed_meaning() const {
   };
   if (kind == Kind::kKeys) return definition->skips_initial_scan();
   if (kind == Kind::kInfo || kind == Kind::kTagValues) return false;
-  return kind == Kind::kPresence || kind == Kind::kHybrid || has_other_settings ||
-         (query.has_words && !is_plain) ||
+  return kind == Kind::kPresence || kind == Kind::kHybrid || kind == Kind::kSpelling ||
+         is_profiled || has_other_settings || (query.has_words && !is_plain) ||
          (needs_scores() && (minds_distance(scoring) || query.has_weighted_tags)) ||
          (definition->is_json && !std::ranges::all_of(shown, is_read_alike));
 }
 
 std::string Request::encode(const PartOrder& part_order) const {
-  return encode_order(part_order, settings, has_changed_meaning());
+  return encode_order(part_order, {settings, synonyms}, has_changed_meaning());
 }
 
 Shown shown_for(const Definition& definition, std::string_view name) {

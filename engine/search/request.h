@@ -24,6 +24,7 @@ struct Request {
     kHybrid,
     kInfo,
     kTagValues,
+    kSpelling,
     kKeys,      // To be deleted. The total tells whether more are left.
     kPresence,  // For SKIPINITIALSCAN. The total tells whether there is a document.
   };
@@ -42,11 +43,23 @@ struct Request {
     size_t vector = 0;
     std::string name;
   };
+  struct Spelling {
+    struct Word {
+      std::string text;
+      std::vector<FieldId> fields;
+    };
 
-  // Of FT.SEARCH, FT.AGGREGATE, FT.HYBRID, FT.EXPLAIN, FT.INFO, FT.TAGVALS, and the commands that
-  // create, alter or drop an index. Nothing after an error.
+    std::vector<Word> words;
+    size_t edits = 1;
+    WordSet included;  // Names of dictionaries.
+    WordSet excluded;
+  };
+
+  // Of the commands that search, explain or describe an index, and those that create, alter or drop
+  // one. Nothing after an error.
   [[nodiscard]] static std::optional<Request> parse(Args args, SharedDefinition definition,
-                                                    const Settings& settings, std::string* error);
+                                                    const Settings& settings, std::string* error,
+                                                    const Synonyms* synonyms = nullptr);
 
   // Parts that were made for a request with the same arguments and this digest fit this one.
   [[nodiscard]] uint64_t digest() const;
@@ -87,7 +100,9 @@ struct Request {
   Kind kind = Kind::kSearch;
   SharedDefinition definition;
   Settings settings;
+  std::vector<SynonymGroup> synonyms;  // Those that the query needs.
   Query query;
+  Spelling spelling;
   FieldId tag_field = 0;
   int64_t timeout_ms = kTimeoutMsMax;
   Scoring scoring = Scoring::kBm25;
@@ -99,6 +114,9 @@ struct Request {
   bool has_content = true;
   bool shows_all = false;
   bool shows_scores = false;
+  bool explains_scores = false;
+  bool is_profiled = false;
+  bool limits_profile = false;
   bool shows_payloads = false;
   bool shows_ranks = false;
   bool shows_arrays = false;  // From dialect 3 on.

@@ -31,6 +31,9 @@ enum class CatalogKind : uint8_t {
   kUserFiles = 5,
   kIndex = 6,
   kIndexAlias = 7,
+  kSynonym = 8,
+  kDictionaryWord = 9,
+  kIndexUse = 10,
 };
 
 // Views in the entries that it returns are valid until the next change.

@@ -5,6 +5,8 @@
 #include "engine/search/part_maker.h"
 #include "engine/search/replies.h"
 #include "engine/search/schema/search_module.h"
+#include "engine/search/spelling.h"
+#include "protocol/peer_version.h"
 #include "protocol/words.h"
 #include "src/commands/families.h"
 #include "src/peers/ring_node.h"
@@ -56,7 +58,8 @@ bool refuses_elsewhere(Context& c) {
 SharedIndex find_index(Context& c, std::string_view name) {
   SharedIndex index = keeper_of(c).indexes().find(name);
   const bool is_query = c.spec->name == "FT.SEARCH" || c.spec->name == "FT.AGGREGATE" ||
-                        c.spec->name == "FT.HYBRID" || c.spec->name.starts_with("FT.EXPLAIN");
+                        c.spec->name == "FT.HYBRID" || c.spec->name == "FT.PROFILE" ||
+                        c.spec->name.starts_with("FT.EXPLAIN");
   const std::string error = index != nullptr
                                 ? refusal_of_index(c.session, *c.spec, c.args, *index->definition())
                             : is_query ? std::string(echo(name)) + ": no such index"
@@ -66,13 +69,38 @@ SharedIndex find_index(Context& c, std::string_view name) {
   return nullptr;
 }
 
-void change_declarations(Context& c, const IndexKeeper::Edit& edit) {
-  if (refuses_elsewhere(c)) return;
-  if (const std::string error = keeper_of(c).change(edit); !error.empty()) return refuse(c, error);
+// False after an error. Else the reply is left to the caller.
+bool edit_declarations(Context& c, const IndexKeeper::Edit& edit) {
+  if (refuses_elsewhere(c)) return false;
+  if (const std::string error = keeper_of(c).change(edit); !error.empty()) {
+    refuse(c, error);
+    return false;
+  }
   RingNode* ring = parts_of<SearchFamily>(c).ring;
   client_of(c).has_changed_catalog = ring != nullptr && ring->catalog() != nullptr;
   stats().changes.add();
-  c.reply.ok();
+  return true;
+}
+
+void change_declarations(Context& c, const IndexKeeper::Edit& edit) {
+  if (edit_declarations(c, edit)) c.reply.ok();
+}
+
+// While the ring has a node of 0.3.0, which does not know these things.
+std::string refusal_by_version(Context& c, std::string_view things) {
+  const RingNode* ring = parts_of<SearchFamily>(c).ring;
+  return ring == nullptr ? "" : ring->refusal_by_version(kPeerVersion3, things);
+}
+
+// Queries may be reading the present one.
+Lexicon& copy_lexicon(Declarations& all) {
+  const auto copy = std::make_shared<Lexicon>(*all.lexicon);
+  all.lexicon = copy;
+  return *copy;
+}
+
+void drop_synonyms(Declarations& all, const std::string& index) {
+  if (all.lexicon->synonyms.contains(index)) copy_lexicon(all).synonyms.erase(index);
 }
 
 std::string refusal_of(const Context& c, const Definition& definition) {
@@ -138,7 +166,9 @@ Part whole_of(Context& c, LiveIndex& index, const Request& request, Effort& effo
 }
 
 std::optional<Request> parse_request(Context& c, SharedDefinition definition, std::string* error) {
-  return Request::parse(c.args, std::move(definition), Settings(c.limits.modules), error);
+  const SharedLexicon lexicon = keeper_of(c).indexes().lexicon();
+  const Synonyms* synonyms = lexicon->synonyms_of(definition->name);
+  return Request::parse(c.args, std::move(definition), Settings(c.limits.modules), error, synonyms);
 }
 
 // Nothing records which keys are older than an index, and each node builds its own again and again.
@@ -167,6 +197,8 @@ void ft_create(Context& c) {
   change_declarations(c, [&](Declarations& all) {
     if (declared(all, definition->name)) return std::string(is_lenient(c) ? "" : kIndexExists);
     all.indexes.emplace(definition->name, definition);
+    // Another node may have added some while an index of this name was dropped.
+    drop_synonyms(all, definition->name);
     return std::string();
   });
 }
@@ -222,6 +254,87 @@ void ft_list_aliases(Context& c) {
   for (const auto& [alias, name] : all.aliases) c.reply.bulk(alias);
 }
 
+// Adds the arguments from `first` on to the list that args[name] names, by add(lexicon, word).
+template <class Add>
+std::string add_listed(Context& c, size_t name, size_t first, Declarations& all, const Add& add) {
+  constexpr std::string_view kTooMany =
+      "ERR synonyms and dictionaries have at most 100000 words together, in 16 MiB";
+  if (c.args.size() - first > Lexicon::kWordsMax) return std::string(kTooMany);
+  for (Arguments in(c.args, name); in.has_more();) {
+    const std::string_view word = in.text("a word");
+    if (word.empty() || word.size() > Lexicon::kWordBytesMax) in.reject("1 to 256 bytes");
+    if (!in.error().empty()) return in.error();
+  }
+  Lexicon& lexicon = copy_lexicon(all);
+  for (const std::string_view word : c.args.subspan(first)) add(lexicon, word);
+  if (!lexicon.is_within_limits()) return std::string(kTooMany);
+  return refusal_by_version(c, "synonyms and dictionaries");
+}
+
+void ft_update_synonyms(Context& c) {
+  const SharedIndex index = find_index(c, c.args[1]);
+  if (index == nullptr) return;
+  const bool skips = alters_without_scan(*c.spec, c.args);
+  if (const std::string refusal = skips ? refusal_to_skip(c, index->definition()) : "";
+      !refusal.empty()) {
+    return refuse(c, refusal);
+  }
+  const std::string& name = index->definition()->name;
+  const std::string group(c.args[2]);
+  change_declarations(c, [&](Declarations& all) {
+    if (!all.indexes.contains(name)) return std::string(kUnknownIndex);
+    return add_listed(c, 2, skips ? 4 : 3, all, [&](Lexicon& lexicon, std::string_view word) {
+      lexicon.synonyms[name].add(group, lower_case(word));
+    });
+  });
+}
+
+void ft_dump_synonyms(Context& c) {
+  const SharedIndex index = find_index(c, c.args[1]);
+  if (index == nullptr) return;
+  const SharedLexicon lexicon = keeper_of(c).indexes().lexicon();
+  const Synonyms* synonyms = lexicon->synonyms_of(index->definition()->name);
+  if (synonyms == nullptr) return c.reply.map(0);
+  c.reply.map(synonyms->groups_by_word().size());
+  for (const auto& [word, groups] : synonyms->groups_by_word()) {
+    c.reply.bulk(word);
+    c.reply.array(groups.size());
+    for (const std::string& group : groups) c.reply.bulk(group);
+  }
+}
+
+void ft_add_to_dictionary(Context& c) {
+  const std::string name(c.args[1]);
+  int64_t added = 0;
+  const auto add = [&](Lexicon& lexicon, std::string_view word) {
+    added += lexicon.dictionaries[name].emplace(word).second ? 1 : 0;
+  };
+  if (edit_declarations(c, [&](Declarations& all) { return add_listed(c, 1, 2, all, add); })) {
+    c.reply.integer(added);
+  }
+}
+
+void ft_delete_from_dictionary(Context& c) {
+  const std::string name(c.args[1]);
+  size_t deleted = 0;
+  const bool is_done = edit_declarations(c, [&](Declarations& all) {
+    WordSets& dictionaries = copy_lexicon(all).dictionaries;
+    WordSet& words = dictionaries[name];
+    for (const std::string_view word : c.args.subspan(2)) deleted += words.erase(std::string(word));
+    if (words.empty()) dictionaries.erase(name);
+    return std::string();
+  });
+  if (is_done) c.reply.integer(static_cast<int64_t>(deleted));
+}
+
+void ft_dump_dictionary(Context& c) {
+  const SharedLexicon lexicon = keeper_of(c).indexes().lexicon();
+  const auto found = lexicon->dictionaries.find(c.args[1]);
+  if (found == lexicon->dictionaries.end()) return c.reply.set(0);
+  c.reply.set(found->second.size());
+  for (const std::string& word : found->second) c.reply.bulk(word);
+}
+
 void ft_list(Context& c) {
   const std::vector<SharedIndex> all = keeper_of(c).indexes().all();
   c.reply.set(all.size());
@@ -239,6 +352,18 @@ void ft_dump(Context& c) {
   for (const auto& [alias, name] : all.aliases) {
     append_request(&commands, {"FT._ALIASADDIFNX", alias, name});
   }
+  const auto add_lists = [&](const std::vector<std::string_view>& head, const WordSets& lists) {
+    for (const auto& [name, listed] : lists) {
+      std::vector<std::string_view> words = head;
+      words.push_back(name);
+      words.insert(words.end(), listed.begin(), listed.end());
+      append_request(&commands, words);
+    }
+  };
+  for (const auto& [name, synonyms] : all.lexicon->synonyms) {
+    if (all.indexes.contains(name)) add_lists({"FT.SYNUPDATE", name}, synonyms.words_by_group());
+  }
+  add_lists({"FT.DICTADD"}, all.lexicon->dictionaries);
   c.reply.bulk(commands);
 }
 
@@ -261,7 +386,7 @@ void reply_hybrid_cursors(Context& c, const Request& request, Part whole, Effort
   for (Row& row : whole.rows) parts[row.is_of_vector ? 1 : 0].rows.push_back(std::move(row));
   Table by_text = aggregate(request, std::move(parts[0]), effort);
   Table by_vector = aggregate(request, std::move(parts[1]), effort);
-  if (effort.has_failed()) return refuse(c, effort.error());
+  if (effort.has_failed()) return;
   Cursors& cursors = keeper_of(c).cursors();
   const std::optional<uint64_t> first = cursors.keep(request, std::move(by_text), c.random());
   if (!first) return c.error(kTooManyCursors);
@@ -275,6 +400,38 @@ void reply_hybrid_cursors(Context& c, const Request& request, Part whole, Effort
   c.reply.integer(static_cast<int64_t>(*first));
   c.reply.simple("VSIM");
   c.reply.integer(static_cast<int64_t>(*second));
+}
+
+// It writes nothing if the effort fails.
+void reply_whole(Context& c, const Request& request, Part whole, Effort& effort) {
+  using Kind = Request::Kind;
+  if (request.kind == Kind::kSearch) return reply_search(request, whole, c.reply);
+  if (request.kind == Kind::kTagValues) return reply_tags(whole, c.reply);
+  if (request.kind == Kind::kInfo) return reply_info(*request.definition, whole, c.reply);
+  if (request.kind == Kind::kSpelling) {
+    return reply_spelling(request, whole, *keeper_of(c).indexes().lexicon(), effort, c.reply);
+  }
+  if (request.kind == Kind::kHybrid && request.cursor_count != 0) {
+    return reply_hybrid_cursors(c, request, std::move(whole), effort);
+  }
+  const int64_t began_us = monotonic_us() - whole.taken_us;
+  Table table = aggregate(request, std::move(whole), effort);
+  if (effort.has_failed()) return;
+  if (request.kind == Kind::kAggregate) return reply_aggregate(c, request, std::move(table));
+  reply_hybrid(table, monotonic_us() - began_us, c.reply);
+}
+
+void reply_profiled(Context& c, const Request& request, Part whole, Effort& effort) {
+  const Stopwatch watch;
+  const std::vector<Profile> profiles = std::move(whole.profiles);
+  const bool has_names = c.reply.version() == 3;
+  const size_t begun = c.reply.begin();
+  if (has_names) c.reply.simple("Results");
+  reply_whole(c, request, std::move(whole), effort);
+  if (effort.has_failed()) return c.reply.rewind(begun);
+  if (has_names) c.reply.simple("Profile");
+  reply_profile(request, profiles, watch.taken_ns(), c.reply);
+  has_names ? c.reply.finish_map(begun, 2) : c.reply.finish_array(begun, 2);
 }
 
 void ft_query(Context& c) {
@@ -294,19 +451,8 @@ void ft_query(Context& c) {
   Effort effort(request->timeout_ms);
   Part whole = whole_of(c, *index, *request, effort);
   if (effort.has_failed()) return refuse(c, effort.error());
-  if (request->kind == Request::Kind::kSearch) return reply_search(*request, whole, c.reply);
-  if (request->kind == Request::Kind::kTagValues) return reply_tags(whole, c.reply);
-  if (request->kind == Request::Kind::kInfo)
-    return reply_info(*request->definition, whole, c.reply);
-  if (request->kind == Request::Kind::kHybrid && request->cursor_count != 0) {
-    return reply_hybrid_cursors(c, *request, std::move(whole), effort);
-  }
-  const int64_t began_us = monotonic_us() - whole.taken_us;
-  Table table = aggregate(*request, std::move(whole), effort);
-  if (effort.has_failed()) return refuse(c, effort.error());
-  if (request->kind == Request::Kind::kAggregate)
-    return reply_aggregate(c, *request, std::move(table));
-  reply_hybrid(table, monotonic_us() - began_us, c.reply);
+  (request->is_profiled ? reply_profiled : reply_whole)(c, *request, std::move(whole), effort);
+  if (effort.has_failed()) refuse(c, effort.error());
 }
 
 // Each under its own lock, so that no client waits for all.
@@ -352,6 +498,7 @@ void ft_drop(Context& c) {
   }
   change_declarations(c, [&](Declarations& all) {
     all.indexes.erase(definition.name);
+    drop_synonyms(all, definition.name);
     std::erase_if(all.aliases, [&](const auto& alias) { return alias.second == definition.name; });
     return std::string();
   });
@@ -378,9 +525,9 @@ void ft_cursor(Context& c) {
 void ft_part(Context& c) {
   const RingNode* ring = parts_of<SearchFamily>(c).ring;
   PartOrder order;
-  std::optional<Settings> settings;
+  OrderContext context;
   if (ring == nullptr || !c.session.is_forwarded || c.in_exec ||
-      !decode_order(c.args[1], &order, &settings)) {
+      !decode_order(c.args[1], &order, &context)) {
     return c.error(kNoOrder);
   }
   const Args asked = c.args.subspan(2);
@@ -397,8 +544,13 @@ void ft_part(Context& c) {
   }
   error = refusal_of_part(*ring, order);
   if (!error.empty()) return c.error(error);
+  Synonyms synonyms;
+  for (const SynonymGroup& group : context.synonyms) {
+    for (const std::string& word : group.words) synonyms.add(group.name, word);
+  }
+  const std::optional<Settings>& settings = context.settings;
   const auto request =
-      Request::parse(asked, index->definition(), settings.value_or(Settings()), &error);
+      Request::parse(asked, index->definition(), settings.value_or(Settings()), &error, &synonyms);
   if (!request) return refuse(c, error);
   if (!settings && request->has_changed_meaning()) return c.error(kNeedsUpgrade);
   if (order.has_others && !index->is_built() && request->kind != Request::Kind::kInfo &&
@@ -421,6 +573,7 @@ constexpr uint32_t kSearches = kReadonly | kLocksItself;
 constexpr auto kOf = kSearchGroup;
 constexpr std::string_view kFrom = "8.0.0";
 constexpr std::string_view kPerDocument = "O(N) for N documents that match";
+constexpr std::string_view kPerListedWord = "O(N) for N words of all synonyms and dictionaries";
 constexpr std::string_view kForImports = "The form that an import gets from its source.";
 constexpr std::string_view kSchema =
     "name [ON (HASH | JSON)] [PREFIX count prefix [prefix ...]] [option [option ...]] SCHEMA field "
@@ -456,6 +609,22 @@ const CommandSpec kSearchRows[] = {
     {"FT.HYBRID", -7, kSearches, {}, kOf, "8.4.0", kPerDocument,
      "Combines a search by text and one by a vector into one ranking.",
      "name SEARCH query VSIM field vector [option [option ...]]", ft_query},
+    {"FT.PROFILE", -5, kSearches, {}, kOf, kFrom, kPerDocument,
+     "Runs a search, and shows where each node has spent its time.",
+     "name (SEARCH | AGGREGATE | HYBRID) [LIMITED] QUERY query [option [option ...]]", ft_query},
+    {"FT.SPELLCHECK", -3, kSearches, {}, kOf, kFrom, "O(N) for N distinct words of the index",
+     "Proposes corrections for the words of a query that no document has.", kQuery, ft_query},
+    {"FT.SYNUPDATE", -4, kMayScan, {}, kOf, kFrom, kPerListedWord,
+     "Adds words to a group of synonyms.", "name group [SKIPINITIALSCAN] word [word ...]",
+     ft_update_synonyms},
+    {"FT.SYNDUMP", 2, kReadonly, {}, kOf, kFrom, "O(N) for N synonyms",
+     "Returns the synonyms of an index, each with its groups.", "name", ft_dump_synonyms},
+    {"FT.DICTADD", -3, kDefines, {}, kOf, kFrom, kPerListedWord, "Adds words to a dictionary.",
+     "dictionary word [word ...]", ft_add_to_dictionary},
+    {"FT.DICTDEL", -3, kWrite, {}, kOf, kFrom, kPerListedWord, "Removes words from a dictionary.",
+     "dictionary word [word ...]", ft_delete_from_dictionary},
+    {"FT.DICTDUMP", 2, kReadonly, {}, kOf, kFrom, "O(N) for N words",
+     "Returns the words of a dictionary.", "dictionary", ft_dump_dictionary},
     {"FT.TAGVALS", 3, kSearches, {}, kOf, kFrom, "O(N) for N tags",
      "Returns the distinct tags of a field.", "name field", ft_query},
     {"FT.EXPLAIN", -3, kReadonly, {}, kOf, kFrom, "O(1)", "Shows how a query is understood.",
@@ -475,7 +644,7 @@ const CommandSpec kSearchRows[] = {
     {"FT._ALIASADDIFNX", 3, kDefines, {}, kOf, kFrom, "O(1)", kForImports, "alias name", ft_alias},
     {"FT._ALIASDELIFX", 2, kWrite, {}, kOf, kFrom, "O(1)", kForImports, "alias", ft_alias},
     {"FT._DUMP", 1, kAdmin, {}, kOf, kFrom, "O(N) for N indexes",
-     "Returns the commands that make all indexes and aliases, in RESP.", "", ft_dump},
+     "Returns the commands that make all indexes, aliases and lists of words, in RESP.", "", ft_dump},
     {"FT._PART", -4, kSearches | kNoMulti | kNoScript | kNoMonitor, {}, kOf, kFrom, kPerDocument,
      "Only for the nodes of a ring: one node's part of a search.", "order word [word ...]",
      ft_part},

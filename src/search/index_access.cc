@@ -15,6 +15,7 @@ bool deletes_documents(const CommandSpec& spec, Args args) {
 }
 
 bool alters_without_scan(const CommandSpec& spec, Args args) {
+  if (spec.name == "FT.SYNUPDATE") return is_word(args[3], "SKIPINITIALSCAN");
   return spec.name == "FT.ALTER" && is_word(args[2], "SKIPINITIALSCAN");
 }
 

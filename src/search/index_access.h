@@ -13,7 +13,7 @@ namespace dyno {
 
 // FT.DROPINDEX with DD, and its older form.
 [[nodiscard]] bool deletes_documents(const CommandSpec& spec, Args args);
-// FT.ALTER with SKIPINITIALSCAN, from a client.
+// FT.ALTER or FT.SYNUPDATE with SKIPINITIALSCAN, from a client.
 [[nodiscard]] bool alters_without_scan(const CommandSpec& spec, Args args);
 // The error; empty if it may.
 [[nodiscard]] std::string refusal_of_index(const Session& session, const CommandSpec& spec,

@@ -14,7 +14,8 @@
 namespace dyno {
 namespace {
 
-constexpr CatalogKind kKindsOfSearch[] = {CatalogKind::kIndex, CatalogKind::kIndexAlias};
+constexpr CatalogKind kKindsOfSearch[] = {CatalogKind::kIndex, CatalogKind::kIndexAlias,
+                                          CatalogKind::kSynonym, CatalogKind::kDictionaryWord};
 
 struct Declared {
   CatalogKind kind = CatalogKind::kIndex;
@@ -29,6 +30,15 @@ struct DeclaredList {
   void visit(auto& codec) { codec(all); }
 };
 
+// The name of an entry without a value.
+struct ListedWord {
+  std::string_view index;  // Empty for a dictionary.
+  std::string_view list;   // A group of synonyms, or a dictionary.
+  std::string_view word;
+
+  void visit(auto& codec) { codec(index, list, word); }
+};
+
 DeclaredList list_of(const search::Declarations& declarations) {
   DeclaredList list;
   for (const auto& [name, definition] : declarations.indexes) {
@@ -37,13 +47,35 @@ DeclaredList list_of(const search::Declarations& declarations) {
   for (const auto& [alias, name] : declarations.aliases) {
     list.all.push_back({CatalogKind::kIndexAlias, alias, name});
   }
+  const auto add_words = [&](CatalogKind kind, std::string_view index, const auto& lists) {
+    for (const auto& [name, words] : lists) {
+      for (const std::string& word : words) {
+        list.all.push_back({kind, body_bytes(ListedWord{index, name, word}), ""});
+      }
+    }
+  };
+  for (const auto& [index, synonyms] : declarations.lexicon->synonyms) {
+    add_words(CatalogKind::kSynonym, index, synonyms.words_by_group());
+  }
+  add_words(CatalogKind::kDictionaryWord, "", declarations.lexicon->dictionaries);
+  std::ranges::sort(list.all);
   return list;
 }
 
 // Returns why it is left out.
-std::string add_declared(const Declared& each, search::Declarations* declarations) {
+std::string add_declared(const Declared& each, search::Declarations* declarations,
+                         search::Lexicon* lexicon) {
   std::string error;
-  if (each.kind == CatalogKind::kIndexAlias) {
+  if (each.kind == CatalogKind::kSynonym || each.kind == CatalogKind::kDictionaryWord) {
+    ListedWord listed;
+    if (!read_body(each.name, &listed)) return "a word is malformed";
+    const std::string list(listed.list);
+    if (each.kind == CatalogKind::kSynonym) {
+      lexicon->synonyms[std::string(listed.index)].add(list, std::string(listed.word));
+    } else {
+      lexicon->dictionaries[list].emplace(listed.word);
+    }
+  } else if (each.kind == CatalogKind::kIndexAlias) {
     declarations->aliases[each.name] = each.value;
   } else if (auto definition = search::Definition::decode(each.value, &error)) {
     declarations->indexes[each.name] = std::move(definition);
@@ -95,6 +127,10 @@ std::optional<RingTask> IndexKeeper::task() const {
   return linking.total == 0 ? std::nullopt : std::optional(linking);
 }
 
+bool IndexKeeper::keeps(CatalogKind kind) {
+  return std::ranges::count(kKindsOfSearch, kind) != 0;
+}
+
 CatalogKeeper* IndexKeeper::catalog() const {
   const RingNode* ring = parts_.ring;
   return ring == nullptr ? nullptr : ring->catalog();
@@ -106,9 +142,10 @@ std::optional<std::string> IndexKeeper::start() {
   std::string why = storage == nullptr ? "" : storage->read_record(record_names::kIndexes, &bytes);
   DeclaredList list;
   if (!bytes.empty() && !read_body(bytes, &list)) why = "their record is malformed";
-  search::Declarations declarations;
+  const auto lexicon = std::make_shared<search::Lexicon>();
+  search::Declarations declarations{.lexicon = lexicon};
   for (const Declared& each : list.all) {
-    if (why.empty()) why = add_declared(each, &declarations);
+    if (why.empty()) why = add_declared(each, &declarations, lexicon.get());
   }
   if (!why.empty()) return "the definitions of indexes cannot be read: " + why;
   worker_.wake(indexes_.adopt(std::move(declarations)));
@@ -208,11 +245,12 @@ void IndexKeeper::begin(Catalog& catalog) {
 void IndexKeeper::apply(const Catalog& catalog) {
   const std::lock_guard lock(mutex_);
   if (unshared_ != 0) return;
-  search::Declarations shared;
+  const auto lexicon = std::make_shared<search::Lexicon>();
+  search::Declarations shared{.lexicon = lexicon};
   for (const CatalogKind kind : kKindsOfSearch) {
     for (const CatalogEntry& entry : catalog.existing(kind)) {
       const Declared each{kind, std::string(entry.name), std::string(entry.value)};
-      if (const std::string error = add_declared(each, &shared); !error.empty()) {
+      if (const std::string error = add_declared(each, &shared, lexicon.get()); !error.empty()) {
         parts_.log.write(LogLevel::kWarning, "an index of the ring is left out",
                          {{"index", each.name}, {"reason", error}});
       }
@@ -226,6 +264,7 @@ std::shared_ptr<const search::Request> IndexKeeper::request_of(const Client& cli
                                                                Args args) const {
   const bool needs_contents = spec.name == "FT.SEARCH" || spec.name == "FT.AGGREGATE" ||
                               spec.name == "FT.HYBRID" || spec.name == "FT.INFO" ||
+                              spec.name == "FT.PROFILE" || spec.name == "FT.SPELLCHECK" ||
                               spec.name == "FT.TAGVALS" || alters_without_scan(spec, args);
   const bool deletes = deletes_documents(spec, args);
   const bool creates = spec.name == "FT.CREATE";
@@ -241,8 +280,8 @@ std::shared_ptr<const search::Request> IndexKeeper::request_of(const Client& cli
   // The first has to ask whether there is anything to skip, and the second is refused.
   if (definition->skips_initial_scan() ? deletes : creates) return nullptr;
   const search::Settings settings(parts_.executor.limits().modules);
-  std::optional<search::Request> request =
-      search::Request::parse(args, definition, settings, &error);
+  std::optional<search::Request> request = search::Request::parse(
+      args, definition, settings, &error, indexes_.lexicon()->synonyms_of(definition->name));
   return request ? std::make_shared<search::Request>(std::move(*request)) : nullptr;
 }
 

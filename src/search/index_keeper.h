@@ -5,6 +5,9 @@
 //
 //   the record := list of (kind:u8 name:bytes value:bytes)     as the catalog's entries
 //
+// Each synonym and each word of a dictionary is an entry of its own, so that those which are added
+// at different nodes all stay.
+//
 // Thread-safe.
 #pragma once
 
@@ -52,16 +55,19 @@ class IndexKeeper final : public SearchHost {
   [[nodiscard]] std::string change(const Edit& edit);
   // After a command has succeeded: a flush of database 0 drops all indexes.
   void note_done(const Session& session, const CommandSpec& spec) {
-    if (!indexes_.empty() && spec.name.starts_with("FLUSH")) [[unlikely]]
+    if (has_indexes() && spec.name.starts_with("FLUSH")) [[unlikely]]
       note_flush(session, spec);
   }
 
+  [[nodiscard]] static bool keeps(CatalogKind kind);
   // On the catalog's thread: see CatalogContents.
   void begin(Catalog& catalog);
   void apply(const Catalog& catalog);
 
   // SearchHost.
-  [[nodiscard]] bool has_indexes() const override { return !indexes_.empty(); }
+  [[nodiscard]] bool has_indexes() const override {
+    return !indexes_.empty() || indexes_.has_dictionaries();
+  }
   [[nodiscard]] std::shared_ptr<const search::Request> request_of(const Client& client,
                                                                   const CommandSpec& spec,
                                                                   Args args) const override;

@@ -238,8 +238,7 @@ void SharedState::take_edits(Catalog& catalog) const {
 void SharedState::apply(Catalog& catalog, const Catalog::Names& merged) {
   for (const auto& [kind, names] : merged) {
     if (kind == CatalogKind::kLibrary) apply_libraries(catalog);
-    if (kind == CatalogKind::kIndex || kind == CatalogKind::kIndexAlias)
-      parts_.indexes.apply(catalog);
+    if (IndexKeeper::keeps(kind)) parts_.indexes.apply(catalog);
     if (kind == CatalogKind::kScript) apply_scripts(catalog, names);
     for (const std::string& name : names) {
       if (kind == CatalogKind::kUser && !name.empty()) apply_user(catalog, name);

@@ -93,6 +93,8 @@ LIBRARIES = {
     r"<yaml": r"src/config/foreign/yaml_pool\.cc",
     r"<rocksdb/": r"(engine/disk/store|tests)/\w*rocks\w*\.(cc|h)",
     r"<(libstemmer|utf8proc)": r"engine/search/schema/language\.cc",
+    r"<geos": r"engine/search/schema/geoshape\.cc",
+    r"<unicode/": r"engine/search/schema/chinese\.cc",
     r"<(lz4|zstd)": r"protocol/(compression|decompressor)\.cc",
     r"<openssl/": r"(src/os|bench/load)/tls_stream\.cc|(src/acl/secrets|engine/script/sha1)\.cc",
     r"<(lua|lualib|lauxlib)\.h": r"engine/script/lua_\w+\.cc",

@@ -5,6 +5,7 @@
 #include <cstring>
 
 #include "engine/keyspace/keyspace.h"
+#include "engine/search/schema/phonetics.h"
 
 namespace dyno::search {
 namespace {
@@ -87,6 +88,10 @@ TermId Index::stem_in(DocId doc, TermId word) const {
   return stem ? terms_.find(Terms::kStems, *stem) : kNoTerm;
 }
 
+TermId Index::sound_in_index(TermId word) const {
+  return terms_.find(Terms::kSounds, sound_of(terms_.text_of(word)));
+}
+
 size_t Index::waiting_vectors() const {
   size_t count = 0;
   for (const auto& field : vectors_) count += field == nullptr ? 0 : field->waiting_count();
@@ -155,11 +160,12 @@ void Index::put_uncounted(const Document& document) {
   replace(found->second, &document);
 }
 
-void Index::add_terms(FieldId id, std::string_view text, std::vector<uint32_t>* cells) {
+void Index::add_terms(FieldId id, std::string_view text, Language language,
+                      std::vector<uint32_t>* cells) {
   const Field& field = definition_->fields[id];
   if (field.kind == FieldKind::kText) {
     if (text.empty() && field.indexes_empty) cells->push_back(terms_.use(Terms::kWords, ""));
-    for (const std::string& word : words_of(text)) {
+    for (const std::string& word : words_of(text, language)) {
       if (definition_->is_stopword(word)) continue;
       cells->push_back(terms_.use_word(word, definition_->language));
     }
@@ -179,13 +185,14 @@ void Index::add_terms(FieldId id, std::string_view text, std::vector<uint32_t>* 
 std::vector<uint32_t> Index::cells_of(const Document& document) {
   const std::vector<Field>& fields = definition_->fields;
   std::vector<uint32_t> cells(2 * fields.size() + (has_extras() ? 2 : 1));
+  const Language language = document.language.value_or(definition_->language);
   size_t columns = 0;
   const auto mark = [&] { cells[columns++] = static_cast<uint32_t>(cells.size()); };
   for (FieldId id = 0; id < fields.size(); ++id) {
     mark();
     const Document::Values& values = document.fields[id];
     for (const std::string& text : values.texts) {
-      if (fields[id].is_indexed) add_terms(id, text, &cells);
+      if (fields[id].is_indexed) add_terms(id, text, language, &cells);
       cells.push_back(kNoTerm);
     }
     append_cells(values.numbers.data(), values.numbers.size() * sizeof(double), &cells);
@@ -199,7 +206,7 @@ std::vector<uint32_t> Index::cells_of(const Document& document) {
   }
   if (has_extras()) {
     mark();
-    cells.push_back(static_cast<uint32_t>(document.language.value_or(definition_->language)));
+    cells.push_back(static_cast<uint32_t>(language));
     if (document.payload) append_text(*document.payload, &cells);
   }
   mark();
@@ -210,30 +217,38 @@ void Index::post(DocId doc, FieldId id, Column cells, bool adds) {
   const Field& field = definition_->fields[id];
   const Column values = column(cells, id);
   if (!field.has_terms()) {
-    for (size_t i = 0; field.is_indexed && i < values.size() / 2; ++i) {
+    const size_t most = field.kind == FieldKind::kGeoshape ? 1 : SIZE_MAX;
+    for (size_t i = 0; field.is_indexed && i < std::min(most, values.size() / 2); ++i) {
       const Numbered item{number_in(values, i), doc};
       adds ? numbers_[id].insert(item) : numbers_[id].erase(item);
     }
     return;
   }
   std::vector<TermId> all(values.begin(), values.end());
-  // A word holds only its stem in the language of the index. The document holds any other.
+  // A word holds only its stem in the language of the index. The document holds any other, and the
+  // sounds.
   std::vector<TermId> held;
+  const auto add_held = [&](FieldId space, std::string_view text) {
+    all.push_back(adds ? terms_.use(space, text) : terms_.find(space, text));
+    if (!adds) held.push_back(all.back());
+  };
   const Language language = language_in(cells);
   for (const TermId term : values) {
-    if (term == kNoTerm || field.kind != FieldKind::kText || !field.is_stemmed) continue;
+    if (term == kNoTerm || field.kind != FieldKind::kText) continue;
+    const std::string sound = field.is_phonetic ? sound_of(terms_.text_of(term)) : "";
+    if (!sound.empty()) add_held(Terms::kSounds, sound);
+    if (!field.is_stemmed) continue;
     if (language == definition_->language) {
       all.push_back(terms_[term].stem);
     } else if (const auto stem = Terms::indexed_stem(terms_.text_of(term), language)) {
-      all.push_back(adds ? terms_.use(Terms::kStems, *stem) : terms_.find(Terms::kStems, *stem));
-      if (!adds) held.push_back(all.back());
+      add_held(Terms::kStems, *stem);
     }
   }
   count_terms(std::move(all), [&](TermId term, size_t count) {
     const Posting posting{doc, id, static_cast<uint16_t>(std::min<size_t>(count, UINT16_MAX))};
     adds ? terms_.add(term, posting) : terms_.remove(term, posting);
   });
-  for (const TermId stem : held) terms_.release(stem);
+  for (const TermId term : held) terms_.release(term);
 }
 
 void Index::measure(Stored* stored) {

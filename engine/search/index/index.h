@@ -69,6 +69,7 @@ class Index {
   [[nodiscard]] int64_t bytes() const { return bytes_; }
 
   [[nodiscard]] const Terms& terms() const { return terms_; }
+  // Of a shape, only the first.
   [[nodiscard]] const Numbers& numbers(FieldId field) const { return numbers_[field]; }
   [[nodiscard]] const Numbers& tokens() const { return tokens_; }
   [[nodiscard]] const Numbers& due_times() const { return due_times_; }
@@ -86,8 +87,11 @@ class Index {
   // REQUIRES: has(), and the field is sortable and has terms.
   [[nodiscard]] std::string_view sort_text(DocId doc, FieldId field) const;
   [[nodiscard]] std::optional<std::string_view> payload_of(DocId doc) const;
+  [[nodiscard]] Language language_of(DocId doc) const { return language_in(docs_[doc].cells); }
   // In the document's language. kNoTerm if the word has none.
   [[nodiscard]] TermId stem_in(DocId doc, TermId word) const;
+  // kNoTerm unless a PHONETIC field has a word that sounds so.
+  [[nodiscard]] TermId sound_in_index(TermId word) const;
   // Calls visit(field, position, word) for all its words. As in Redis, the positions run on from
   // field to field, and leap between the values of one field.
   template <class Visit>
@@ -118,7 +122,8 @@ class Index {
   }
   [[nodiscard]] Language language_in(Column cells) const;
   [[nodiscard]] std::vector<uint32_t> cells_of(const Document& document);
-  void add_terms(FieldId id, std::string_view text, std::vector<uint32_t>* cells);
+  void add_terms(FieldId id, std::string_view text, Language language,
+                 std::vector<uint32_t>* cells);
   void put_uncounted(const Document& document);
   // `document` is null for a removal.
   void replace(DocId doc, const Document* document);

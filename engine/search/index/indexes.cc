@@ -20,6 +20,11 @@ std::vector<SharedIndex> Indexes::all() const {
   return indexes;
 }
 
+SharedLexicon Indexes::lexicon() const {
+  const std::lock_guard lock(mutex_);
+  return declarations_.lexicon;
+}
+
 Declarations Indexes::declarations() const {
   const std::lock_guard lock(mutex_);
   return declarations_;
@@ -29,6 +34,7 @@ std::vector<SharedIndex> Indexes::adopt(Declarations declarations) {
   static std::atomic<uint64_t> versions{0};
   const std::lock_guard lock(mutex_);
   declarations_ = std::move(declarations);
+  has_dictionaries_.store(!declarations_.lexicon->dictionaries.empty());
   std::vector<SharedIndex> gone;
   std::erase_if(live_, [&](const auto& each) {
     const auto now = declarations_.indexes.find(each.first);

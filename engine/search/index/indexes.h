@@ -12,14 +12,16 @@
 
 #include "engine/keyspace/key_observer.h"
 #include "engine/search/index/live_index.h"
+#include "engine/search/schema/lexicon.h"
 
 namespace dyno::search {
 
 struct Declarations {
   static constexpr size_t kMost = 1024;  // Of each.
 
-  std::map<std::string, SharedDefinition, std::less<>> indexes;
-  std::map<std::string, std::string, std::less<>> aliases;
+  std::map<std::string, SharedDefinition, std::less<>> indexes = {};
+  std::map<std::string, std::string, std::less<>> aliases = {};
+  SharedLexicon lexicon = std::make_shared<Lexicon>();
 };
 
 using SharedIndex = std::shared_ptr<LiveIndex>;
@@ -30,6 +32,8 @@ class Indexes final : public KeyObserver {
   ~Indexes() override { keyspace_.observers().unsubscribe(*this); }
 
   [[nodiscard]] bool empty() const { return version_.load() == 0; }
+  [[nodiscard]] bool has_dictionaries() const { return has_dictionaries_.load(); }
+  [[nodiscard]] SharedLexicon lexicon() const;
   // By its name or an alias. Null if there is none.
   [[nodiscard]] SharedIndex find(std::string_view name) const;
   [[nodiscard]] std::vector<SharedIndex> all() const;
@@ -45,6 +49,7 @@ class Indexes final : public KeyObserver {
   Keyspace& keyspace_;
   // Of the set of indexes, and unique in the process; 0: it is empty.
   std::atomic<uint64_t> version_{0};
+  std::atomic<bool> has_dictionaries_{false};
   mutable std::mutex mutex_;
   Declarations declarations_;
   std::map<std::string, SharedIndex, std::less<>> live_;

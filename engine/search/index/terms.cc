@@ -40,7 +40,7 @@ TermId Terms::use(FieldId space, std::string_view text) {
 
 std::optional<std::string> Terms::indexed_stem(std::string_view word, Language language) {
   constexpr size_t kStemmedBytesMin = 4;
-  if (word.size() < kStemmedBytesMin) return std::nullopt;
+  if (word.size() < kStemmedBytesMin && language != Language::kChinese) return std::nullopt;
   std::string stem = stem_of(word, language);
   return stem == word ? std::nullopt : std::optional(std::move(stem));
 }

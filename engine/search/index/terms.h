@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The dictionary of an index: its tags, words and stems, each with the documents that have it. A
-// term's name begins with two bytes for its space: the number of a tag field, kWords or kStems.
+// The dictionary of an index: its tags, words, stems and sounds, each with the documents that have
+// it. A term's name begins with two bytes for its space: a tag field, kWords, kStems or kSounds.
 #pragma once
 
 #include <cstdint>
@@ -49,6 +49,7 @@ struct Term {
 
 class Terms {
  public:
+  static constexpr FieldId kSounds = 0xfffd;
   static constexpr FieldId kWords = 0xfffe;
   static constexpr FieldId kStems = 0xffff;
   static constexpr size_t kSpaceBytes = 2;

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The vectors of a field, and their graph if it has one.
+// The vectors of a field, and their graph if it has one. A vector's row has the number of its
+// document, unless documents may have several. A document is as near as its nearest vector.
 #pragma once
 
 #include <optional>
@@ -19,6 +20,7 @@ class VectorField : public memory::Counted {
 
   explicit VectorField(const Field& field)
       : shape_(field.shape),
+        has_several_(field.has_several_vectors()),
         rows_(field.shape, field.has_graph && vectors::Sketcher::suits(field.shape)) {
     if (field.has_graph) index_.emplace(rows_, field.links, field.building_breadth);
   }
@@ -29,8 +31,13 @@ class VectorField : public memory::Counted {
   [[nodiscard]] size_t linked_count() const { return index_ ? index_->linked_count() : 0; }
   [[nodiscard]] size_t waiting_count() const { return index_ ? index_->waiting().size() : 0; }
 
-  // Either vector may be none. One that stays the same keeps its links.
-  void replace(DocId doc, bool had_one, std::span<const char> vector);
+  // REQUIRES: it has a vector.
+  [[nodiscard]] double distance(const char* vector, DocId doc) const {
+    return has_several_ ? least_distance(vector, doc) : rows_.distance(vector, doc);
+  }
+
+  // There may be none, before or afterwards. One that stays the same keeps its links.
+  void replace(DocId doc, bool had_one, std::span<const char> vectors);
   // Links one vector; false if none waits.
   bool link() { return index_ && index_->link(); }
 
@@ -46,14 +53,27 @@ class VectorField : public memory::Counted {
                                                                   double epsilon) const;
 
  private:
-  // The documents of these nodes, as far as they pass.
-  [[nodiscard]] std::vector<Neighbour> documents_of(std::span<const Neighbour> nodes,
-                                                    const char* vector, const Filter& filter) const;
+  void replace_row(DocId row, bool had_one, std::span<const char> vector);
+  [[nodiscard]] double least_distance(const char* vector, DocId doc) const;
+  // Of rows, it makes their documents, each once.
+  void group_by_owner(const char* vector, std::vector<Neighbour>* found) const;
+  // As walk(), but for rows.
+  [[nodiscard]] std::optional<std::vector<Neighbour>> walk_rows(std::span<const char> vector,
+                                                                size_t count, size_t breadth,
+                                                                const Filter& filter) const;
+  // The rows of these nodes, as far as they pass.
+  [[nodiscard]] std::vector<Neighbour> rows_of(std::span<const Neighbour> nodes, const char* vector,
+                                               const Filter& filter) const;
   void add_waiting(const char* vector, const Filter& filter, std::vector<Neighbour>* found) const;
 
   const VectorShape shape_;
+  const bool has_several_;
   vectors::VectorRows rows_;
   std::optional<vectors::GraphIndex> index_;
+  // These are empty unless documents may have several.
+  memory::Vector<memory::Vector<DocId>> owned_rows_;  // By document.
+  memory::Vector<DocId> owners_;                      // By row.
+  memory::Vector<DocId> free_rows_;
 };
 
 }  // namespace dyno::search

@@ -13,11 +13,26 @@ std::string pattern_text(const TermPattern& pattern) {
   return std::string(kForms[static_cast<size_t>(pattern.form)]) + "{" + pattern.text + "}";
 }
 
+std::string expansions_of(const Clause& word) {
+  std::string text;
+  const auto add = [&](std::string_view sign, const std::string& term) {
+    if (!term.empty())
+      text.append(text.empty() ? "" : " ").append(sign).append(term + "(expanded)");
+  };
+  add("+", word.stem);
+  add("<", word.sound);
+  for (const std::string& synonym : word.synonyms) add("~", synonym);
+  return text;
+}
+
 // What a clause has besides its children and patterns.
 std::string detail_of(const Clause& clause, const Query& query) {
   switch (clause.kind) {
     case Clause::Kind::kWord:
-      return clause.stem.empty() ? "" : "+" + clause.stem + "(expanded)";
+      return expansions_of(clause);
+    case Clause::Kind::kGeoshape:
+      return std::string(kRelationNames[static_cast<size_t>(clause.relation)]) +
+             (clause.shape.size() == kGeoshapeBoxNumbers ? " a point" : " a polygon");
     case Clause::Kind::kRange:
       return format_double(clause.interval.least) + " to " + format_double(clause.interval.most);
     case Clause::Kind::kCircle:
@@ -33,10 +48,7 @@ std::string detail_of(const Clause& clause, const Query& query) {
 
 void explain_clause(const Clause& clause, const Query& query, const Definition& definition,
                     const std::string& indent, std::string* out) {
-  constexpr std::string_view kKinds[] = {"<WILDCARD>", "<EMPTY>",   "INTERSECT", "UNION", "NOT",
-                                         "OPTIONAL",   "UNION",     "EXACT",     "TAG",   "NUMERIC",
-                                         "GEO",        "ISMISSING", "VECTOR",    "IDS"};
-  out->append(indent).append(kKinds[static_cast<size_t>(clause.kind)]);
+  out->append(indent).append(name_of(clause.kind));
   if (clause.fields.size() == 1) *out += ":@" + definition.fields[clause.fields.front()].name;
   const std::string detail = detail_of(clause, query);
   if (!detail.empty() || !clause.children.empty() || !clause.patterns.empty()) {
@@ -59,6 +71,13 @@ void explain_clause(const Clause& clause, const Query& query, const Definition& 
 }
 
 }  // namespace
+
+std::string_view name_of(Clause::Kind kind) {
+  constexpr std::string_view kKinds[] = {
+      "<WILDCARD>", "<EMPTY>", "INTERSECT", "UNION",     "NOT",    "OPTIONAL", "UNION",   "EXACT",
+      "TAG",        "NUMERIC", "GEO",       "ISMISSING", "VECTOR", "IDS",      "GEOSHAPE"};
+  return kKinds[static_cast<size_t>(kind)];
+}
 
 std::string explain(const Query& query, const Definition& definition) {
   std::string text = query.nearest ? "VECTOR {\n" : "";

@@ -73,13 +73,14 @@ std::vector<Mark> find_marks(const Definition& definition, std::string_view iden
   std::vector<Mark> marks;
   if (by_word.empty()) return marks;
   size_t position = 0;
-  for_each_word(text, [&](const std::string& word, size_t begin, size_t end) {
-    if (!definition.is_stopword(word)) ++position;
-    const auto found = by_word.find(word);
-    if (found == by_word.end()) return effort.spend();
-    marks.push_back({begin, end, position, found->second});
-    return effort.hold(sizeof(Mark));
-  });
+  for_each_word(text, matches.front().language,
+                [&](const std::string& word, size_t begin, size_t end) {
+                  if (!definition.is_stopword(word)) ++position;
+                  const auto found = by_word.find(word);
+                  if (found == by_word.end()) return effort.spend();
+                  marks.push_back({begin, end, position, found->second});
+                  return effort.hold(sizeof(Mark));
+                });
   return marks;
 }
 
@@ -149,9 +150,17 @@ std::pair<size_t, size_t> context_of(std::string_view text, Marks marks, size_t 
   if (words <= inner_words) return {begin, end};
   const size_t reach = (words - inner_words) / 2 * kBytesPerWord;
   size_t first = std::max(least, begin - std::min(begin, reach));
+  size_t last = std::min(most, end + reach);
+  // Its words have nothing between them, so it is cut between letters.
+  if (marks.front().match->language == Language::kChinese) {
+    const auto is_inside = [&](size_t at) { return at < text.size() && (text[at] & 0xc0) == 0x80; };
+    last = last + 1 == text.size() ? text.size() : std::max(last, end);
+    while (first < begin && is_inside(first)) ++first;
+    while (last > end && is_inside(last)) --last;
+    return {first, last};
+  }
   while (first < begin && is_word_byte(text[first])) ++first;
   while (first < begin && !is_word_byte(text[first])) ++first;
-  size_t last = std::min(most, end + reach);
   while (last > end && is_word_byte(text[last])) --last;
   while (last > end && !is_word_byte(text[last])) --last;
   return {first, last + 1};

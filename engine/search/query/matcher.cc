@@ -136,7 +136,10 @@ class TermMatcher final : public Matcher {
     const size_t before = found->size();
     index.for_each_word(doc, [&](FieldId field, int64_t position, TermId word) {
       if (!std::ranges::binary_search(fields_, field)) return;
-      const TermId term = is_present(word) ? word : index.stem_in(doc, word);
+      TermId term = is_present(word) ? word : index.stem_in(doc, word);
+      if (!is_present(term) && index.definition().fields[field].is_phonetic) {
+        term = index.sound_in_index(word);
+      }
       if (is_present(term)) found->push_back({position, field, word, term});
     });
     if (!occurrence_count_->admits(doc, found->size() - before)) {
@@ -348,13 +351,14 @@ class NearMatcher final : public Matcher {
         vectors_(ground.index.vectors(clause.field)),
         scan_(ground, [this, ground](DocId doc) {
           return ground.index.has(doc, clause_.field) &&
-                 vectors_.rows().distance(clause_.vector.data(), doc) <= clause_.radius;
+                 vectors_.distance(clause_.vector.data(), doc) <= clause_.radius;
         }) {}
 
   // More than a small part of an intersection, for which exact tests are faster than a walk.
   size_t estimate() override {
     constexpr size_t kWalk = 2000;
-    return scan_.estimate() - vectors_.linked_count() + kWalk + vectors_.linked_count() / 100;
+    const size_t linked = std::min(vectors_.linked_count(), scan_.estimate());
+    return scan_.estimate() - linked + kWalk + linked / 100;
   }
   Docs list() override {
     const auto found = vectors_.walk_within(clause_.vector, clause_.radius, clause_.epsilon);
@@ -370,6 +374,104 @@ class NearMatcher final : public Matcher {
   const VectorField& vectors_;
   ScanMatcher scan_;
 };
+
+class GeoshapeMatcher final : public Matcher {
+ public:
+  GeoshapeMatcher(Ground ground, const Clause& clause)
+      : ground_(ground),
+        field_(clause.fields.front()),
+        test_(clause.shape, clause.relation, ground.index.definition().fields[field_].is_spherical),
+        candidates_(ground, field_, intervals_of(test_), [](double) { return true; }) {}
+
+  size_t estimate() override { return candidates_.estimate(); }
+  Docs list() override {
+    Docs docs = candidates_.list();
+    std::erase_if(docs, [this](DocId doc) { return !test(doc); });
+    return docs;
+  }
+  bool test(DocId doc) override {
+    using Verdict = GeoshapeTest::Verdict;
+    if (!ground_.index.has(doc, field_) || !ground_.effort.spend()) return false;
+    Verdict verdict = test_.judge_box(read(doc, kGeoshapeBoxNumbers));
+    if (verdict == Verdict::kOpen && ground_.effort.has_time()) {
+      verdict = test_.judge(read(doc, ground_.index.number_count(doc, field_)));
+    }
+    if (verdict == Verdict::kOpen) {
+      ground_.effort.fail("ERR the shape of " + cited(*ground_.index[doc].key) +
+                          " cannot be compared with that of the query");
+    }
+    return verdict == Verdict::kYes;
+  }
+
+ private:
+  static std::vector<Interval> intervals_of(const GeoshapeTest& test) {
+    std::vector<Interval> intervals;
+    for (const auto& [least, most] : test.left_edges()) intervals.push_back({least, most});
+    return intervals;
+  }
+  // The first numbers of its shape.
+  const Geoshape& read(DocId doc, size_t count) {
+    shape_.resize(count);
+    for (size_t i = 0; i < count; ++i) shape_[i] = ground_.index.number_of(doc, field_, i);
+    return shape_;
+  }
+
+  Ground ground_;
+  FieldId field_;
+  GeoshapeTest test_;
+  NumberMatcher candidates_;
+  Geoshape shape_;
+};
+
+// Notes in a step of a profile what another matcher does.
+class ProfiledMatcher final : public Matcher {
+ public:
+  ProfiledMatcher(OwnMatcher inner, Profile& profile, size_t step)
+      : inner_(std::move(inner)), profile_(profile), step_(step) {
+    profile_.steps[step_].estimate = inner_->estimate();
+  }
+
+  size_t estimate() override { return inner_->estimate(); }
+  Docs list() override {
+    const Stopwatch watch;
+    Docs docs = inner_->list();
+    note(watch, docs.size());
+    return docs;
+  }
+  bool test(DocId doc) override {
+    const Stopwatch watch;
+    const bool passes = inner_->test(doc);
+    note(watch, 1);
+    return passes;
+  }
+  double score(DocId doc, Scorer& scorer) override { return inner_->score(doc, scorer); }
+  void add_occurrences(DocId doc, std::vector<Occurrence>* found) override {
+    inner_->add_occurrences(doc, found);
+  }
+  double spread(DocId doc) override { return inner_->spread(doc); }
+
+ private:
+  void note(const Stopwatch& watch, size_t reads) {
+    profile_.steps[step_].taken_ns += watch.taken_ns();
+    profile_.steps[step_].reads += reads;
+  }
+
+  OwnMatcher inner_;
+  Profile& profile_;
+  size_t step_;
+};
+
+Profile::Step step_of(const Clause& clause, size_t depth) {
+  Profile::Step step{static_cast<uint8_t>(std::min<size_t>(depth, UINT8_MAX)),
+                     std::string(name_of(clause.kind)), ""};
+  if (clause.kind == Clause::Kind::kWord) step.type = "TEXT";
+  if (clause.kind == Clause::Kind::kAll) step.type = "WILDCARD";
+  if (clause.kind == Clause::Kind::kStopword) step.type = "EMPTY";
+  for (const TermPattern& pattern : clause.patterns) {
+    step.term += (step.term.empty() ? "" : " ") + pattern.text;
+  }
+  return step;
+}
 
 bool fits_pattern(const TermPattern& pattern, std::string_view text) {
   switch (pattern.form) {
@@ -388,13 +490,21 @@ bool fits_pattern(const TermPattern& pattern, std::string_view text) {
 
 class MatcherBuilder {
  public:
-  MatcherBuilder(const Query& query, Ground ground, std::vector<TermId>* scored)
-      : query_(query), ground_(ground), index_(ground.index), scored_(*scored) {}
+  MatcherBuilder(const Query& query, Ground ground, std::vector<TermId>* scored, Profile* profile)
+      : query_(query), ground_(ground), index_(ground.index), scored_(*scored), profile_(profile) {}
 
-  OwnMatcher build(const Clause& clause) {
+  OwnMatcher build(const Clause& clause, size_t depth = 0) {
+    if (profile_ == nullptr) return build_bare(clause, depth);
+    const size_t step = profile_->steps.size();
+    profile_->steps.push_back(step_of(clause, depth));
+    return std::make_unique<ProfiledMatcher>(build_bare(clause, depth), *profile_, step);
+  }
+
+ private:
+  OwnMatcher build_bare(const Clause& clause, size_t depth) {
     using Kind = Clause::Kind;
     std::vector<OwnMatcher> parts;
-    for (const Clause& child : clause.children) parts.push_back(build(child));
+    for (const Clause& child : clause.children) parts.push_back(build(child, depth + 1));
     switch (clause.kind) {
       case Kind::kAll:
         return everything();
@@ -429,6 +539,8 @@ class MatcherBuilder {
         });
       case Kind::kNear:
         return std::make_unique<NearMatcher>(ground_, query_.ranges[clause.near]);
+      case Kind::kGeoshape:
+        return std::make_unique<GeoshapeMatcher>(ground_, clause);
       case Kind::kKeys:
       case Kind::kStopword:
         break;
@@ -440,7 +552,6 @@ class MatcherBuilder {
     return std::make_unique<ListMatcher>(std::move(docs));
   }
 
- private:
   OwnMatcher scan(std::function<bool(DocId)> holds) {
     return std::make_unique<ScanMatcher>(ground_, std::move(holds));
   }
@@ -481,20 +592,32 @@ class MatcherBuilder {
     return ids;
   }
 
-  // The word itself, the words with its stem, and the stem as a word.
   OwnMatcher word(const Clause& clause) {
-    OwnMatcher exact = terms(expand(Terms::kWords, clause.patterns), clause.fields, clause.weight);
-    if (clause.stem.empty()) return exact;
+    std::vector<OwnMatcher> parts;
+    const auto add = [&](std::vector<TermId> ids) {
+      parts.push_back(terms(std::move(ids), clause.fields, clause.weight));
+    };
+    add(expand(Terms::kWords, clause.patterns));
+    if (!clause.stem.empty()) parts.push_back(kin_of(clause));
+    if (!clause.sound.empty()) add({index_.terms().find(Terms::kSounds, clause.sound)});
+    std::vector<TermId> synonyms;
+    for (const std::string& each : clause.synonyms) {
+      synonyms.push_back(index_.terms().find(Terms::kWords, each));
+    }
+    if (!synonyms.empty()) add(std::move(synonyms));
+    if (parts.size() == 1) return std::move(parts.front());
+    return std::make_unique<OrMatcher>(ground_, std::move(parts), 1);
+  }
+
+  // The words with its stem, and the stem as a word.
+  OwnMatcher kin_of(const Clause& clause) {
     std::vector<TermId> kin = {index_.terms().find(Terms::kStems, clause.stem)};
     if (clause.stem != clause.patterns.front().text) {
       kin.push_back(index_.terms().find(Terms::kWords, clause.stem));
     }
     std::vector<FieldId> stemmed = clause.fields;
     std::erase_if(stemmed, [&](FieldId id) { return !index_.definition().fields[id].is_stemmed; });
-    std::vector<OwnMatcher> parts;
-    parts.push_back(std::move(exact));
-    parts.push_back(terms(std::move(kin), std::move(stemmed), clause.weight));
-    return std::make_unique<OrMatcher>(ground_, std::move(parts), 1);
+    return terms(std::move(kin), std::move(stemmed), clause.weight);
   }
 
   OwnMatcher phrase(const Clause& clause) {
@@ -536,6 +659,7 @@ class MatcherBuilder {
   const Ground ground_;
   const Index& index_;
   std::vector<TermId>& scored_;
+  Profile* profile_;
   size_t expansions_ = 0;
   std::shared_ptr<OccurrenceCount> occurrence_count_ = std::make_shared<OccurrenceCount>();
 };
@@ -543,8 +667,8 @@ class MatcherBuilder {
 }  // namespace
 
 std::unique_ptr<Matcher> make_matcher(const Query& query, const Index& index, Effort& effort,
-                                      std::vector<TermId>* scored) {
-  OwnMatcher matcher = MatcherBuilder(query, {index, effort}, scored).build(query.root);
+                                      std::vector<TermId>* scored, Profile* profile) {
+  OwnMatcher matcher = MatcherBuilder(query, {index, effort}, scored, profile).build(query.root);
   keep_distinct(scored);
   return matcher;
 }

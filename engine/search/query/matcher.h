@@ -9,6 +9,7 @@
 #include <memory>
 #include <vector>
 
+#include "engine/search/query/profile.h"
 #include "engine/search/query/query.h"
 #include "engine/search/query/scorer.h"
 #include "engine/search/schema/effort.h"
@@ -20,7 +21,7 @@ struct Occurrence {
   int64_t position = 0;
   FieldId field = 0;
   TermId word = kNoTerm;
-  TermId term = kNoTerm;  // The word, or its stem.
+  TermId term = kNoTerm;  // The word, its stem or its sound.
 };
 
 class Matcher {
@@ -43,8 +44,10 @@ class Matcher {
 // The patterns of a query stand for at most so many terms together.
 inline constexpr size_t kExpansionsMax = 100'000;
 
-// Adds the terms that scores depend on to `scored`.
+// Adds the terms that scores depend on to `scored`. With a profile, which must outlive it, each
+// clause keeps a step of that.
 [[nodiscard]] std::unique_ptr<Matcher> make_matcher(const Query& query, const Index& index,
-                                                    Effort& effort, std::vector<TermId>* scored);
+                                                    Effort& effort, std::vector<TermId>* scored,
+                                                    Profile* profile = nullptr);
 
 }  // namespace dyno::search

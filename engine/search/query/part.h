@@ -12,6 +12,7 @@
 #include <string_view>
 #include <vector>
 
+#include "engine/search/query/profile.h"
 #include "engine/search/schema/document.h"
 #include "engine/search/schema/settings.h"
 #include "protocol/token_range.h"
@@ -67,6 +68,24 @@ struct MatchedWord {
   std::string word;
   uint32_t term = 0;  // The same for words that have matched the same term.
   double rarity = 0;
+  Language language = {};  // Of the document.
+};
+
+// A word of the documents that one of FT.SPELLCHECK may stand for, or is.
+struct NearWord {
+  uint32_t asked = 0;  // The number of that word.
+  std::string word;
+  uint64_t documents = 0;
+  bool is_in_fields = false;  // In those that the query names for it.
+
+  void visit(auto& codec) { codec(asked, word, documents, is_in_fields); }
+};
+
+struct SynonymGroup {
+  std::string name;
+  std::vector<std::string> words;
+
+  void visit(auto& codec) { codec(name, words); }
 };
 
 struct Row {
@@ -74,6 +93,7 @@ struct Row {
     size_t sum = sizeof(Row) + key.size() + rank.text.size() + (payload ? payload->size() : 0);
     for (const MatchedWord& match : matches) sum += sizeof(MatchedWord) + match.word.size();
     for (const Cell& cell : cells) sum += sizeof(Cell) + cell.name.size() + cell.text.size();
+    for (const std::string& line : explanation) sum += sizeof(std::string) + line.size();
     return sum;
   }
 
@@ -83,8 +103,9 @@ struct Row {
   Rank rank = {};
   std::vector<Cell> cells = {};
   std::optional<std::string> payload = {};
-  bool is_of_vector = false;              // It answers the VSIM of FT.HYBRID.
-  std::vector<MatchedWord> matches = {};  // Only at the node that has found it.
+  bool is_of_vector = false;                  // It answers the VSIM of FT.HYBRID.
+  std::vector<MatchedWord> matches = {};      // Only at the node that has found it.
+  std::vector<std::string> explanation = {};  // Of the score: a heading, and its terms.
 
   void visit(auto& codec) { codec(key, score, distance, rank, cells); }
 };
@@ -96,6 +117,8 @@ struct Part {
   Statistics statistics;
   double top_score = 0;  // Of all matches, for BM25STD.NORM.
   int64_t taken_us = 0;
+  std::vector<NearWord> near_words;
+  std::vector<Profile> profiles;
   // For FT.INFO.
   uint64_t unfit = 0;
   std::string unfit_key;
@@ -147,11 +170,15 @@ struct PartOrder {
   }
 };
 
-// The settings travel in an extension. With `is_binding`, a node that does not know that refuses
+// What the client's node says about how the query is to be read.
+struct OrderContext {
+  std::optional<Settings> settings;    // A node of 0.3.0 sends none.
+  std::vector<SynonymGroup> synonyms;  // Those that the query needs.
+};
+
+// The context travels in extensions. With `is_binding`, a node that does not know that refuses
 // the order, since it would answer another question.
-[[nodiscard]] std::string encode_order(PartOrder order, Settings settings, bool is_binding);
-// `settings` stays empty if the order has none.
-[[nodiscard]] bool decode_order(std::string_view bytes, PartOrder* order,
-                                std::optional<Settings>* settings);
+[[nodiscard]] std::string encode_order(PartOrder order, OrderContext context, bool is_binding);
+[[nodiscard]] bool decode_order(std::string_view bytes, PartOrder* order, OrderContext* context);
 
 }  // namespace dyno::search

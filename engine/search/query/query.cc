@@ -5,6 +5,7 @@
 #include <iterator>
 #include <utility>
 
+#include "engine/search/schema/phonetics.h"
 #include "engine/search/schema/query_reader.h"
 
 namespace dyno::search {
@@ -188,7 +189,44 @@ class QueryParser {
     if (is_parameter && form == Form::kExact && !std::ranges::all_of(text, is_word_byte)) {
       return phrase(text, fields);
     }
+    if (form == Form::kExact && needs_segmenting(text, options_.language)) {
+      return segments(text, fields);
+    }
     return word({lower_case(text), form, edits}, fields);
+  }
+
+  // All words of a run of Chinese.
+  Clause segments(std::string_view text, const Fields& fields) {
+    std::vector<Clause> parts;
+    for (const std::string_view each : chinese_words_in(text)) {
+      if (++clauses_ > Query::kClausesMax) in_.expect("at most 10000 clauses");
+      if (!in_.error().empty()) break;
+      parts.push_back(word({lower_case(each)}, fields));
+    }
+    return joined(Kind::kAnd, std::move(parts));
+  }
+
+  [[nodiscard]] bool has_phonetic(const Fields& fields) const {
+    return std::ranges::any_of(fields,
+                               [this](FieldId id) { return definition_.fields[id].is_phonetic; });
+  }
+
+  std::vector<std::string> synonyms_of(const std::string& text) {
+    constexpr size_t kSynonymsMax = 100'000;
+    if (options_.synonyms == nullptr) return {};
+    const auto groups = options_.synonyms->groups_by_word().find(text);
+    if (groups == options_.synonyms->groups_by_word().end()) return {};
+    WordSet all;
+    for (const std::string& group : groups->second) {
+      const WordSet& words = options_.synonyms->words_by_group().at(group);
+      synonym_count_ += words.size();
+      if (synonym_count_ > kSynonymsMax) in_.expect("at most 100000 synonyms");
+      if (!in_.error().empty()) return {};
+      query_.synonym_groups.insert(group);
+      all.insert(words.begin(), words.end());
+    }
+    all.erase(text);
+    return {all.begin(), all.end()};
   }
 
   [[nodiscard]] bool is_stopword(std::string_view text) const {
@@ -199,7 +237,9 @@ class QueryParser {
     Clause clause{.kind = Kind::kWord, .fields = fields};
     if (pattern.form == Form::kExact) {
       if (is_stopword(pattern.text)) return {Kind::kStopword};
-      if (!options_.is_verbatim) clause.stem = stem_of(pattern.text, options_.language);
+      if (options_.finds_stems) clause.stem = stem_of(pattern.text, options_.language);
+      if (options_.finds_sounds && has_phonetic(fields)) clause.sound = sound_of(pattern.text);
+      clause.synonyms = synonyms_of(pattern.text);
     }
     add_pattern(std::move(pattern), &clause);
     query_.has_words = true;
@@ -209,7 +249,7 @@ class QueryParser {
   Clause phrase(std::string_view text, const Fields& fields) {
     if (text.empty()) return word({}, fields);
     Clause clause{.kind = Kind::kPhrase, .fields = fields};
-    for (std::string& each : words_of(text)) {
+    for (std::string& each : words_of(text, options_.language)) {
       if (!is_stopword(each)) clause.patterns.push_back({std::move(each)});
     }
     clauses_ += clause.patterns.size();
@@ -391,6 +431,8 @@ class QueryParser {
       clause.near = query_.ranges.size();
       query_.ranges.push_back(vector_clause(id));
       query_.ranges.back().radius = radius;
+    } else if (kind == FieldKind::kGeoshape) {
+      geoshape(&clause);
     } else if (kind == FieldKind::kGeo) {
       const size_t offset = in_.offset();
       std::string_view words[4];
@@ -410,6 +452,24 @@ class QueryParser {
     }
     in_.require("]");
     return clause;
+  }
+
+  void geoshape(Clause* clause) {
+    clause->kind = Kind::kGeoshape;
+    const auto is_next = [this](std::string_view name) { return in_.take_word(name); };
+    const auto* const found = std::ranges::find_if(kRelationNames, is_next);
+    if (found == std::end(kRelationNames)) {
+      return in_.expect("WITHIN, CONTAINS, INTERSECTS or DISJOINT");
+    }
+    clause->relation = static_cast<Relation>(found - kRelationNames);
+    if (++shape_count_ > Query::kShapesMax) in_.expect("at most 16 shapes");
+    const size_t offset = in_.is_at_end() ? 0 : in_.offset();
+    const std::string_view text = parameter();
+    std::string error;
+    clause->shape =
+        parse_geoshape(text, definition_.fields[clause->fields[0]].is_spherical, &error);
+    if (error.empty()) return;
+    in_.fail(error + ", in the shape at offset " + std::to_string(offset) + " of the query");
   }
 
   VectorClause vector_clause(FieldId id) {
@@ -451,12 +511,15 @@ class QueryParser {
   bool vector_attribute(VectorClause* clause) {
     if (takes_attribute("YIELD_DISTANCE_AS")) {
       clause->yield = QueryReader::unescaped(value());
-    } else if (takes_attribute("EF_RUNTIME")) {
+    } else if (takes_attribute("EF_RUNTIME") || takes_attribute("SEARCH_WINDOW_SIZE")) {
       clause->breadth = count("a number of candidates");
     } else if (takes_attribute("EPSILON")) {
       clause->epsilon = number("a share", 0, 1000);
-    } else if (takes_attribute("BATCH_SIZE")) {
+    } else if (takes_attribute("BATCH_SIZE") || takes_attribute("SEARCH_BUFFER_CAPACITY")) {
       count("a number of candidates");
+    } else if (takes_attribute("USE_SEARCH_HISTORY")) {
+      const std::string choice = lower_case(value());
+      if (choice != "on" && choice != "off" && choice != "auto") in_.expect("ON, OFF or AUTO");
     } else if (takes_attribute("SHARD_K_RATIO")) {
       number("a share", 0, 1);
     } else if (takes_attribute("HYBRID_POLICY")) {
@@ -475,6 +538,16 @@ class QueryParser {
     for (Clause& child : clause->children) note_weight(&child);
   }
 
+  // The innermost attribute counts.
+  void note_phonetic(Clause* clause, bool finds_sounds) {
+    if (std::exchange(clause->has_phonetic_choice, true)) return;
+    for (Clause& child : clause->children) note_phonetic(&child, finds_sounds);
+    if (clause->kind != Kind::kWord || clause->patterns.empty()) return;
+    if (!has_phonetic(clause->fields)) return in_.expect("$phonetic only for a PHONETIC field");
+    const TermPattern& pattern = clause->patterns.front();
+    clause->sound = finds_sounds && pattern.form == Form::kExact ? sound_of(pattern.text) : "";
+  }
+
   bool flag() {
     if (in_.take_word("true") || in_.take_word("1")) return true;
     if (in_.take_word("false") || in_.take_word("0")) return false;
@@ -489,8 +562,9 @@ class QueryParser {
     in_.require("{");
     clause->is_group = true;
     while (in_.take("$")) {
-      if (in_.take_word("phonetic")) in_.fail(absence_of("$phonetic"));
-      if (takes_attribute("weight")) {
+      if (takes_attribute("phonetic")) {
+        note_phonetic(clause, flag());
+      } else if (takes_attribute("weight")) {
         clause->weight = number("a weight", 0, 1e9);
         note_weight(clause);
       } else if (takes_attribute("slop")) {
@@ -513,6 +587,8 @@ class QueryParser {
   size_t depth_ = 0;
   size_t clauses_ = 0;
   size_t parameter_bytes_ = 0;
+  size_t synonym_count_ = 0;
+  size_t shape_count_ = 0;
 };
 
 }  // namespace

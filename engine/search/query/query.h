@@ -13,6 +13,8 @@
 
 #include "engine/search/query/proximity.h"
 #include "engine/search/schema/definition.h"
+#include "engine/search/schema/geoshape.h"
+#include "engine/search/schema/lexicon.h"
 #include "engine/types/zset/commands/geohash.h"
 
 namespace dyno::search {
@@ -59,19 +61,25 @@ struct Clause {
     kMissing,
     kNear,
     kKeys,
+    kGeoshape,
   };
 
   Kind kind = Kind::kAll;
   std::vector<Clause> children = {};
   std::vector<FieldId> fields = {};  // One, except for words and phrases.
   std::vector<TermPattern> patterns = {};
-  std::string stem = {};  // Of a word; empty: it is taken verbatim.
+  std::string stem = {};   // Of a word; empty: it is taken verbatim.
+  std::string sound = {};  // Of a word, likewise.
+  std::vector<std::string> synonyms = {};
   Interval interval = {};
+  Geoshape shape = {};
+  Relation relation = Relation::kWithin;
   geohash::Shape circle = {};
   size_t near = 0;  // In Query::ranges.
   double weight = 1;
   bool has_weight = false;  // It, or a clause around it, has the attribute. Only such tags score.
   bool is_group = false;    // It has parentheses, a field or attributes of its own.
+  bool has_phonetic_choice = false;
   std::optional<int64_t> slop = {};
   std::optional<bool> is_in_order = {};
 };
@@ -81,6 +89,7 @@ struct Query {
   static constexpr size_t kDepthMax = 128;
   static constexpr size_t kClausesMax = 10'000;
   static constexpr size_t kVectorRangesMax = 16;
+  static constexpr size_t kShapesMax = 16;
   static constexpr size_t kRowsMax = 1'000'000;
 
   Clause root;
@@ -88,13 +97,16 @@ struct Query {
   std::vector<VectorClause> ranges;
   Proximity proximity;  // For the clauses without their own.
   size_t expansions_max = 100'000;
+  WordSet synonym_groups;  // Those that its words are in.
   bool has_words = false;
   bool has_weighted_tags = false;
 };
 
 struct QueryOptions {
   int dialect = 1;
-  bool is_verbatim = false;
+  bool finds_stems = true;
+  bool finds_sounds = true;
+  const Synonyms* synonyms = nullptr;
   bool keeps_stopwords = false;
   size_t prefix_letters_min = 1;
   Language language = {};
@@ -108,6 +120,8 @@ struct QueryOptions {
 // With the defaults of the field. Sets `error` if the blob is no vector for that.
 [[nodiscard]] VectorClause vector_clause_for(const Definition& definition, FieldId field,
                                              std::string_view blob, std::string* error);
+// As FT.EXPLAIN names it.
+[[nodiscard]] std::string_view name_of(Clause::Kind kind);
 // For FT.EXPLAIN: a line for each clause.
 [[nodiscard]] std::string explain(const Query& query, const Definition& definition);
 

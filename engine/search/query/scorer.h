@@ -26,6 +26,24 @@ class Scorer {
 
   // `frequency` counts each occurrence with the weight of its field.
   [[nodiscard]] double of_term(TermId term, DocId doc, double frequency) {
+    const double score = formula(term, doc, frequency);
+    if (explanation_ != nullptr) [[unlikely]]
+      explain(term, frequency, score);
+    return score;
+  }
+  // Until it is null again, of_term() adds a line to it.
+  void explain_to(std::vector<std::string>* lines) { explanation_ = lines; }
+  // Of two alternatives that both match.
+  [[nodiscard]] double of_either(double a, double b) const {
+    return scoring_ == Scoring::kDisMax ? std::max(a, b) : a + b;
+  }
+  // That of TFIDF, a whole number.
+  [[nodiscard]] double coarse_rarity_of(TermId term) {
+    return std::logb(1 + (documents_ + 1) / count_of(term));
+  }
+
+ private:
+  [[nodiscard]] double formula(TermId term, DocId doc, double frequency) {
     constexpr double kSaturation = 1.2;
     constexpr double kLengthShare = 0.75;
     const Index::Stored& stored = index_[doc];
@@ -40,16 +58,12 @@ class Scorer {
     const double length = 1 - kLengthShare + kLengthShare * stored.length / mean_length_;
     return rarity_of(term) * frequency * (kSaturation + 1) / (frequency + kSaturation * length);
   }
-  // Of two alternatives that both match.
-  [[nodiscard]] double of_either(double a, double b) const {
-    return scoring_ == Scoring::kDisMax ? std::max(a, b) : a + b;
+  void explain(TermId term, double frequency, double score) {
+    const std::string_view text = index_.terms().text_of(term);
+    explanation_->push_back(std::string(text) + ": " + number_text(score) + " (frequency " +
+                            number_text(frequency) + ", in " + number_text(count_of(term)) +
+                            " of " + number_text(documents_) + " documents)");
   }
-  // That of TFIDF, a whole number.
-  [[nodiscard]] double coarse_rarity_of(TermId term) {
-    return std::logb(1 + (documents_ + 1) / count_of(term));
-  }
-
- private:
   [[nodiscard]] double count_of(TermId term) {
     return std::clamp(static_cast<double>(counts_[index_.terms()[term].name]), 1.0, documents_);
   }
@@ -67,6 +81,7 @@ class Scorer {
   const double mean_length_;
   std::unordered_map<std::string_view, uint64_t> counts_;
   std::unordered_map<TermId, double> rarities_;
+  std::vector<std::string>* explanation_ = nullptr;
 };
 
 }  // namespace dyno::search

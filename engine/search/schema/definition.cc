@@ -21,12 +21,49 @@ struct StoredWords {
   void visit(auto& codec) { codec(words); }
 };
 
+size_t read_size(Arguments& in, std::string_view what, int64_t least, int64_t most) {
+  return static_cast<size_t>(in.integer(what, least, most));
+}
+
+// These two are false if none follows.
+bool read_graph_option(Arguments& in, Field* field) {
+  if (!field->vamana && in.take("M")) {
+    field->links = read_size(in, "a number of links", 2, 512);
+  } else if (in.take(field->vamana ? "CONSTRUCTION_WINDOW_SIZE" : "EF_CONSTRUCTION")) {
+    field->building_breadth = read_size(in, "a number of candidates", 1, 4096);
+  } else if (in.take(field->vamana ? "SEARCH_WINDOW_SIZE" : "EF_RUNTIME")) {
+    field->breadth = read_size(in, "a number of candidates", 1, 1'000'000);
+  } else if (in.take("EPSILON")) {
+    field->epsilon = in.number("a share", 0, 1000);
+  } else {
+    return false;
+  }
+  return true;
+}
+
+bool read_vamana_option(Arguments& in, VamanaOptions* options) {
+  static constexpr std::string_view kCompressions[] = {"LVQ8",   "LVQ4",       "LVQ4x4",
+                                                       "LVQ4x8", "LeanVec4x8", "LeanVec8x8"};
+  if (in.take("GRAPH_MAX_DEGREE")) {
+    options->degree = read_size(in, "a number of links", 1, 1024);
+  } else if (in.take("COMPRESSION")) {
+    const std::optional<size_t> chosen = in.take_one_of<size_t>(kCompressions);
+    if (!chosen) in.expect("LVQ8, LVQ4, LVQ4x4, LVQ4x8, LeanVec4x8 or LeanVec8x8");
+    options->compression = kCompressions[chosen.value_or(0)];
+  } else if (in.take("REDUCE")) {
+    options->reduced_dimensions = read_size(in, "dimensions", 1, 32768);
+  } else if (in.take("TRAINING_THRESHOLD")) {
+    options->training_threshold = read_size(in, "a number of vectors", 1, INT32_MAX);
+  } else {
+    return false;
+  }
+  return true;
+}
+
 void read_vector_options(Arguments& in, Field* field) {
-  const auto count = [&](std::string_view what, int64_t least, int64_t most) {
-    return static_cast<size_t>(in.integer(what, least, most));
-  };
-  field->has_graph = in.take("HNSW");
-  if (!field->has_graph && !in.take("FLAT")) in.expect("FLAT or HNSW", {"SVS-VAMANA"});
+  if (in.take("SVS-VAMANA")) field->vamana.emplace();
+  field->has_graph = field->vamana || in.take("HNSW");
+  if (!field->has_graph && !in.take("FLAT")) in.expect("FLAT, HNSW or SVS-VAMANA");
   std::optional<Component> component;
   std::optional<Metric> metric;
   const size_t end = in.end_of_list("arguments");
@@ -38,18 +75,11 @@ void read_vector_options(Arguments& in, Field* field) {
       metric = in.take_one_of<Metric>(kMetricNames);
       if (!metric) in.expect("L2, IP or COSINE");
     } else if (in.take("DIM")) {
-      field->shape.dimensions = count("dimensions", 1, 32768);
+      field->shape.dimensions = read_size(in, "dimensions", 1, 32768);
     } else if (in.take_any({"INITIAL_CAP", "BLOCK_SIZE"})) {
-      count("a number of vectors", 0, INT64_MAX);
-    } else if (field->has_graph && in.take("M")) {
-      field->links = count("a number of links", 2, 512);
-    } else if (field->has_graph && in.take("EF_CONSTRUCTION")) {
-      field->building_breadth = count("a number of candidates", 1, 4096);
-    } else if (field->has_graph && in.take("EF_RUNTIME")) {
-      field->breadth = count("a number of candidates", 1, 1'000'000);
-    } else if (field->has_graph && in.take("EPSILON")) {
-      field->epsilon = in.number("a share", 0, 1000);
-    } else {
+      read_size(in, "a number of vectors", 0, INT64_MAX);
+    } else if (!(field->has_graph && read_graph_option(in, field)) &&
+               !(field->vamana && read_vamana_option(in, &*field->vamana))) {
       in.expect("an attribute of the vector field");
     }
   }
@@ -59,6 +89,8 @@ void read_vector_options(Arguments& in, Field* field) {
   }
   field->shape.component = *component;
   field->shape.metric = *metric;
+  // The lowest level of the graph has twice as many.
+  if (field->vamana) field->links = std::max<size_t>(2, field->vamana->degree / 2);
 }
 
 // False if none follows.
@@ -70,7 +102,9 @@ bool read_field_option(Arguments& in, Field* field) {
   } else if (is_text && in.take("NOSTEM")) {
     field->is_stemmed = false;
   } else if (is_text && in.take("PHONETIC")) {
-    in.fail(absence_of("PHONETIC"));
+    // As in Redis, the language makes no difference.
+    field->is_phonetic = in.take_any({"dm:en", "dm:fr", "dm:pt", "dm:es"});
+    if (!field->is_phonetic) in.expect("dm:en, dm:fr, dm:pt or dm:es");
   } else if (is_tag && in.take("SEPARATOR")) {
     field->separator = in.text("a separator");
     if (field->separator.size() > 1) in.reject("a separator of one character");
@@ -107,14 +141,10 @@ void read_field(Arguments& in, Definition* definition) {
   if (definition->is_json) find_path(in, &field);
   field.separator = definition->is_json ? "" : ",";
   const auto kind = in.take_one_of<FieldKind>(kFieldKindNames);
-  if (!kind) return in.expect("TAG, TEXT, NUMERIC, GEO or VECTOR", {"GEOSHAPE"});
+  if (!kind) return in.expect("TAG, TEXT, NUMERIC, GEO, GEOSHAPE or VECTOR");
   field.kind = *kind;
-  if (kind == FieldKind::kVector) {
-    read_vector_options(in, &field);
-    if (field.path && !field.path->is_static()) {
-      in.fail(absence_of("several vectors in a field: " + cited(field.identifier)));
-    }
-  }
+  if (kind == FieldKind::kVector) read_vector_options(in, &field);
+  if (kind == FieldKind::kGeoshape) field.is_spherical = in.take("SPHERICAL") || !in.take("FLAT");
   while (read_field_option(in, &field)) {
   }
   if (definition->find(field.name)) in.fail("Duplicate field in schema - " + cited(field.name));
@@ -187,8 +217,10 @@ void read_index_option(Arguments& in, Definition* definition) {
     definition->has_own_stopwords = true;
     const size_t end = in.end_of_list("words");
     while (in.is_before(end)) definition->stopwords.insert(lower_case(in.text("a word")));
+  } else if (in.take("INDEXALL")) {
+    if (!in.take_any({"ENABLE", "DISABLE"})) in.expect("ENABLE or DISABLE");
   } else if (!read_index_flag(in, definition)) {
-    in.expect("an option or SCHEMA", {"TEMPORARY", "INDEXALL"});
+    in.expect("an option or SCHEMA", {"TEMPORARY"});
   }
 }
 
@@ -196,7 +228,7 @@ void read_index_option(Arguments& in, Definition* definition) {
 
 Language read_language(Arguments& in) {
   const std::optional<Language> language = find_language(in.text("a language"));
-  if (!language) in.reject("a language that has a Snowball stemmer");
+  if (!language) in.reject("Chinese, or a language that has a Snowball stemmer");
   return language.value_or(Language());
 }
 

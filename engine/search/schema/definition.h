@@ -19,14 +19,27 @@
 
 namespace dyno::search {
 
-enum class FieldKind : uint8_t { kTag, kText, kNumeric, kGeo, kVector };
-inline constexpr std::string_view kFieldKindNames[] = {"TAG", "TEXT", "NUMERIC", "GEO", "VECTOR"};
+enum class FieldKind : uint8_t { kTag, kText, kNumeric, kGeo, kVector, kGeoshape };
+inline constexpr std::string_view kFieldKindNames[] = {"TAG", "TEXT",   "NUMERIC",
+                                                       "GEO", "VECTOR", "GEOSHAPE"};
 
 using FieldId = uint16_t;
+
+// What SVS-VAMANA has besides the options of HNSW. Only FT.INFO depends on it: the same graph serves
+// both, and keeps the vectors as they are.
+struct VamanaOptions {
+  size_t degree = 32;
+  std::string_view compression;
+  size_t reduced_dimensions = 0;
+  size_t training_threshold = 10'240;
+};
 
 struct Field {
   [[nodiscard]] bool has_terms() const {
     return kind == FieldKind::kTag || kind == FieldKind::kText;
+  }
+  [[nodiscard]] bool has_several_vectors() const {
+    return kind == FieldKind::kVector && path && !path->is_static();
   }
 
   std::string identifier;  // The field of a hash, or a path.
@@ -37,6 +50,8 @@ struct Field {
   double weight = 1;
   bool is_case_sensitive = false;
   bool is_stemmed = true;
+  bool is_phonetic = false;
+  bool is_spherical = true;
   bool is_sortable = false;
   bool sorts_as_written = false;
   bool is_indexed = true;
@@ -50,6 +65,7 @@ struct Field {
   size_t building_breadth = 200;
   size_t breadth = 64;
   double epsilon = 0.01;
+  std::optional<VamanaOptions> vamana;
 };
 
 struct Definition {

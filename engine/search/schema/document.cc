@@ -5,6 +5,7 @@
 
 #include "engine/json/text_reader.h"
 #include "engine/search/schema/arguments.h"
+#include "engine/search/schema/geoshape.h"
 #include "engine/search/schema/language.h"
 #include "engine/types/hash/hash_fields.h"
 #include "engine/types/json/entry_form.h"
@@ -95,6 +96,11 @@ bool add_text(const Field& field, std::string text, Document::Values* values) {
   } else if (field.kind == FieldKind::kVector) {
     values->vector = vector_of(field.shape, text);
     return !values->vector.empty();
+  } else if (field.kind == FieldKind::kGeoshape) {
+    std::string error;
+    if (!values->numbers.empty()) return false;
+    values->numbers = parse_geoshape(text, field.is_spherical, &error);
+    return error.empty();
   } else if (field.kind == FieldKind::kGeo) {
     const std::optional<geohash::Point> point = parse_place(text);
     if (!point) return false;
@@ -118,7 +124,7 @@ bool add_scalar(const Field& field, const json::Value& value, Document::Values* 
       values->numbers.push_back(value.number().as_double());
       return field.kind == FieldKind::kNumeric;
     case json::Kind::kString:
-      return (field.has_terms() || field.kind == FieldKind::kGeo) &&
+      return field.kind != FieldKind::kNumeric && field.kind != FieldKind::kVector &&
              add_text(field, std::string(value.text()), values);
     default:
       return false;
@@ -137,8 +143,9 @@ bool add_json(const Field& field, const json::Value& value, Document::Values* va
     numbers.push_back(item.number().as_double());
     return true;
   });
-  if (has_numbers) values->vector = vector_of(field.shape, numbers);
-  return !values->vector.empty();
+  const VectorBytes vector = has_numbers ? vector_of(field.shape, numbers) : VectorBytes();
+  values->vector.insert(values->vector.end(), vector.begin(), vector.end());
+  return !vector.empty();
 }
 
 bool read_values(const Field& field, Entry* entry, int64_t now_ms, Document::Values* values) {

@@ -23,8 +23,8 @@ struct Document {
   enum class State : uint8_t { kGone, kUnfit, kFit };
   struct Values {
     std::vector<std::string> texts;
-    std::vector<double> numbers;  // Or geohashes.
-    VectorBytes vector;
+    std::vector<double> numbers;  // Or geohashes, or one Geoshape.
+    VectorBytes vector;           // Or several, one after another.
   };
 
   std::string key;

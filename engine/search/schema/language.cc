@@ -67,10 +67,12 @@ std::string upper_case(std::string_view text) {
   return with_case(text, utf8proc_toupper);
 }
 
+bool is_ascii(std::string_view text) {
+  return std::ranges::all_of(text, [](unsigned char byte) { return byte < 0x80; });
+}
+
 std::string case_folded(std::string_view text) {
-  if (std::ranges::all_of(text, [](unsigned char byte) { return byte < 0x80; })) {
-    return lower_case(text);
-  }
+  if (is_ascii(text)) return lower_case(text);
   utf8proc_uint8_t* bytes = nullptr;
   const utf8proc_ssize_t size = utf8proc_map(reinterpret_cast<const utf8proc_uint8_t*>(text.data()),
                                              std::ssize(text), &bytes, UTF8PROC_CASEFOLD);
@@ -79,9 +81,9 @@ std::string case_folded(std::string_view text) {
   return {reinterpret_cast<const char*>(bytes), static_cast<size_t>(size)};
 }
 
-std::vector<std::string> words_of(std::string_view text) {
+std::vector<std::string> words_of(std::string_view text, Language language) {
   std::vector<std::string> words;
-  for_each_word(text, [&](std::string word, size_t, size_t) {
+  for_each_word(text, language, [&](std::string word, size_t, size_t) {
     words.push_back(std::move(word));
     return true;
   });
@@ -89,6 +91,7 @@ std::vector<std::string> words_of(std::string_view text) {
 }
 
 std::optional<Language> find_language(std::string_view name) {
+  if (equals_ignore_case(name, "chinese")) return Language::kChinese;
   const char** names = sb_stemmer_list();
   for (size_t i = 0; names[i] != nullptr; ++i) {
     if (equals_ignore_case(name, names[i])) return static_cast<Language>(i);
@@ -97,12 +100,16 @@ std::optional<Language> find_language(std::string_view name) {
 }
 
 std::string_view name_of(Language language) {
+  if (language == Language::kChinese) return "chinese";
   return sb_stemmer_list()[static_cast<size_t>(language)];
 }
 
 std::string stem_of(std::string_view word, Language language) {
   constexpr size_t kStemmedBytesMax = 128;
   if (word.size() > kStemmedBytesMax || word.empty()) return std::string(word);
+  if (language == Language::kChinese) {
+    return is_ascii(word) ? std::string(word) : simplified_chinese(word);
+  }
   static thread_local std::map<Language, std::unique_ptr<sb_stemmer, StemmerDelete>> stemmers;
   auto& stemmer = stemmers[language];
   if (stemmer == nullptr) {

@@ -51,6 +51,8 @@ SpecialCommands::SpecialCommands(const CommandTable& commands)
       {"FT.SEARCH", Special::kSearch},
       {"FT.AGGREGATE", Special::kSearch},
       {"FT.HYBRID", Special::kSearch},
+      {"FT.PROFILE", Special::kSearch},
+      {"FT.SPELLCHECK", Special::kSearch},
       {"FT.INFO", Special::kSearch},
       {"FT.TAGVALS", Special::kSearch},
       {"TS.QUERYINDEX", Special::kLabels},
