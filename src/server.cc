@@ -23,6 +23,7 @@
 #include "src/search/index_keeper.h"
 #include "src/server/access_rules.h"
 #include "src/server/founder_recall.h"
+#include "src/server/index_expirer.h"
 #include "src/server/page_keeper.h"
 #include "src/server/resume_watch.h"
 #include "src/server/shared_state.h"
@@ -408,12 +409,14 @@ int Server::serve(Daemon& daemon) {
                   {"pid", std::to_string(::getpid())}});
       systemd_.await([this] { return obstacle_of(ring_); });
     }
+    auto expirer = std::make_unique<IndexExpirer>(index_keeper_->indexes(), transfers_->context());
     Stay stay = Stay::kAborted;
     while (stay == Stay::kAborted) {
       (void)listener_.run();
       systemd_.extend_timeout(kStopPatience + std::chrono::seconds(config_.ring.shutdown_wait_s));
       stay = save_at_end() ? stay_for_replicas() : Stay::kAborted;
     }
+    expirer.reset();
     followers_->stop();
     backups_->stop();
     transfers_->stop();

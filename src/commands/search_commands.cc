@@ -64,9 +64,12 @@ SharedIndex find_index(Context& c, std::string_view name) {
                                 ? refusal_of_index(c.session, *c.spec, c.args, *index->definition())
                             : is_query ? std::string(echo(name)) + ": no such index"
                                        : std::string(kUnknownIndex);
-  if (error.empty()) return index;
-  refuse(c, error);
-  return nullptr;
+  if (!error.empty()) {
+    refuse(c, error);
+    return nullptr;
+  }
+  index->note_use();
+  return index;
 }
 
 // False after an error. Else the reply is left to the caller.
@@ -184,11 +187,19 @@ std::string refusal_to_skip(Context& c, const SharedDefinition& definition) {
          "out with PREFIX or FILTER";
 }
 
+std::string refusal_of_temporary(Context& c) {
+  const RingNode* ring = parts_of<SearchFamily>(c).ring;
+  if (ring != nullptr && ring->catalog() == nullptr)
+    return "ERR TEMPORARY needs ring.scope = \"ring\"";
+  return refusal_by_version(c, "temporary indexes");
+}
+
 void ft_create(Context& c) {
   if (!is_lenient(c) && keeper_of(c).indexes().find(c.args[1])) return refuse(c, kIndexExists);
   std::string error;
   SharedDefinition definition = Definition::parse(c.args, &error);
   if (error.empty()) error = refusal_of(c, *definition);
+  if (error.empty() && definition->idle_s != 0) error = refusal_of_temporary(c);
   if (error.empty() && definition->skips_initial_scan() && !is_lenient(c)) {
     error = refusal_to_skip(c, definition);
     definition = definition->without_skipping();

@@ -24,7 +24,9 @@ std::string refusal_of_index(const Session& session, const CommandSpec& spec, Ar
   if (session.db != 0) return "ERR indexes exist only in database 0";
   if (!is_limited(session)) return "";
   const auto& user = static_cast<const AclUser&>(*session.permissions);
-  const KeyUse use{.reads = true, .writes = deletes_documents(spec, args)};
+  // A temporary index deletes its documents in the end.
+  const bool dooms = definition.idle_s != 0 && spec.name.find("CREATE") != spec.name.npos;
+  const KeyUse use{.reads = true, .writes = dooms || deletes_documents(spec, args)};
   const auto is_enough = [&](const AclSelector& selector) {
     const auto allows = [&](const std::string& prefix) {
       return selector.may_use_all(prefix, use);

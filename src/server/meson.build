@@ -4,6 +4,7 @@ dyno_server_sources += files(
   'data_directory.cc',
   'founder_recall.cc',
   'housekeeping.cc',
+  'index_expirer.cc',
   'notifications.cc',
   'page_keeper.cc',
   'resume_watch.cc',

@@ -75,6 +75,10 @@ def documents():
     quick_start("json", "hnsw")
 
 
+def vamana():
+    quick_start("hash", "svs-vamana")
+
+
 def semantic_cache():
     vectorizer = CustomTextVectorizer(lambda text: [text.count(each) + 0.1 for each in "aeiou"])
     cache = SemanticCache("cache", redis_url=URL, distance_threshold=0.1, vectorizer=vectorizer)
@@ -84,4 +88,4 @@ def semantic_cache():
     cache.delete()
 
 
-run(hashes, documents, semantic_cache)
+run(hashes, documents, vamana, semantic_cache)

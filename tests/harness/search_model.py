@@ -11,6 +11,10 @@ import struct
 STEMS = {"run": "run", "runs": "run", "running": "run", "cat": "cat", "cats": "cat", "dog": "dog"}
 STEMS.update({word: word for word in ("catalog", "red", "green", "über", "x1")})
 WORDS = [*STEMS, "the"]
+SYNONYMS = {"pets": ["cat", "dog", "beast"], "colours": ["red", "green"], "rivals": ["dog", "x1"]}
+# Misspellings, each with the words that sound like it.
+SOUNDS = {"kat": ["cat"], "wren": ["run"], "duck": ["dog"], "kotolok": ["catalog"], "zzz": []}
+TEXTS = "title", "body", "name"
 TAGS = ["a", "b", "ab", "new york", "x-1@y.z", "é"]
 FIELDS = {
     "tags": ["TAG", "INDEXMISSING"],
@@ -18,7 +22,9 @@ FIELDS = {
     "n": ["NUMERIC", "INDEXMISSING"],
     "title": ["TEXT", "WEIGHT", 2, "NOSTEM"],
     "body": ["TEXT"],
+    "name": ["TEXT", "NOSTEM", "PHONETIC", "dm:en"],
     "at": ["GEO"],
+    "area": ["GEOSHAPE", "FLAT"],
     "v": ["VECTOR", "FLAT", 6, "TYPE", "FLOAT32", "DIM", 3, "DISTANCE_METRIC", "L2"],
 }
 
@@ -35,6 +41,10 @@ def words_of(doc, field):
     return [word for word in doc.get(field, "").lower().split() if word != "the"]
 
 
+def all_words_of(doc):
+    return {word for field in TEXTS for word in words_of(doc, field)}
+
+
 def kilometres(a, b):
     lon_a, lat_a, lon_b, lat_b = map(math.radians, (*a, *b))
     along, across = math.sin((lat_b - lat_a) / 2), math.sin((lon_b - lon_a) / 2)
@@ -43,7 +53,34 @@ def kilometres(a, b):
 
 
 def distance(doc, vector):
-    return sum((a - b) ** 2 for a, b in zip(doc["v"], vector))
+    return min(sum((a - b) ** 2 for a, b in zip(each, vector)) for each in doc["v"])
+
+
+def wkt(box):
+    """A box is its west, south, east and north. That of a point has no extent."""
+    west, south, east, north = box
+    if west == east:
+        return "POINT(%s %s)" % (west, south)
+    corners = (west, south), (east, south), (east, north), (west, north), (west, south)
+    return "POLYGON((%s))" % ", ".join("%s %s" % corner for corner in corners)
+
+
+def is_within(inner, outer):
+    """A point on the border of a polygon is not within it."""
+    gaps = inner[0] - outer[0], inner[1] - outer[1], outer[2] - inner[2], outer[3] - inner[3]
+    return min(gaps) > 0 if inner[0] == inner[2] and outer[0] != outer[2] else min(gaps) >= 0
+
+
+def intersect(a, b):
+    return a[0] <= b[2] and b[0] <= a[2] and a[1] <= b[3] and b[1] <= a[3]
+
+
+RELATIONS = {
+    "WITHIN": is_within,
+    "CONTAINS": lambda a, b: is_within(b, a),
+    "INTERSECTS": intersect,
+    "DISJOINT": lambda a, b: not intersect(a, b),
+}
 
 
 def escaped(tag):
@@ -59,13 +96,9 @@ def edits(a, b):
     return row[-1]
 
 
-def is_kin(word, wanted, field):
-    return word == wanted or (field == "body" and STEMS[word] == STEMS[wanted])
-
-
-def are_near(doc, fields, wanted, slop, in_order):
+def are_near(doc, fields, wanted, slop, in_order, is_kin):
     """Tries every choice of one position for each word."""
-    text = [(word, field) for field in ("title", "body") for word in words_of(doc, field)]
+    text = [(word, field) for field in TEXTS for word in words_of(doc, field)]
     places = [
         [i for i, (word, f) in enumerate(text) if f in fields and is_kin(word, each, f)]
         for each in wanted
@@ -85,14 +118,32 @@ class Model:
         self.is_filtered = is_filtered
         self.keys = ["%s:%d" % (name, number) for number in range(keys)]
         self.docs = {}
+        self.synonyms = []
 
     def create(self):
         words = ["FT.CREATE", self.name, "ON", "JSON" if self.is_json else "HASH"]
         words += ["PREFIX", 1, self.name + ":"]
         words += ["FILTER", "@n > -4 || @kind == 'b'", "SCHEMA"] if self.is_filtered else ["SCHEMA"]
         for name, options in FIELDS.items():
-            words += ["$." + name, "AS", name, *options] if self.is_json else [name, *options]
+            path = "$.v[*]" if name == "v" else "$." + name
+            words += [path, "AS", name, *options] if self.is_json else [name, *options]
         return words
+
+    def add_synonyms(self, client):
+        for group, words in SYNONYMS.items():
+            client.must("FT.SYNUPDATE", self.name, group, *words)
+            self.synonyms.append(words)
+
+    def is_kin(self, word, wanted, field):
+        if word == wanted or any(word in group and wanted in group for group in self.synonyms):
+            return True
+        return field == "body" and STEMS[word] == STEMS[wanted]
+
+    def box(self):
+        west, south = self.random.randint(0, 5), self.random.randint(0, 5)
+        if self.random.random() < 0.3:
+            return west, south, west, south
+        return west, south, west + self.random.randint(1, 5), south + self.random.randint(1, 5)
 
     def indexed(self):
         return {
@@ -106,22 +157,25 @@ class Model:
 
     def value(self, field):
         draw = self.random
-        if field in ("title", "body"):
+        if field in TEXTS:
             return " ".join(draw.choices(WORDS, k=draw.randint(1, 6))).capitalize()
         return {
             "tags": draw.sample(TAGS, draw.randint(1, 3)),
             "kind": draw.choice(TAGS),
             "n": draw.randint(-20, 20) / 2,
             "at": (draw.randint(-3, 3), draw.randint(47, 53)),
-            "v": self.vector(),
+            "area": self.box(),
+            "v": [self.vector() for _ in range(draw.randint(1, 3) if self.is_json else 1)],
         }[field]
 
     def stored(self, field, value):
         if field == "at":
             return "%d,%d" % value
+        if field == "area":
+            return wkt(value)
         if self.is_json or field not in ("tags", "v"):
             return value
-        return blob(value) if field == "v" else " , ".join(value).upper()
+        return blob(value[0]) if field == "v" else " , ".join(value).upper()
 
     def write(self):
         """Changes a document, and returns the commands that do so."""
@@ -152,7 +206,7 @@ class Model:
 
     def text_clause(self):
         draw = self.random
-        start, fields = draw.choice([("", ("title", "body")), ("@title:", ("title",))])
+        start, fields = draw.choice([("", TEXTS), ("@title:", ("title",))])
         word, other = draw.choices(list(STEMS), k=2)
 
         def has(test):
@@ -167,12 +221,12 @@ class Model:
         typo, glob = "u" + word[1:], "?" + word[1:2] + "*"
         text, holds = draw.choice(
             [
-                (word.upper(), has(lambda each, field: is_kin(each, word, field))),
+                (word.upper(), has(lambda each, field: self.is_kin(each, word, field))),
                 ("%" + typo + "%", has(lambda each, _: edits(each, typo) <= 1)),
                 ("w'%s'" % glob, has(lambda each, _: fnmatch.fnmatchcase(each, glob))),
                 (
                     "(%s)=>{$slop: %d; $inorder: %s}" % ("=".join(near), slop, in_order),
-                    lambda doc: are_near(doc, fields, near, slop, in_order),
+                    lambda doc: are_near(doc, fields, near, slop, in_order, self.is_kin),
                 ),
                 (word[:2] + "*", has(lambda each, _: each.startswith(word[:2]))),
                 ("*" + word[-1:], has(lambda each, _: each.endswith(word[-1:]))),
@@ -187,8 +241,15 @@ class Model:
         place, radius = self.value("at"), draw.choice([1, 150, 400])
         vector, name = self.vector(), "p%d" % len(parameters)
         parameters[name], parameters[name + "t"] = blob(vector), tags[0]
+        box, relation, typo = self.box(), draw.choice(list(RELATIONS)), draw.choice(list(SOUNDS))
+        parameters[name + "s"] = wkt(box)
         return draw.choice(
             [
+                (
+                    "@area:[%s $%ss]" % (relation, name),
+                    lambda doc: "area" in doc and RELATIONS[relation](doc["area"], box),
+                ),
+                (typo, lambda doc: set(SOUNDS[typo]) & set(words_of(doc, "name"))),
                 self.text_clause(),
                 self.text_clause(),
                 self.text_clause(),
@@ -259,6 +320,16 @@ class Model:
         assert sorted(found) == keys if page is None else found == page, (words, found, page)
         kinds = [[b"kind", self.docs[key]["kind"].encode()] for key in found]
         assert reply[2::2] == kinds, (words, reply)
+
+    def check_spelling(self, client):
+        typo, reach = self.random.choice(list(STEMS))[1:] + "q", self.random.randint(1, 4)
+        texts = [all_words_of(doc) for doc in self.indexed().values()]
+        shares = {word: sum(word in text for text in texts) / len(texts) for word in STEMS}
+        near = [word for word in STEMS if shares[word] and edits(word, typo) <= reach]
+        near.sort(key=lambda word: (-shares[word], word))
+        [(_, _, proposals)] = client.must("FT.SPELLCHECK", self.name, typo, "DISTANCE", reach)
+        found = [(word.decode(), float(score)) for score, word in proposals]
+        assert found == [(word, shares[word]) for word in near], (typo, reach, found)
 
     def check(self, client, count):
         for _ in range(count):

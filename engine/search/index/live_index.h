@@ -36,6 +36,12 @@ class LiveIndex {
   bool link_vectors();
   void read(const std::function<void(const Index&)>& visit) const;
 
+  // A command has named it. Only TEMPORARY indexes count that.
+  void note_use() {
+    if (definition_->idle_s != 0) uses_.fetch_add(1);
+  }
+  [[nodiscard]] uint64_t uses() const { return uses_.load(); }
+
  private:
   void scan(KeyReader& reader);
   // With `are_noted`, only those that still are.
@@ -44,6 +50,7 @@ class LiveIndex {
 
   const SharedDefinition definition_;
   const std::shared_ptr<Backlog> backlog_;
+  std::atomic<uint64_t> uses_{0};
   mutable TurnLock lock_;
   std::unique_ptr<Index> index_;
   std::atomic<size_t> waiting_vectors_{0};

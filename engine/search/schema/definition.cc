@@ -217,10 +217,12 @@ void read_index_option(Arguments& in, Definition* definition) {
     definition->has_own_stopwords = true;
     const size_t end = in.end_of_list("words");
     while (in.is_before(end)) definition->stopwords.insert(lower_case(in.text("a word")));
+  } else if (in.take("TEMPORARY")) {
+    definition->idle_s = in.integer("seconds", 1, INT32_MAX);
   } else if (in.take("INDEXALL")) {
     if (!in.take_any({"ENABLE", "DISABLE"})) in.expect("ENABLE or DISABLE");
   } else if (!read_index_flag(in, definition)) {
-    in.expect("an option or SCHEMA", {"TEMPORARY"});
+    in.expect("an option or SCHEMA");
   }
 }
 

@@ -101,6 +101,7 @@ struct Definition {
   Language language = find_language("english").value();
   std::optional<Field> language_field;
   std::optional<Field> payload_field;
+  int64_t idle_s = 0;  // Of TEMPORARY; 0: it stays.
   double score = 1;
   std::optional<Field> score_field;
   std::set<std::string, std::less<>> stopwords;

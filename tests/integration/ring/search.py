@@ -415,6 +415,9 @@ class Libraries(unittest.TestCase):
     def check(self, port):
         for name, run in (
             ("npm", lambda: programs.node("search_libraries.mjs", [port], "search")),
+            ("node-redis", lambda: programs.node("search_node_redis.mjs", [port])),
+            # RedisVL brings a current redis-py along.
+            ("redis-py", lambda: programs.own_python("search_redis_py.py", "redisvl", [port])),
             ("RedisVL", lambda: programs.own_python("search_redisvl.py", "redisvl", [port])),
         ):
             with self.subTest(name):

@@ -21,6 +21,7 @@ from moved_data import Dyno, await_true
 from resp_client import Error
 from search import await_ready
 from search_model import Model, blob, distance, pairs
+from tally import heavy
 
 
 def text_of(reply):
@@ -362,6 +363,165 @@ class Answers:
             + ["k2", "0", None, ["a", "x"]],
         )
 
+    def test_random_queries_with_synonyms_and_random_spelling_equal_a_scan(self):
+        for is_json in (False, True):
+            model = Model("m%d" % is_json, is_json, random.Random(5), keys=60)
+            self.client.must(*model.create())
+            model.add_synonyms(self.client)
+            for _ in range(2):
+                model.change(self.client, 80)
+                model.check(self.reader, 30)
+                for _ in range(5):
+                    model.check_spelling(self.reader)
+
+    def test_synonyms(self):
+        self.create("SCHEMA a TEXT")
+        self.client.must("FT.SYNUPDATE", "i", "g1", "SKIPINITIALSCAN", "Boy", "child")
+        self.put("a", "a boy", "the child", "offspring")
+        self.reader.must("FT.SYNUPDATE", "i", "g2", "offspring", "child")
+        dumped = pairs(text_of(self.client.must("FT.SYNDUMP", "i")))
+        self.assertEqual(dumped, {"boy": ["g1"], "child": ["g1", "g2"], "offspring": ["g2"]})
+        self.assertEqual(self.found("boy"), ["k0", "k1"])
+        self.assertEqual(self.found("child"), ["k0", "k1", "k2"])
+        self.assertEqual(self.found("child", "VERBATIM"), ["k1"])
+        self.assertEqual(self.search("child", "HIGHLIGHT INKEYS 1 k0")[2], ["a", "a <b>boy</b>"])
+        self.refused("SKIPINITIALSCAN", "FT.SYNUPDATE", "i", "g1", "SKIPINITIALSCAN", "lad")
+        self.refused("1 to 256 bytes at argument 4", "FT.SYNUPDATE", "i", "g1", "lad", "x" * 257)
+        self.client.must("FT.ALTER", "i", "SCHEMA", "ADD", "b", "TAG")
+        self.assertEqual(self.found("boy"), ["k0", "k1"])
+        self.client.must("FT.DROPINDEX", "i")
+        self.create("SCHEMA a TEXT")
+        self.assertEqual(self.reader.must("FT.SYNDUMP", "i"), [])
+
+    def test_spelling_with_dictionaries(self):
+        def checked(*words):
+            return text_of(self.reader.must("FT.SPELLCHECK", "i", *words))
+
+        self.create("SCHEMA a TEXT b TEXT")
+        self.put("a", "name1", "name2", "name2", "other")
+        self.client.must("HSET", "k2", "b", "name2")
+        known = [["0.5", "name2"], ["0.25", "name1"]]
+        self.assertEqual(checked("Name other"), [["TERM", "name", known]])
+        self.assertEqual(checked("@b:name"), [["TERM", "name", known[:1]]])
+        self.assertEqual(self.client.must("FT.DICTADD", "d", "name1", "name3", "slang"), 3)
+        self.assertEqual(self.reader.must("FT.DICTADD", "d", "name3", "gone"), 1)
+        self.assertEqual(self.client.must("FT.DICTDEL", "d", "gone", "absent"), 1)
+        both = "TERMS INCLUDE d TERMS EXCLUDE d".split()
+        self.assertEqual(checked("name slang", *both), [["TERM", "name", known + [["0", "name3"]]]])
+        self.refused("Dict does not exist: e", "FT.SPELLCHECK", "i", "x", "TERMS", "EXCLUDE", "e")
+        self.refused("from 1 to 4 at argument 4", "FT.SPELLCHECK", "i", "x", "DISTANCE", 5)
+        self.refused("100000 words", "FT.DICTADD", "d", *range(100_001))
+        self.client.must("FT.DROPINDEX", "i")
+        self.assertEqual(self.reader.must("FT.DICTDUMP", "d"), [b"name1", b"name3", b"slang"])
+        self.client.must("FLUSHALL")
+        self.assertEqual(self.reader.must("FT.DICTDUMP", "d"), [])
+
+    def test_words_that_sound_alike(self):
+        self.create("SCHEMA a TEXT PHONETIC dm:en b TEXT")
+        self.put("a", "Morfix 2015", "Jon Smith", "knight")
+        self.client.must("HSET", "k3", "b", "morfix")
+        self.assertEqual(self.found("morphix"), ["k0"])
+        self.assertEqual(self.found("nite|1984"), ["k2"])
+        self.assertEqual(self.search("john smyth", "HIGHLIGHT")[2][1], "<b>Jon</b> <b>Smith</b>")
+        self.assertEqual(self.found("@a:morphix=>{$phonetic: false}"), [])
+        self.assertEqual(self.found("@a:morphix=>{$phonetic: true}", "VERBATIM"), ["k0"])
+        self.refused("offset", "FT.SEARCH", "i", "@b:morphix=>{$phonetic: true}")
+
+    def test_chinese(self):
+        self.create("LANGUAGE chinese SCHEMA a TEXT")
+        self.put("a", "Redis支持主从同步。数据可以复制。", "那時，大地空虛混沌", "那时没有数据")
+        self.assertEqual(self.found("redis"), ["k0"])
+        self.assertEqual(self.found("数据"), ["k0", "k2"])
+        self.assertEqual(self.found("同步数据"), ["k0"])
+        self.assertEqual(self.found('"没有数据"'), ["k2"])
+        self.assertEqual(self.found("那时"), ["k1", "k2"])
+        self.assertEqual(self.found("那時"), ["k1", "k2"])
+        self.assertEqual(self.search("同步", "HIGHLIGHT")[2][1], "Redis支持主从<b>同步</b>。数据可以复制。")
+        self.assertEqual(self.search("同步", "SUMMARIZE LEN 2")[2][1], "主从同步。数... ")
+
+    def test_shapes_on_the_sphere(self):
+        def lying(relation, shape):
+            reply = self.search("@g:[%s $s]" % relation, "NOCONTENT PARAMS 2 s", shape)
+            return reply[1:]
+
+        self.create("SCHEMA g GEOSHAPE")
+        # The northern edge of the first bulges to 63.43 degrees. The second has a hole, and
+        # crosses the antimeridian.
+        band = "POLYGON((-30 0, 30 0, 30 60, -30 60, -30 0))"
+        fiji = "POLYGON((175 -20, -175 -20, -175 -10, 175 -10), (-179 -16, -178 -16, -178 -15))"
+        self.put("g", band, fiji, "POINT(-177 -12)", "POLYGON((0 0, 1 1, 1 0, 0 1))", "POINT(0 91)")
+        self.assertEqual(lying("CONTAINS", "POINT(0 63.43)"), ["k0"])
+        self.assertEqual(lying("CONTAINS", "POINT(0 63.44)"), [])
+        self.assertEqual(lying("CONTAINS", "POINT(-177 -15)"), ["k1"])
+        self.assertEqual(lying("CONTAINS", "POINT(-178.1 -15.9)"), [])
+        self.assertEqual(lying("WITHIN", fiji), ["k1", "k2"])
+        self.assertEqual(lying("INTERSECTS", "POLYGON((30 5, 40 5, 40 9, 30 9))"), ["k0"])
+        self.assertEqual(lying("DISJOINT", band), ["k1", "k2"])
+        self.assertEqual(pairs(self.reader.must("FT.INFO", "i"))[b"hash_indexing_failures"], 2)
+        many = ",".join("%f 0" % (n / 1000) for n in range(20_001))
+        for error, shape in (
+            ("offset 0", "GEOMETRYCOLLECTION(" * 10_000),
+            ("offset 7", "POINT(1 x)"),
+            ("three corners", "POLYGON((0 0, 1 1, 0 0))"),
+            ("Self-intersection", "POLYGON((0 0, 1 1, 1 0, 0 1))"),
+            ("around a pole", "POLYGON((0 80, 120 80, -120 80))"),
+            ("20000 points", "POLYGON((%s))" % many),
+        ):
+            self.refused(error, "FT.SEARCH", "i", "@g:[WITHIN $s]", "PARAMS", 2, "s", shape)
+        self.refused("offset 4", "FT.SEARCH", "i", "@g:[NEAR $s]")
+
+    def test_a_vamana_schema_is_told_as_it_was_given(self):
+        options = "TYPE FLOAT32 DIM 2 DISTANCE_METRIC L2 COMPRESSION leanvec4x8 GRAPH_MAX_DEGREE 9"
+        self.create("SCHEMA v VECTOR SVS-VAMANA 10 " + options)
+        self.put("v", blob([5, 5]), blob([1, 1]))
+        query = "*=>[KNN 1 @v $q SEARCH_WINDOW_SIZE 20]"
+        self.assertEqual(self.search(query, "NOCONTENT PARAMS 2 q", blob([0, 0])), [1, "k1"])
+        told = pairs(pairs(text_of(self.reader.must("FT.INFO", "i")))["attributes"][0])
+        self.assertEqual(
+            [told[name] for name in ("algorithm", "compression", "graph_max_degree")],
+            ["SVS-VAMANA", "LeanVec4x8", 9],
+        )
+
+    def test_a_profile_and_an_explained_score(self):
+        self.create("INDEXALL ENABLE SCHEMA a TEXT")
+        self.put("a", "red dog", "red cat", "blue dog")
+        profile = "FT.PROFILE", "i", "SEARCH", "QUERY", "red dog"
+        rows, details = text_of(self.reader.must(*profile, "FORMAT", "STRING"))
+        self.assertEqual(rows, self.search("red dog"))
+        shards = [pairs(shard) for shard in pairs(details)["Shards"]]
+        tree = pairs(shards[0]["Iterators profile"])
+        terms = [pairs(child)["Term"] for child in tree["Child iterators"]]
+        self.assertEqual((tree["Type"], terms), ("INTERSECT", ["red", "dog"]))
+        found = [pairs(shard["Result processors profile"][0]) for shard in shards]
+        self.assertEqual(sum(each["Results processed"] for each in found), 1)
+        self.refused("at argument 5", *profile, "WRONG")
+        self.refused("cursor", "FT.PROFILE", "i", "AGGREGATE", "QUERY", "*", "WITHCURSOR")
+        self.refused("not loaded", "FT.PROFILE", "i", "SEARCH", "QUERY", "*", "SORTBY", "b")
+        score, (_, lines) = self.search("red dog", "NOCONTENT WITHSCORES EXPLAINSCORE")[2]
+        self.assertAlmostEqual(float(score), sum(float(line.split()[1]) for line in lines))
+        self.assertIn("in 2 of 3 documents", lines[0])
+
+    @heavy
+    def test_a_temporary_index_goes_with_its_documents_once_it_is_idle(self):
+        self.client.must(*"FT.CREATE used TEMPORARY 3 PREFIX 1 u SCHEMA a TAG".split())
+        self.create("TEMPORARY 4 PREFIX 1 k SCHEMA a TAG")
+        self.put("a", "x", "y")
+        self.client.must("HSET", "u1", "a", "x")
+
+        def is_gone():
+            self.assertEqual(self.reader.must("FT.SEARCH", "used", "*", "NOCONTENT"), [1, b"u1"])
+            return b"i" not in self.reader.must("FT._LIST")
+
+        await_true("the index is gone", is_gone)
+        self.assertEqual(self.reader.must("KEYS", "*"), [b"u1"])
+
+    def test_a_temporary_index_needs_the_right_to_write(self):
+        self.client.must("ACL", "SETUSER", "looker", "on", "nopass", "%R~*", "+@all")
+        self.addCleanup(self.client.must, "ACL", "DELUSER", "looker")
+        self.reader.must("AUTH", "looker", "any")
+        self.refused("NOPERM", *"FT.CREATE i TEMPORARY 1 SCHEMA a TAG".split())
+        self.reader.must(*"FT.CREATE i SCHEMA a TAG".split())
+
     def test_the_aliases_of_an_index(self):
         self.create("SCHEMA a TAG")
         self.client.must("FT.CREATE", "j", "SCHEMA", "a", "TAG")
@@ -499,6 +659,19 @@ class Starts(unittest.TestCase):
                 self.assertEqual(reply, [1, b"k2"])
                 client.must("FT.DROPINDEX", "i", "DD")
                 self.assertEqual(client.must("KEYS", "*"), [b"k1"])
+
+    def test_a_restart_keeps_synonyms_and_dictionaries(self):
+        with Node() as node:
+            with node.client() as client:
+                client.must(*"FT.CREATE i SCHEMA a TEXT".split())
+                client.must(*"FT.SYNUPDATE i g boy child".split())
+                client.must(*"FT.DICTADD d slang".split())
+                client.must("HSET", "k", "a", "boy")
+            node.kill()
+            node.start()
+            with node.client() as client:
+                self.assertEqual(client.must("FT.SEARCH", "i", "child", "NOCONTENT"), [1, b"k"])
+                self.assertEqual(client.must("FT.DICTDUMP", "d"), [b"slang"])
 
     def test_the_settings_of_redis_modules_are_read(self):
         lines = "search-timeout 500", "search-default-dialect 2", "bf-error-rate 0.001"

@@ -176,6 +176,36 @@ TEST_CASE_FIXTURE(Churn, "replacing all documents again and again does not wear 
   CHECK(index.total_length() == 0);
 }
 
+TEST_CASE("a walk finds each document once, at the distance of its nearest vector") {
+  constexpr DocId kDocuments = 300;
+  std::string error;
+  search::Index index(search::Definition::parse(
+      plain_words("FT.CREATE i ON JSON SCHEMA $.v[*] VECTOR HNSW 6 TYPE FLOAT32 DIM 1 "
+                  "DISTANCE_METRIC L2"),
+      &error));
+  const auto at = [](double number) { return vectors::vector_of({1}, std::span(&number, 1)); };
+  for (const int count : {3, 8, 5}) {
+    for (DocId doc = 0; doc < kDocuments; ++doc) {
+      search::Document document{std::to_string(doc), 0, search::Document::State::kFit};
+      search::VectorBytes& all = document.fields.emplace_back().vector;
+      for (int i = 0; i < count; ++i)
+        std::ranges::copy(at(10.0 * doc + i), std::back_inserter(all));
+      index.put(document);
+    }
+    while (index.link_vector()) {
+    }
+    CHECK(index.vectors(0).linked_count() == kDocuments * static_cast<size_t>(count));
+    auto walked = index.vectors(0).walk(at(-1), 3, 16, [](DocId doc) { return doc != 1; });
+    REQUIRE(walked);
+    REQUIRE(walked->size() >= 3);
+    std::sort(walked->begin(), walked->end());
+    CHECK((*walked)[1].doc == 2);
+    CHECK((*walked)[1].distance == 21 * 21);
+    CHECK((*walked)[2].doc == 3);
+    CHECK(index.vectors(0).walk_within(at(-1), 15 * 15, 0.01)->size() == 2);
+  }
+}
+
 TEST_CASE_FIXTURE(Churn, "equal vectors do not trap a walk, and all are found") {
   replace_all(/*twins=*/true);
   CHECK(recall() >= 95);
