@@ -48,7 +48,7 @@ std::string detail_of(const Clause& clause, const Query& query) {
 
 void explain_clause(const Clause& clause, const Query& query, const Definition& definition,
                     const std::string& indent, std::string* out) {
-  out->append(indent).append(name_of(clause.kind));
+  out->append(indent).append(clause_name(clause.kind));
   if (clause.fields.size() == 1) *out += ":@" + definition.fields[clause.fields.front()].name;
   const std::string detail = detail_of(clause, query);
   if (!detail.empty() || !clause.children.empty() || !clause.patterns.empty()) {
@@ -72,7 +72,7 @@ void explain_clause(const Clause& clause, const Query& query, const Definition& 
 
 }  // namespace
 
-std::string_view name_of(Clause::Kind kind) {
+std::string_view clause_name(Clause::Kind kind) {
   constexpr std::string_view kKinds[] = {
       "<WILDCARD>", "<EMPTY>", "INTERSECT", "UNION",     "NOT",    "OPTIONAL", "UNION",   "EXACT",
       "TAG",        "NUMERIC", "GEO",       "ISMISSING", "VECTOR", "IDS",      "GEOSHAPE"};

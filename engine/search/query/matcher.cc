@@ -463,7 +463,7 @@ class ProfiledMatcher final : public Matcher {
 
 Profile::Step step_of(const Clause& clause, size_t depth) {
   Profile::Step step{static_cast<uint8_t>(std::min<size_t>(depth, UINT8_MAX)),
-                     std::string(name_of(clause.kind)), ""};
+                     std::string(clause_name(clause.kind)), ""};
   if (clause.kind == Clause::Kind::kWord) step.type = "TEXT";
   if (clause.kind == Clause::Kind::kAll) step.type = "WILDCARD";
   if (clause.kind == Clause::Kind::kStopword) step.type = "EMPTY";

@@ -121,7 +121,7 @@ struct QueryOptions {
 [[nodiscard]] VectorClause vector_clause_for(const Definition& definition, FieldId field,
                                              std::string_view blob, std::string* error);
 // As FT.EXPLAIN names it.
-[[nodiscard]] std::string_view name_of(Clause::Kind kind);
+[[nodiscard]] std::string_view clause_name(Clause::Kind kind);
 // For FT.EXPLAIN: a line for each clause.
 [[nodiscard]] std::string explain(const Query& query, const Definition& definition);
 

@@ -25,7 +25,7 @@ inline constexpr std::string_view kFieldKindNames[] = {"TAG", "TEXT",   "NUMERIC
 
 using FieldId = uint16_t;
 
-// What SVS-VAMANA has besides the options of HNSW. Only FT.INFO depends on it: the same graph serves
+// What SVS-VAMANA has besides the options of HNSW. Only FT.INFO depends on it: one graph serves
 // both, and keeps the vectors as they are.
 struct VamanaOptions {
   size_t degree = 32;
