@@ -27,6 +27,14 @@ namespace dyno {
   return length;
 }
 
+[[nodiscard]] inline bool is_utf8(std::string_view bytes) {
+  for (size_t length = 0; !bytes.empty(); bytes.remove_prefix(length)) {
+    length = utf8_length(bytes);
+    if (length == 0) return false;
+  }
+  return true;
+}
+
 // `bytes` with U+FFFD, the replacement character, for each one that is of no valid sequence.
 [[nodiscard]] inline std::string as_utf8(std::string_view bytes) {
   std::string text;

@@ -450,6 +450,7 @@ void Steward::look_at_all(Now now) {
 void Steward::look_at_progress(Now now) {
   progress_.look(
       {.has_data = data_.bootstrap.is_filled() && repairs_.fill.is_done() &&
+                   (topology_.phase() != ChangePhase::kCopy || !are_indexes_behind_) &&
                    (topology_.phase() != ChangePhase::kSwitch || consensus_.is_settled()),
        .published = claims_.published(),
        .copied = repairs_.fill.counts()});
@@ -521,6 +522,11 @@ void Steward::wish(NodeState state) {
   make_view();
 }
 
+void Steward::note_indexes(bool are_behind, bool are_awaited) {
+  are_indexes_behind_ = are_behind;
+  if (std::exchange(awaits_indexes_, are_awaited) != are_awaited) make_view();
+}
+
 void Steward::refuse_writes(bool refuses) {
   // The disk is tried again and again, and a new view costs all lanes something.
   if (own_state_.refuse_writes(refuses)) make_view();
@@ -576,7 +582,8 @@ void Steward::make_view(bool wants_marks) {
   handoff_.decide(view.get());
   if (view->awaits_handoff && !view->is_handoff_late) primacy_.hurry(Primacy::Hurry::kForRequests);
   primacy_.decide(view.get());
-  const bool may_lead = own_state() == NodeState::kNormal && !view->is_handoff_late;
+  const bool may_lead =
+      own_state() == NodeState::kNormal && !view->is_handoff_late && !awaits_indexes_;
   const uint16_t rank = LogLinks::rank_of(primacy_.own_rank(), reachability_.cut_off_count());
   if (consensus_.decide(view.get(), may_lead ? rank : LogLinks::kNoRank)) ++resignations_;
   view->resignations = resignations_;

@@ -154,6 +154,9 @@ class Steward {
   void set_move_rate(int64_t bytes_per_second) {
     repairs_.anti_entropy.set_move_rate(bytes_per_second);
   }
+  // While the indexes of searches are behind the keys, the copy for a change of the ring is not
+  // complete. While the node awaits them, it leads only if it is elected for want of another.
+  void note_indexes(bool are_behind, bool are_awaited);
   // The disk of this node takes no writes, or takes them again.
   void refuse_writes(bool refuses);
 
@@ -246,6 +249,8 @@ class Steward {
   ChangeControl changes_;
   SharedView view_;
   int64_t next_cleaning_us_ = kNever;
+  bool are_indexes_behind_ = false;
+  bool awaits_indexes_ = false;
 };
 
 }  // namespace dyno

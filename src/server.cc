@@ -49,7 +49,8 @@ constexpr std::chrono::minutes kStopPatience{1};
 
 // Empty when /readyz answers 200. Whoever starts the nodes of a ring one after the other must get
 // to the next, without which there is no leader.
-std::string obstacle_of(const RingNode* ring) {
+std::string obstacle_of(const RingNode* ring, const IndexKeeper& indexes) {
+  if (indexes.is_restoring()) return "loading the indexes";
   if (ring == nullptr || ring->is_ready() || ring->awaits_only_absent_nodes()) return "";
   return "waiting for the ring, in state " + ring->standing();
 }
@@ -201,7 +202,7 @@ void Server::make_admin_ports() {
   const MetricSources metrics{config_, executor_, reporter_.stats(), acl_, memory_, disks_,
                               *info_,  ring_,     started_ms_};
   const DynomiteSources dynomite{config_, executor_, reporter_.stats(), threads_, started_ms_};
-  const PageSources pages{config_, config_table_, *info_, ring_, metrics, dynomite};
+  const PageSources pages{config_, config_table_, *info_, ring_, *index_keeper_, metrics, dynomite};
   const NodeSampler::Parts sampler{config_, executor_, reporter_.stats(), acl_,   memory_,
                                    disks_,  threads_,  *backups_,         *info_, *persistence_,
                                    ring_};
@@ -407,7 +408,7 @@ int Server::serve(Daemon& daemon) {
                   {"threads", std::to_string(threads_.all().size())},
                   {"version", DYNO_VERSION},
                   {"pid", std::to_string(::getpid())}});
-      systemd_.await([this] { return obstacle_of(ring_); });
+      systemd_.await([this] { return obstacle_of(ring_, *index_keeper_); });
     }
     auto expirer = std::make_unique<IndexExpirer>(index_keeper_->indexes(), transfers_->context());
     Stay stay = Stay::kAborted;

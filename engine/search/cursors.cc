@@ -4,6 +4,19 @@
 #include <algorithm>
 
 namespace dyno::search {
+namespace {
+
+// An ID has 53 bits, which JavaScript's numbers hold: this one, the node, and random ones. Those of
+// 0.3.0 are below it.
+constexpr uint64_t kCursorNamesNode = uint64_t{1} << 52;
+constexpr int kCursorRandomBits = 36;
+
+}  // namespace
+
+std::optional<uint16_t> Cursors::node_of(uint64_t id) {
+  if (id / kCursorNamesNode != 1) return std::nullopt;
+  return static_cast<uint16_t>(id >> kCursorRandomBits);
+}
 
 std::optional<Cursors::Page> Cursors::open(const Request& request, Table table, uint64_t random) {
   if (table.records.size() <= request.cursor_count) {
@@ -36,9 +49,13 @@ Cursors::Open::iterator Cursors::add(const Request& request, Table table, uint64
   if (open_.size() == kOpenMax || bytes > kBytesMax || of_index >= request.settings.cursors_max) {
     return open_.end();
   }
-  // JavaScript's numbers hold it.
-  uint64_t id = (random >> 16) + 1;
-  while (open_.contains(id)) ++id;
+  const int32_t node = node_.load();
+  const uint64_t base =
+      node < 0 ? 1 : kCursorNamesNode | static_cast<uint64_t>(node) << kCursorRandomBits;
+  uint64_t id = 0;
+  do {
+    id = base + random++ % (uint64_t{1} << kCursorRandomBits);
+  } while (open_.contains(id));
   return open_.emplace(id, std::move(cursor)).first;
 }
 

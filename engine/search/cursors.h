@@ -3,6 +3,7 @@
 // The results of FT.AGGREGATE WITHCURSOR that clients have yet to read. Thread-safe.
 #pragma once
 
+#include <atomic>
 #include <cstdint>
 #include <map>
 #include <mutex>
@@ -18,6 +19,11 @@ class Cursors {
  public:
   static constexpr size_t kOpenMax = 1024;
   static constexpr size_t kBytesMax = size_t{512} << 20;
+
+  // Cursors that are opened from now on have this number of a ring's node in their IDs.
+  void set_node(uint16_t node) { node_.store(node); }
+  // Nothing if the ID names none.
+  [[nodiscard]] static std::optional<uint16_t> node_of(uint64_t id);
 
   struct Page {
     std::vector<Record> records;
@@ -50,6 +56,7 @@ class Cursors {
   [[nodiscard]] Open::iterator add(const Request& request, Table table, uint64_t random);
   [[nodiscard]] Page next_page(Open::iterator at);
 
+  std::atomic<int32_t> node_{-1};
   std::mutex mutex_;
   Open open_;
 };

@@ -4,6 +4,7 @@
 #include <algorithm>
 
 #include "engine/search/finder.h"
+#include "protocol/number.h"
 
 namespace dyno::search {
 namespace {
@@ -54,6 +55,7 @@ class PartMaker {
         part.statistics = statistics_;
       } else {
         finder.find_rows(statistics_, wanted, &part, spare);
+        add_sort_values(index, &part);
       }
       if (request_.is_profiled) part.profiles.push_back(finder.profile());
     });
@@ -84,6 +86,25 @@ class PartMaker {
       profile.loaded = request_.loads_values() ? part.rows.size() : 0;
     }
     return part;
+  }
+
+  void add_sort_values(const Index& index, Part* part) {
+    for (const Shown& shown : request_.shown) {
+      if (!request_.is_in_index(shown)) continue;
+      const FieldId field = *shown.sorted;
+      for (Row& row : part->rows) {
+        const DocId doc = index.find(row.key).value();
+        if (!index.has(doc, field)) continue;
+        Cell cell = definition_.fields[field].has_terms()
+                        ? Cell{shown.name, std::string(index.sort_text(doc, field))}
+                        : Cell{shown.name, format_double(index.number_of(doc, field, 0)),
+                               Cell::Kind::kNumber};
+        if (!effort_.spend() || !effort_.hold(sizeof(Cell) + cell.name.size() + cell.text.size())) {
+          return;
+        }
+        row.cells.push_back(std::move(cell));
+      }
+    }
   }
 
   void load(Part* part, bool only_ranks) {
@@ -164,6 +185,7 @@ class PartMaker {
     };
     for (const Shown& shown : request_.shown) {
       if (effort_.has_failed()) break;
+      if (request_.is_in_index(shown)) continue;
       std::optional<Cell> cell = read_shown(shown, entry, now_ms, request_.shows_arrays);
       if (cell && (request_.computes || cell->kind != Cell::Kind::kNull)) add(std::move(*cell));
     }
@@ -182,6 +204,7 @@ class PartMaker {
     alone.put(document);
     Part part;
     Finder(alone, request_, order_, effort_).find_rows(statistics_, 1, &part);
+    add_sort_values(alone, &part);
     if (part.rows.empty()) return false;
     *row = std::move(part.rows.front());
     return true;

@@ -107,9 +107,10 @@ std::map<std::string, CellReading> cell_readings(const Request& request) {
     if (request.shows_all) readings[field.identifier].is_numeric = true;
   }
   for (const Shown& shown : request.shown) {
-    readings[shown.name] = {numeric.contains(shown.identifier),
-                            definition.is_json && request.shows_arrays,
-                            shown.sorted ? &definition.fields[*shown.sorted] : nullptr};
+    readings[shown.name] = {
+        numeric.contains(shown.identifier),
+        definition.is_json && request.shows_arrays && !request.is_in_index(shown),
+        shown.sorted ? &definition.fields[*shown.sorted] : nullptr};
   }
   for (const Request::Yield& yield : request.yields) readings[yield.name].is_numeric = true;
   return readings;

@@ -93,8 +93,14 @@ struct Request {
     if (kind == Kind::kHybrid) return text_search().needs_statistics();
     return (needs_scores() && scores_terms()) || (markings.summarizes() && query.has_words);
   }
+  // The index has the value, so that no document is read for it.
+  [[nodiscard]] bool is_in_index(const Shown& value) const {
+    const Field* field = value.sorted ? &definition->fields[*value.sorted] : nullptr;
+    return field != nullptr && (field->has_terms() || field->kind == FieldKind::kNumeric);
+  }
   [[nodiscard]] bool loads_values() const {
-    return shows_all || !shown.empty() || order.by == Order::By::kLoaded;
+    const auto is_indexed = [this](const Shown& each) { return is_in_index(each); };
+    return shows_all || !std::ranges::all_of(shown, is_indexed) || order.by == Order::By::kLoaded;
   }
 
   Kind kind = Kind::kSearch;

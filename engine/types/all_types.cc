@@ -25,6 +25,7 @@ extern const DataType kTDigestType;
 extern const DataType kVectorSetType;
 extern const DataType kArrayType;
 extern const DataType kSparseBitmapType;
+extern const DataType kSuggestionsType;
 
 namespace {
 
@@ -46,6 +47,7 @@ constexpr const DataType* kListed[] = {
     &kVectorSetType,
     &kArrayType,
     &kSparseBitmapType,
+    &kSuggestionsType,
 };
 // clang-format on
 

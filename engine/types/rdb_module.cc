@@ -99,6 +99,12 @@ std::string ModuleReader::take_string() {
   return std::move(text).value_or("");
 }
 
+std::string ModuleReader::take_c_string() {
+  std::string text = take_string();
+  if (text.ends_with('\0')) text.pop_back();
+  return text;
+}
+
 bool ModuleReader::finish() {
   return take_tag(kEnd);
 }

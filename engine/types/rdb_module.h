@@ -25,6 +25,8 @@ class ModuleWriter {
   void put_unsigned(uint64_t value);
   void put_double(double value);
   void put_string(std::string_view bytes);
+  // With a zero byte after it.
+  void put_c_string(std::string_view bytes) { put_string(std::string(bytes).append(1, '\0')); }
   // Ends the object. Returns what RdbOps::save() does.
   [[nodiscard]] uint16_t finish();
 
@@ -44,6 +46,8 @@ class ModuleReader {
   [[nodiscard]] uint64_t take_unsigned();
   [[nodiscard]] double take_double();
   [[nodiscard]] std::string take_string();
+  // Without the zero byte at its end, if it has one.
+  [[nodiscard]] std::string take_c_string();
 
   // Loops over a count that the object gives must check it.
   [[nodiscard]] bool is_good() const { return is_good_; }

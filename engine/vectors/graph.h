@@ -37,6 +37,10 @@ class Graph {
   [[nodiscard]] int top_level() const { return size_ == 0 ? -1 : nodes_[entry_].level; }
   [[nodiscard]] int level_of(DocId doc) const { return has(doc) ? nodes_[doc].level : -1; }
   [[nodiscard]] std::span<const DocId> links_of(DocId doc, int level) const;
+  // Whether a walk can come to the node, and go on from it.
+  [[nodiscard]] bool is_connected(DocId doc) const {
+    return !nodes_[doc].sources.empty() && !links_of(doc, 0).empty();
+  }
   // Makes a node without links. REQUIRES: the level is at most kLevelMax.
   void restore(DocId doc, int level);
   // Leaves out those that cannot be, and the least diverse if they are too many.

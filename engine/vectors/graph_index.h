@@ -13,6 +13,7 @@
 
 #include "engine/memory/containers.h"
 #include "engine/vectors/graph.h"
+#include "engine/vectors/saved_node.h"
 
 namespace dyno::vectors {
 
@@ -43,6 +44,14 @@ class GraphIndex {
   void restore(DocId doc, int level);
   void restore_links(DocId from, int level, std::span<const DocId> targets);
 
+  // How often a vector has entered or left the graph, other than by adopt().
+  [[nodiscard]] uint64_t changes() const { return changes_; }
+  // At most `count` nodes, by ascending hash from `first_hash` on. The graph may change in between.
+  [[nodiscard]] std::vector<SavedNode> save(uint64_t first_hash, size_t count) const;
+  // Gives waiting vectors the links that they had, and returns how many. Any nodes are safe. It
+  // does nothing if some are linked already, or if over a quarter of the saved ones are gone.
+  size_t adopt(std::span<const SavedNode> saved);
+
   // As Graph::nearest(), of the nodes that pass the filter or have a twin that does.
   [[nodiscard]] std::vector<Neighbour> nearest(const char* row, size_t breadth,
                                                const Graph::Filter& filter,
@@ -66,6 +75,7 @@ class GraphIndex {
   memory::Map<uint64_t, DocId> nodes_;                // By the hash of their vector.
   memory::Map<DocId, std::shared_ptr<Twins>> twins_;  // By each of them, and by their node.
   size_t linked_count_ = 0;
+  uint64_t changes_ = 0;
 };
 
 }  // namespace dyno::vectors

@@ -18,7 +18,6 @@ std::span<const std::string_view> command_categories() {
     for (const DataType* type : all_types()) {
       if (is_added(type->type) && !contains(all, type->group)) all.push_back(type->group);
     }
-    all.emplace_back("search");
     return all;
   }();
   return kAll;

@@ -12,6 +12,7 @@
 #include "src/commands/info.h"
 #include "src/config/config.h"
 #include "src/peers/ring_node.h"
+#include "src/search/index_keeper.h"
 
 namespace dyno {
 namespace {
@@ -37,7 +38,9 @@ AdminPage metrics_page(const MetricSources& sources, const AdminRequest& request
           .body = request.is_loading ? loading_metrics_text(sources) : metrics_text(sources)};
 }
 
-AdminPage ready_page(const RingNode* ring) {
+AdminPage ready_page(const RingNode* ring, const IndexKeeper& indexes) {
+  if (ring == nullptr && indexes.is_restoring())
+    return {.status = 503, .body = "loads its indexes\n"};
   if (ring == nullptr) return {.body = "ready\n"};
   return {.status = ring->is_ready() ? 200 : 503, .body = ring->standing() + "\n"};
 }
@@ -150,7 +153,7 @@ AdminPage admin_page(const PageSources& sources, const AdminRequest& request) {
   if (path == "/healthz") return {.body = "ok\n"};
   if (path == "/metrics") return metrics_page(sources.metrics, request);
   if (request.is_loading) return {.status = 503, .body = "LOADING\n"};
-  if (path == "/readyz") return ready_page(sources.ring);
+  if (path == "/readyz") return ready_page(sources.ring, sources.index_keeper);
   if (path == "/info" || path == "/") return info_page(sources);
   if (path == "/get_consistency") return levels_page(sources.config.ring);
   if (const auto map = dynomite_token_map(sources.config, sources.ring, path, request.host)) {

@@ -26,6 +26,7 @@
 
 namespace dyno {
 
+class IndexKeeper;
 class ConfigTable;
 
 struct PageSources {
@@ -33,6 +34,7 @@ struct PageSources {
   ConfigTable& config_table;
   const Info& info;
   const LatePointer<RingNode>& ring;
+  const IndexKeeper& index_keeper;
   MetricSources metrics;
   DynomiteSources dynomite;
 };

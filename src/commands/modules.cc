@@ -19,7 +19,6 @@ std::vector<Module> built_in_modules() {
     const bool is_listed = std::ranges::find(modules, name, &Module::name) != modules.end();
     if (!name.empty() && !is_listed) modules.push_back(type->module);
   }
-  modules.push_back(search::kSearchModule);
   return modules;
 }
 

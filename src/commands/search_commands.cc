@@ -515,8 +515,9 @@ void ft_drop(Context& c) {
   });
 }
 
+// A ring passes a client's command on to the node of the cursor, unless it is in a transaction.
 void ft_cursor(Context& c) {
-  if (refuses_elsewhere(c)) return;
+  if ((c.in_script || c.in_exec) && refuses_elsewhere(c)) return;
   const SharedIndex index = find_index(c, c.args[2]);
   if (index == nullptr) return;
   Arguments in(c.args, 3);
@@ -524,6 +525,10 @@ void ft_cursor(Context& c) {
   const int64_t count = in.take("COUNT") ? in.integer("a count", 1, INT64_MAX) : 0;
   if (in.has_more()) in.expect("COUNT");
   if (!in.error().empty()) return refuse(c, in.error());
+  const RingNode* ring = parts_of<SearchFamily>(c).ring;
+  if (c.in_exec && ring != nullptr && Cursors::node_of(id).value_or(ring->self()) != ring->self()) {
+    return c.error("ERR the cursor is of another node: read it outside of a transaction");
+  }
   Cursors& cursors = keeper_of(c).cursors();
   if (c.spec->name == "FT.CURSOR|DEL") {
     return cursors.close(*index->definition(), id) ? c.reply.ok()

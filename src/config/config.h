@@ -226,6 +226,7 @@ struct Config {
     ConfigText filename;  // empty: not set
     ConfigText save;      // src/config/transfer_values.h reads it
     std::atomic<RdbFormat> format{RdbFormat::kAuto};
+    std::atomic<bool> has_redis_indexes{false};
     std::atomic<bool> stops_writes{true};
     // No setting: the node was started as Redis is, so its users count on SAVE for the file.
     std::atomic<bool> is_expected{false};

@@ -75,6 +75,13 @@ void add_rdb_rows(std::vector<ConfigRow>& rows, Config::Rdb& rdb) {
                   .number = bind(rdb.stops_writes),
                   .doc = "While rdb.save has rules, a single node refuses writes from a failed "
                          "background save until the next save that succeeds."});
+  rows.push_back({.name = "rdb.redis_indexes",
+                  .shape = flag(),
+                  .fallback = "no",
+                  .change = ConfigChange::kLive,
+                  .number = bind(rdb.has_redis_indexes),
+                  .doc = "RDB files also have the definitions of search indexes in the form of "
+                         "Redis 8. A server without Redis' search module cannot load them then."});
   rows.push_back({.name = "rdb.format",
                   .alias = "rdb-format",
                   .shape = one_of(kRdbFormatNames),
@@ -134,8 +141,8 @@ void add_import_rows(std::vector<ConfigRow>& rows, Config::Import& import) {
         .change = ConfigChange::kLive,
         .number = bind(import.skip_unknown),
         .doc = "Leave out the keys and commands of unknown modules, from a source or an RDB file, "
-               "and list them in the log. Otherwise the first one ends the import with an "
-               "error."}});
+               "and search indexes that Dyno cannot have, and list them in the log. Otherwise "
+               "the first one ends the import with an error."}});
 }
 
 void add_backup_rows(std::vector<ConfigRow>& rows, Config& config) {

@@ -211,6 +211,7 @@ void KeyCommands::add_part(const Effect& effect, Key& key) {
   const bool fills_filter = is_of_redis_bloom(effect.type) && effect.count != 0;
   needs_value_ = !edits_document && !fills_filter;
   if (command == "VADD" || command == "VREM" || command == "VSETATTR") needs_value_ = false;
+  if (command.starts_with("FT.SUG")) needs_value_ = false;
   if (!needs_value_) repeat(key);
 }
 

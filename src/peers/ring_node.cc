@@ -622,7 +622,7 @@ void RingNode::look_at_levels() {
 bool RingNode::is_ready() const {
   const SharedView seen = view();
   return seen->nodes[self()].may_read() && has_its_ranges(*seen->epoch, self()) &&
-         has_leaders(*seen) && loading_.is_ready(monotonic_us());
+         has_leaders(*seen) && loading_.is_ready(monotonic_us()) && !awaits_indexes_.load();
 }
 
 bool RingNode::awaits_only_absent_nodes() const {
@@ -632,7 +632,7 @@ bool RingNode::awaits_only_absent_nodes() const {
     return topology.same_dc(node, self()) && seen->nodes[node].state == NodeState::kDown;
   };
   return seen->nodes[self()].may_read() && has_its_ranges(topology, self()) &&
-         loading_.is_ready(monotonic_us()) &&
+         loading_.is_ready(monotonic_us()) && !awaits_indexes_.load() &&
          std::ranges::any_of(topology.node(self()).sharers, is_absent);
 }
 
@@ -640,6 +640,9 @@ std::string RingNode::standing() const {
   const SharedView seen = view();
   std::string state(node_state_name(seen->nodes[self()].state));
   if (has_its_ranges(*seen->epoch, self())) {
+    if (seen->nodes[self()].may_read() && awaits_indexes_.load()) {
+      return state + ", loads its indexes";
+    }
     const bool lacks_leader = seen->nodes[self()].may_read() && !has_leaders(*seen);
     return lacks_leader ? state + ", has no leader: too few racks answer" : state;
   }
@@ -661,6 +664,9 @@ void RingNode::publish_steward() {
   const View::NodeView own = steward_->view()->nodes[self()];
   may_write_.store(own.may_write());
   loading_.look(monotonic_us(), own, steward_->anti_entropy().slots_left());
+  const bool are_behind = are_indexes_behind_.load();
+  awaits_indexes_.store(are_behind && (awaits_indexes_.load() || is_loading()));
+  steward_->note_indexes(are_behind, awaits_indexes_.load());
   steward_->set_move_rate(context_.config.ring.move_rate.load());
   desk_.publish(steward_->member_facts(), steward_->change_summary());
   const Topology::Node& place = steward_->topology().node(self());

@@ -104,6 +104,9 @@ class RingNode final : public RingListener, public NewsHost {
   void repair();
   // Requests a state for this node, for an operator: Steward::wish(). drain() overrules it.
   void wish(NodeState state);
+  // Any thread. Whether a search would have to wait for an index. A node that has just loaded its
+  // keys is not ready until that is over, and leaves leading to others.
+  void note_indexes(bool are_behind) { are_indexes_behind_.store(are_behind); }
   // Any thread. The node has served for so long that the others count on it: the next may leave.
   [[nodiscard]] bool is_ready() const;
   // Any thread. It would be ready if other nodes of its data center were up.
@@ -210,6 +213,8 @@ class RingNode final : public RingListener, public NewsHost {
   std::atomic<int> ordered_repairs_{0};  // Those that steward_text_ does not show yet.
   std::atomic<bool> may_write_{false};
   Loading loading_;
+  std::atomic<bool> are_indexes_behind_{false};
+  std::atomic<bool> awaits_indexes_{true};  // They have been behind ever since it was loading.
   PullTasks pull_tasks_;
   ChangeTasks change_tasks_;
   OwnKeys own_keys_{context_.keyspace, self()};

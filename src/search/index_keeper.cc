@@ -87,13 +87,36 @@ std::string add_declared(const Declared& each, search::Declarations* declaration
 
 IndexKeeper::IndexKeeper(const Parts& parts)
     : parts_(parts),
-      indexes_(parts.executor.keyspace()),
-      worker_(indexes_, cursors_, [this]() -> std::optional<search::KeyReader::Setting> {
-        if (parts_.disks.is_reading()) return std::nullopt;
-        search::KeyReader::Setting hurried = setting(unix_time_ms());
-        hurried.is_patient = false;
-        return hurried;
-      }) {}
+      indexes_(parts.executor.keyspace(),
+               [this](const auto& definition) { return saver_.make_store(definition); }),
+      saver_(indexes_, parts.log, [this] { return background_setting(); }),
+      worker_(
+          indexes_, cursors_, [this] { return background_setting(); },
+          [this] { publish_progress(); }) {}
+
+void IndexKeeper::stop() {
+  worker_.stop();
+  saver_.stop();
+}
+
+std::optional<search::KeyReader::Setting> IndexKeeper::background_setting() const {
+  if (parts_.disks.is_reading()) return std::nullopt;
+  search::KeyReader::Setting hurried = setting(unix_time_ms());
+  hurried.is_patient = false;
+  return hurried;
+}
+
+void IndexKeeper::publish_progress() {
+  // Values may be moving to the disk. If no memory comes free in this time, waiting does not help.
+  constexpr int64_t kMemoryPatienceUs = 10'000'000;
+  const int64_t now_us = monotonic_us();
+  if (parts_.disks.is_reading() || setting(0).has_memory) had_memory_us_ = now_us;
+  const auto is_searchable = [](const search::SharedIndex& each) { return each->is_searchable(); };
+  const bool is_behind = now_us - had_memory_us_ < kMemoryPatienceUs &&
+                         !std::ranges::all_of(indexes_.all(), is_searchable);
+  if (!is_behind) is_restoring_.store(false);
+  if (RingNode* ring = parts_.ring) ring->note_indexes(is_behind);
+}
 
 search::KeyReader::Setting IndexKeeper::setting(int64_t now_ms) const {
   const Limits& limits = parts_.executor.limits();
@@ -102,7 +125,14 @@ search::KeyReader::Setting IndexKeeper::setting(int64_t now_ms) const {
   return {.executor = parts_.executor,
           .locks = ring == nullptr ? nullptr : &ring->locks(),
           .now_ms = now_ms,
-          .has_memory = !is_bound || memory::used_bytes() <= limits.maxmemory_bytes};
+          .has_memory = !is_bound || memory::used_bytes() <= limits.maxmemory_bytes,
+          .replica = parts_.disks.storage() == nullptr ? nullptr : parts_.disks.replica()};
+}
+
+// A single node may found a ring at any time.
+search::Cursors& IndexKeeper::cursors() {
+  if (const RingNode* ring = parts_.ring) cursors_.set_node(ring->self());
+  return cursors_;
 }
 
 std::optional<RingTask> IndexKeeper::task() const {
@@ -148,7 +178,12 @@ std::optional<std::string> IndexKeeper::start() {
     if (why.empty()) why = add_declared(each, &declarations, lexicon.get());
   }
   if (!why.empty()) return "the definitions of indexes cannot be read: " + why;
-  worker_.wake(indexes_.adopt(std::move(declarations)));
+  if (storage != nullptr) {
+    saver_.use(std::filesystem::path(parts_.config.storage.path.get()) / "indexes");
+  }
+  is_restoring_.store(!declarations.indexes.empty());
+  if (RingNode* ring = parts_.ring) ring->note_indexes(is_restoring());
+  adopt(std::move(declarations));
   return std::nullopt;
 }
 
@@ -158,10 +193,15 @@ std::string IndexKeeper::store(const search::Declarations& declarations) const {
   return storage->write_record(record_names::kIndexes, body_bytes(list_of(declarations)));
 }
 
+void IndexKeeper::adopt(search::Declarations declarations) {
+  worker_.wake(indexes_.adopt(std::move(declarations)));
+  saver_.wake();
+}
+
 // The storage reports a failure of the disk.
 void IndexKeeper::adopt_anyway(search::Declarations declarations) {
   (void)store(declarations);
-  worker_.wake(indexes_.adopt(std::move(declarations)));
+  adopt(std::move(declarations));
 }
 
 void IndexKeeper::share(std::function<void(Catalog&)> edit) {
@@ -191,7 +231,7 @@ std::string IndexKeeper::change(const Edit& edit) {
   if (const std::string failure = store(next); !failure.empty()) {
     return "ERR the definitions of indexes cannot be written to disk: " + failure;
   }
-  worker_.wake(indexes_.adopt(std::move(next)));
+  adopt(std::move(next));
   std::map<std::pair<CatalogKind, std::string>, std::optional<std::string>> changes;
   for (const Declared& each : before.all) {
     if (!std::ranges::binary_search(after.all, each)) changes[{each.kind, each.name}];
@@ -257,6 +297,12 @@ void IndexKeeper::apply(const Catalog& catalog) {
     }
   }
   if (list_of(shared).all != list_of(indexes_.declarations()).all) adopt_anyway(std::move(shared));
+}
+
+bool IndexKeeper::may_use(const Client& client, const CommandSpec& spec, Args args,
+                          std::string_view index) const {
+  const search::SharedIndex found = indexes_.find(index);
+  return found != nullptr && refusal_of_index(client, spec, args, *found->definition()).empty();
 }
 
 std::shared_ptr<const search::Request> IndexKeeper::request_of(const Client& client,

@@ -35,6 +35,7 @@ bool IndexWorker::work() {
     search::Effort effort(kTurnMs);
     search::KeyReader reader(*setting, effort);
     index->catch_up(reader);
+    index->restore_graphs();
     // Searches wait for the backlog, but not for the graph.
     has_more |= effort.has_failed() || index->link_vectors();
   }
@@ -52,6 +53,7 @@ void IndexWorker::run() {
     lock.unlock();
     dropped.clear();
     const bool has_more = work();
+    after_turn_();
     cursors_.close_idle();
     memory::return_idle();
     lock.lock();

@@ -21,8 +21,13 @@ class IndexWorker {
   // Nothing while the keys are not to be read.
   using Ask = std::function<std::optional<search::KeyReader::Setting>()>;
 
-  IndexWorker(const search::Indexes& indexes, search::Cursors& cursors, Ask setting)
-      : indexes_(indexes), cursors_(cursors), setting_(std::move(setting)) {}
+  // `after_turn` is called on the thread, about a hundred times a second while there are indexes.
+  IndexWorker(const search::Indexes& indexes, search::Cursors& cursors, Ask setting,
+              std::function<void()> after_turn)
+      : indexes_(indexes),
+        cursors_(cursors),
+        setting_(std::move(setting)),
+        after_turn_(std::move(after_turn)) {}
   ~IndexWorker() { stop(); }
 
   // After a change of the indexes. The thread begins with the first.
@@ -37,6 +42,7 @@ class IndexWorker {
   const search::Indexes& indexes_;
   search::Cursors& cursors_;
   const Ask setting_;
+  const std::function<void()> after_turn_;
   std::mutex mutex_;
   std::condition_variable woken_;
   std::vector<search::SharedIndex> dropped_;

@@ -59,7 +59,7 @@ ORDER = """
     engine/types/zset/commands engine/types/hash/commands engine/commands
     engine/types/sketches engine/types/*
     engine/search/schema engine/search/index engine/search/query engine/search/aggregate
-    engine/search engine/maintenance
+    engine/search/suggest engine/search engine/maintenance
     ring/core ring/replication ring/membership
     ring/repair/completeness ring/repair/pull ring/repair
     ring/consensus/log ring/consensus/raft ring/consensus/proposals ring/consensus/apply
@@ -69,9 +69,9 @@ ORDER = """
     src/peers/host src/peers/store src/peers/links src/peers/members src/peers/serving
     src/peers/news src/peers
     src/routing/requests src/routing/scatter src/routing/transactions src/routing
-    src/search src/network/loop src/network
+    src/network/loop src/network
     src/feed src/transfer/formats src/transfer/import src/transfer/export src/transfer
-    src/backup src/server src/commands src/admin
+    src/search src/backup src/server src/commands src/admin
     src
     bench/load bench/report bench
 """.split()

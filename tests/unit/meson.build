@@ -88,6 +88,7 @@ unit_names = [
   'engine/script/lua_string_hash',
   'engine/script/script_keys',
   'engine/search/search_index',
+  'engine/search/suggestions',
   'engine/types/bloom/bloom',
   'engine/types/dump',
   'engine/types/hash/field_search',

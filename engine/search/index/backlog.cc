@@ -64,8 +64,31 @@ void Backlog::add_read(Document document, bool is_provisional) {
   read_.documents.push_back(std::move(document));
 }
 
+size_t Backlog::noted_count() const {
+  const std::lock_guard lock(mutex_);
+  return noted_.size();
+}
+
+void Backlog::add_restored(SlotIndex slot, Document document) {
+  if (slot >= unscanned()) {
+    const std::lock_guard lock(mutex_);
+    restored_[slot].push_back(document.key);
+  }
+  add_read(std::move(document), /*is_provisional=*/false);
+}
+
+std::vector<std::string> Backlog::take_restored(SlotIndex slot) {
+  std::unique_lock lock(mutex_);
+  const auto found = restored_.extract(slot);
+  lock.unlock();
+  if (found.empty()) return {};
+  std::ranges::sort(found.mapped());
+  return std::move(found.mapped());
+}
+
 void Backlog::begin_anew() {
   const std::lock_guard lock(mutex_);
+  restored_.clear();
   for (const auto& [key, each] : noted_) read_.leaving_bytes += each.leaving_bytes;
   noted_.clear();
   read_ = {true, {}, read_.leaving_bytes};

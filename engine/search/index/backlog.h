@@ -12,6 +12,7 @@
 #include <mutex>
 #include <optional>
 #include <string>
+#include <unordered_map>
 #include <vector>
 
 #include "engine/memory/containers.h"
@@ -38,12 +39,17 @@ class Backlog {
   [[nodiscard]] bool was_provisional(uint64_t since) const { return provisional_.load() > since; }
   // The keys of this slot and of all later ones have yet to be noted.
   [[nodiscard]] uint32_t unscanned() const { return unscanned_.load(); }
+  [[nodiscard]] size_t noted_count() const;
 
   // The key's slot is locked for these.
   void note(std::string_view key, bool is_gone = false);
   [[nodiscard]] bool is_noted(std::string_view key) const;
   // A provisional one stays noted.
   void add_read(Document document, bool is_provisional);
+  // A saved document that is current. The scan need not note its key.
+  void add_restored(SlotIndex slot, Document document);
+  // Those keys, in the order of bytes.
+  [[nodiscard]] std::vector<std::string> take_restored(SlotIndex slot);
   void note_scanned() { unscanned_.fetch_add(1); }
   // All slots are locked.
   void begin_anew();
@@ -81,6 +87,7 @@ class Backlog {
   std::array<std::atomic<uint64_t>, kMarks> marks_{};  // The last change of a key with this hash.
   mutable std::mutex mutex_;
   memory::NameMap<Note> noted_;
+  std::unordered_map<SlotIndex, std::vector<std::string>> restored_;  // Of unscanned slots.
   Read read_;
   int64_t index_bytes_ = 0;
   int64_t document_bytes_ = 0;

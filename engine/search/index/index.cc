@@ -112,6 +112,13 @@ bool Index::link_vector() {
   return has_linked;
 }
 
+size_t Index::adopt_graph(FieldId field, std::span<const vectors::SavedNode> saved) {
+  const int64_t before = memory::thread_used_bytes();
+  const size_t linked = vectors_[field]->adopt_graph(saved);
+  bytes_ += memory::thread_used_bytes() - before;
+  return linked;
+}
+
 void Index::put(const Document& document) {
   const int64_t before = memory::thread_used_bytes();
   put_uncounted(document);

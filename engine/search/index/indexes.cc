@@ -44,7 +44,8 @@ std::vector<SharedIndex> Indexes::adopt(Declarations declarations) {
     return !stays;
   });
   for (const auto& [name, definition] : declarations_.indexes) {
-    if (!live_.contains(name)) live_.emplace(name, std::make_shared<LiveIndex>(definition));
+    if (live_.contains(name)) continue;
+    live_.emplace(name, std::make_shared<LiveIndex>(definition, make_store_(definition)));
   }
   // Before anybody can scan a slot for a new index.
   version_.store(live_.empty() ? 0 : ++versions);

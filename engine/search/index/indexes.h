@@ -4,6 +4,7 @@
 #pragma once
 
 #include <atomic>
+#include <functional>
 #include <map>
 #include <memory>
 #include <mutex>
@@ -28,7 +29,11 @@ using SharedIndex = std::shared_ptr<LiveIndex>;
 
 class Indexes final : public KeyObserver {
  public:
-  explicit Indexes(Keyspace& keyspace) : keyspace_(keyspace) {}
+  // Null if the index is not to be saved.
+  using MakeStore = std::function<std::shared_ptr<IndexStore>(const SharedDefinition&)>;
+
+  Indexes(Keyspace& keyspace, MakeStore make_store)
+      : keyspace_(keyspace), make_store_(std::move(make_store)) {}
   ~Indexes() override { keyspace_.observers().unsubscribe(*this); }
 
   [[nodiscard]] bool empty() const { return version_.load() == 0; }
@@ -47,6 +52,7 @@ class Indexes final : public KeyObserver {
 
  private:
   Keyspace& keyspace_;
+  const MakeStore make_store_;
   // Of the set of indexes, and unique in the process; 0: it is empty.
   std::atomic<uint64_t> version_{0};
   std::atomic<bool> has_dictionaries_{false};

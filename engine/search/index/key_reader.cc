@@ -5,6 +5,7 @@
 #include <thread>
 
 #include "engine/execution/key_locks.h"
+#include "engine/replica/key_export.h"
 #include "engine/search/schema/arguments.h"
 #include "protocol/byte_buffer.h"
 
@@ -29,6 +30,19 @@ void KeyReader::for_each_key(SlotIndex slot, const std::function<void(std::strin
     if (entry->db() == db) visit(entry->key());
     return true;
   });
+}
+
+std::optional<Digest> KeyReader::version_of(std::string_view key) const {
+  if (setting_.replica == nullptr || setting_.holds_all) return std::nullopt;
+  Keyspace& keyspace = setting_.executor.keyspace();
+  const KeyHash hash = keyspace.hash(key);
+  const int db = keyspace.physical_db(0);
+  KeyLocks* locks = setting_.locks;
+  if (locks != nullptr && locks->has_any() && locks->is_locked(hash.token)) return std::nullopt;
+  if (keyspace.find_word(hash, db, key) == nullptr) return std::nullopt;
+  if (setting_.replica->word_of(hash.slot(), db, key) == 0) return std::nullopt;
+  const Digest version = key_version(*setting_.replica, db, key);
+  return version == Digest{} ? std::nullopt : std::optional(version);
 }
 
 bool KeyReader::is_locked_out(Token token) const {

@@ -5,13 +5,19 @@
 #pragma once
 
 #include <functional>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
 
 #include "engine/execution/executor.h"
+#include "engine/replica/record/slot_digest.h"
 #include "engine/search/schema/document.h"
 #include "engine/search/schema/effort.h"
+
+namespace dyno {
+class Replica;
+}
 
 namespace dyno::search {
 
@@ -25,7 +31,8 @@ class KeyReader {
     bool owns_locks = false;  // The caller is a transaction of the ring that has locked all keys.
     // False: it passes over a key that it cannot read at once, and the effort does not fail.
     bool is_patient = true;
-    bool has_memory = true;  // For building an index.
+    bool has_memory = true;      // For building an index.
+    Replica* replica = nullptr;  // Null unless the keys outlive the process.
 
     [[nodiscard]] bool is_in_transaction() const { return holds_all || owns_locks; }
   };
@@ -39,6 +46,9 @@ class KeyReader {
   bool with_slot(SlotIndex slot, const std::function<void()>& visit);
   // In a slot that is locked.
   void for_each_key(SlotIndex slot, const std::function<void(std::string_view)>& visit);
+  // Likewise. It is the same after a restart, and needs no value from the disk. Nothing if the key
+  // is missing, or if a transaction may be changing it.
+  [[nodiscard]] std::optional<Digest> version_of(std::string_view key) const;
 
   enum class Need : uint8_t { kNothing, kUnchanged, kChanged };
   struct Reading {

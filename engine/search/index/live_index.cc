@@ -1,15 +1,24 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "engine/search/index/live_index.h"
 
+#include <algorithm>
 #include <shared_mutex>
 #include <utility>
 
 namespace dyno::search {
 
-LiveIndex::LiveIndex(SharedDefinition definition)
+LiveIndex::LiveIndex(SharedDefinition definition, std::shared_ptr<IndexStore> store)
     : definition_(std::move(definition)),
       backlog_(std::make_shared<Backlog>()),
+      store_(std::move(store)),
+      awaits_documents_(store_ != nullptr && store_->is_inherited()),
+      awaits_graphs_(awaits_documents_.load()),
       index_(std::make_unique<Index>(definition_)) {}
+
+bool LiveIndex::is_nearly_current() const {
+  constexpr size_t kFewNotes = 2000;
+  return is_built() && backlog_->noted_count() < kFewNotes;
+}
 
 void LiveIndex::read(const std::function<void(const Index&)>& visit) const {
   const std::shared_lock lock(lock_);
@@ -37,12 +46,42 @@ void LiveIndex::refresh(KeyReader& reader, const std::vector<std::string>& keys,
     const auto copy = [&](Entry* entry, Token token) {
       Document document{key, token};
       if (entry != nullptr) read_document(*definition_, entry, reader.setting().now_ms, &document);
+      if (entry != nullptr && store_ != nullptr) {
+        if (const auto version = reader.version_of(key)) store_->add(*version, document);
+      }
       backlog_->add_read(std::move(document), reader.is_provisional(token));
     };
     reader.read({*definition_, key, false, need, copy});
     if ((i + 1) % kAppliedAtOnce == 0) apply();
   }
   apply();
+}
+
+// A transaction cannot tell the versions of keys, and reads them instead.
+bool LiveIndex::restore(KeyReader& reader) {
+  if (!awaits_documents_.load() || reader.setting().is_in_transaction()) return true;
+  if (!reader.setting().has_memory) return is_built();
+  const Keyspace& keyspace = reader.setting().executor.keyspace();
+  while (reader.effort().has_time()) {
+    std::vector<SavedDocument> batch = store_->take_documents();
+    if (batch.empty()) {
+      awaits_documents_.store(false);
+      return true;
+    }
+    for (SavedDocument& saved : batch) {
+      Document& document = saved.document;
+      if (document.due_ms <= reader.setting().now_ms) continue;
+      const KeyHash hash = keyspace.hash(document.key);
+      document.token = hash.token;
+      reader.with_slot(hash.slot(), [&] {
+        if (reader.version_of(document.key) != saved.version) return;
+        backlog_->add_restored(hash.slot(), std::move(document));
+        ++restored_documents_;
+      });
+    }
+    apply();
+  }
+  return false;
 }
 
 void LiveIndex::scan(KeyReader& reader) {
@@ -52,8 +91,10 @@ void LiveIndex::scan(KeyReader& reader) {
     const auto slot = static_cast<SlotIndex>(next);
     const auto note_all = [&] {
       if (backlog_->unscanned() != next) return;
+      const std::vector<std::string> restored = backlog_->take_restored(slot);
       reader.for_each_key(slot, [&](std::string_view key) {
         if (!has_prefix(key, definition_->prefixes)) return;
+        if (std::binary_search(restored.begin(), restored.end(), key)) return;
         backlog_->note(key);
         keys.emplace_back(key);
       });
@@ -67,8 +108,12 @@ void LiveIndex::scan(KeyReader& reader) {
 uint64_t LiveIndex::catch_up(KeyReader& reader) {
   Effort& effort = reader.effort();
   uint64_t since = 0;
+  // All keys are noted when they come from the disk, and most need not be read.
+  const bool is_restored = restore(reader);
+  if (!is_restored && !reader.setting().is_patient) return since;
   do {
     if (reader.setting().has_memory) {
+      if (!is_restored) return since;
       scan(reader);
     } else if (!is_built() && reader.setting().is_patient) {
       effort.fail("OOM the index cannot be built while used memory > 'maxmemory'");
@@ -98,6 +143,19 @@ uint64_t LiveIndex::catch_up(KeyReader& reader) {
   return since;
 }
 
+void LiveIndex::restore_graphs() {
+  if (!awaits_graphs_.load() || !is_nearly_current()) return;
+  size_t linked = 0;
+  for (FieldId field = 0; field < definition_->fields.size(); ++field) {
+    if (!definition_->fields[field].has_graph) continue;
+    const std::vector<vectors::SavedNode> saved = store_->read_graph(field);
+    const std::lock_guard lock(lock_);
+    linked += index_->adopt_graph(field, saved);
+  }
+  store_->note_restored(restored_documents_.load(), linked);
+  awaits_graphs_.store(false);
+}
+
 bool LiveIndex::link_vectors() {
   constexpr int64_t kLeastUs = 300;
   constexpr int64_t kMostUs = 5000;
@@ -105,7 +163,7 @@ bool LiveIndex::link_vectors() {
     waiting_vectors_.store(index.waiting_vectors());
     linked_vectors_.store(index.linked_vectors());
   });
-  if (waiting_vectors() == 0) return false;
+  if (waiting_vectors() == 0 || awaits_graphs_.load()) return false;
   const std::lock_guard lock(lock_);
   const int64_t began_us = monotonic_us();
   while (index_->link_vector()) {

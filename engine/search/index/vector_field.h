@@ -38,6 +38,9 @@ class VectorField : public memory::Counted {
 
   // There may be none, before or afterwards. One that stays the same keeps its links.
   void replace(DocId doc, bool had_one, std::span<const char> vectors);
+  // Both REQUIRE that the field has a graph.
+  [[nodiscard]] const vectors::GraphIndex& graph() const { return *index_; }
+  size_t adopt_graph(std::span<const vectors::SavedNode> saved) { return index_->adopt(saved); }
   // Links one vector; false if none waits.
   bool link() { return index_ && index_->link(); }
 

@@ -18,7 +18,8 @@ namespace dyno::search {
 
 inline constexpr int64_t kNeverDue = INT64_MAX;
 
-// A copy of the indexed values of a key.
+// A copy of the indexed values of a key. It is saved on disk: see src/search/saved_form.cc before
+// you change what it has.
 struct Document {
   enum class State : uint8_t { kGone, kUnfit, kFit };
   struct Values {

@@ -70,12 +70,7 @@ class CborReader {
 
   bool text(uint64_t size, std::string_view* out) {
     *out = in_.bytes(size);
-    for (std::string_view rest = *out; !rest.empty();) {
-      const size_t length = utf8_length(rest);
-      if (length == 0) return false;
-      rest.remove_prefix(length);
-    }
-    return !in_.failed();
+    return is_utf8(*out) && !in_.failed();
   }
 
   bool value(size_t depth) {

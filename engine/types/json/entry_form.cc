@@ -8,12 +8,16 @@
 #include "engine/types/json/cbor_reader.h"
 #include "engine/types/json/edit.h"
 #include "engine/types/json/text_writer.h"
+#include "engine/types/json/tree_reader.h"
 #include "engine/types/rdb_module.h"
 
 namespace dyno::json {
 namespace {
 
 constexpr std::string_view kModuleName = "ReJSON-RL";
+constexpr uint16_t kTreeVersion = 0;
+// The text, and after a number other than 0 the names of an index that is long obsolete.
+constexpr uint16_t kIndexedTextVersion = 2;
 constexpr uint16_t kTextVersion = 3;
 constexpr uint16_t kCborVersion = 4;
 // Only for a value that leaves memory for a while:
@@ -119,14 +123,31 @@ OwnedEntry load_exactly(ModuleReader& reader, std::string_view base) {
   return entry;
 }
 
+bool read_document_of_redis(ModuleReader& reader, Builder* root) {
+  switch (reader.version()) {
+    case kTreeVersion:
+      return read_tree(reader, root);
+    case kIndexedTextVersion: {
+      const std::string text = reader.take_string();
+      for (int names = reader.take_unsigned() != 0 ? 2 : 0; names > 0; --names) {
+        (void)reader.take_string();
+      }
+      return read_text(text, root).empty();
+    }
+    case kTextVersion:
+      return read_text(reader.take_string(), root).empty();
+    case kCborVersion:
+      return read_cbor(reader.take_string(), root);
+    default:
+      return false;
+  }
+}
+
 OwnedEntry load(std::string_view* bytes, uint64_t string_bytes_max) {
   ModuleReader reader(bytes, string_bytes_max);
-  const std::string content = reader.take_string();
-  if (reader.version() == kExactVersion) return load_exactly(reader, content);
+  if (reader.version() == kExactVersion) return load_exactly(reader, reader.take_string());
   Builder root;
-  const bool is_read = reader.version() == kTextVersion
-                           ? read_text(content, &root).empty()
-                           : reader.version() == kCborVersion && read_cbor(content, &root);
+  const bool is_read = read_document_of_redis(reader, &root);
   if (!is_read || !reader.finish() || root.bytes().size() > kDocumentBytesMax) return nullptr;
   return OwnedEntry(packed_entry(0, {}, false, root.packed()));
 }

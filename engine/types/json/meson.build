@@ -15,6 +15,7 @@ engine_type_sources += files(
   'read_commands.cc',
   'request.cc',
   'text_writer.cc',
+  'tree_reader.cc',
   'value.cc',
   'write_commands.cc',
 )

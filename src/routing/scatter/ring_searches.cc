@@ -5,10 +5,12 @@
 #include <map>
 #include <utility>
 
+#include "engine/search/cursors.h"
 #include "engine/search/query/part.h"
 #include "engine/search/request.h"
 #include "engine/search/schema/arguments.h"
 #include "protocol/contains.h"
+#include "protocol/number.h"
 #include "protocol/words.h"
 #include "ring/consensus/proposals/leaders.h"
 #include "src/peers/serving/request_text.h"
@@ -38,7 +40,24 @@ std::vector<std::string_view> part_command(const std::string& order, Args args) 
   return words;
 }
 
+Take RingSearches::take_cursor(Client& client, const CommandSpec& spec, Args args) {
+  const RoutePlanner& planner = parts_.planner;
+  const NodeIndex node =
+      search::Cursors::node_of(parse_uint64(args[3]).value_or(0)).value_or(kNoNode);
+  if (node == parts_.ring.self() || node >= planner.topology().nodes().size() ||
+      !parts_.host.may_use(client, spec, args, args[2])) {
+    return Take::kHere;
+  }
+  RoutedRequest request = planner.request_for(node, client, args, false);
+  request.blocks_us = 0;
+  parts_.in_flight.forward(client.id, parts_.replies.add_place(client, false, {}),
+                           std::move(request));
+  return Take::kTaken;
+}
+
 Take RingSearches::take(Client& client, const CommandSpec& spec, Args args) {
+  if (spec.name.starts_with("FT.CURSOR|") && args.size() > 3)
+    return take_cursor(client, spec, args);
   GatheredParts* gathered = client.gathered.get();
   if (gathered != nullptr && gathered->places == client.pending.added() &&
       !std::exchange(gathered->is_offered, true)) {

@@ -39,6 +39,9 @@ class SearchHost {
   [[nodiscard]] virtual std::shared_ptr<const search::Request> request_of(const Client& client,
                                                                           const CommandSpec& spec,
                                                                           Args args) const = 0;
+  // Whether the index exists, and the client may run this command on it.
+  [[nodiscard]] virtual bool may_use(const Client& client, const CommandSpec& spec, Args args,
+                                     std::string_view index) const = 0;
   // Calls `then` once the nodes that are up know of it, or the time is over.
   virtual void drop_all(std::function<void()> then) = 0;
 
@@ -74,6 +77,8 @@ class RingSearches {
   struct Search;
   using SharedSearch = std::shared_ptr<Search>;
 
+  // The command goes to the node that the cursor's ID names.
+  [[nodiscard]] Take take_cursor(Client& client, const CommandSpec& spec, Args args);
   // False if some tokens have no node at present.
   [[nodiscard]] bool plan(Search& search, Level level) const;
   void begin(const SharedSearch& search);

@@ -12,6 +12,7 @@
 #include "engine/replica/key_export.h"
 #include "engine/replica/replica.h"
 #include "engine/script/script_keys.h"
+#include "engine/search/schema/search_module.h"
 #include "engine/types/hash/commands/fieldsets.h"
 #include "protocol/number.h"
 #include "src/acl/acl.h"
@@ -35,8 +36,9 @@ bool is_of_node(const QueuedCommand& queued) {
   // A script that is loaded elsewhere is learnt here too: see append_for_others().
   const bool is_of_scripts =
       name.starts_with("FUNCTION") || (name.starts_with("SCRIPT") && name != "SCRIPT|LOAD");
-  const bool is_of_indexes = name.starts_with("FT.CURSOR") ||
-                             (name.starts_with("FT.") && (queued.spec->flags & kWrite) != 0);
+  const bool is_of_indexes =
+      name.starts_with("FT.CURSOR") ||
+      (queued.spec->group == search::kSearchGroup && (queued.spec->flags & kWrite) != 0);
   return (queued.spec->flags & kAdmin) != 0 || is_of_scripts || is_of_indexes ||
          name == "ACL|WHOAMI" || name.starts_with("HIMPORT|DISCARD") || name == "LASTSAVE" ||
          (queued.spec->group == CommandGroup::kConnection && !is_anywhere);

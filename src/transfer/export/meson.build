@@ -6,4 +6,5 @@ dyno_server_sources += files(
   'rdb_export.cc',
   'rdb_saver.cc',
   'rdb_writer.cc',
+  'redis_index_writer.cc',
 )

@@ -123,6 +123,7 @@ std::string NodeFeed::write_instant(FileSink& file, const Instant& instant) {
   RdbWriter writer(file, instant.format, warn);
   if (instant.at_instant) instant.at_instant(writer);
   if (!commands->empty()) writer.add_aux(kIndexAuxName, *commands);
+  if (context_.config.rdb.has_redis_indexes) writer.add_indexes_for_redis(*commands);
   writer.add_libraries(changed_libraries().value_or(""));
   for (const auto& [db, keys] : fold.values()) writer.expect(static_cast<uint64_t>(db), keys);
   const auto goes_on = [&] {

@@ -11,6 +11,7 @@
 #include "engine/types/rdb_save.h"
 #include "engine/types/sparse/rdb_codes.h"
 #include "engine/types/stream/rdb_stream.h"
+#include "src/transfer/export/redis_index_writer.h"
 #include "src/transfer/formats/rdb_convert.h"
 #include "src/transfer/formats/rdb_reader.h"
 #include "src/transfer/formats/server_link.h"
@@ -78,6 +79,10 @@ void RdbWriter::add_aux(std::string_view name, std::string_view value) {
   save_rdb_string(name, &head_);
   save_rdb_string(value, &head_);
   file_.append(head_);
+}
+
+void RdbWriter::add_indexes_for_redis(std::string_view commands) {
+  file_.append(redis_index::records_of(commands, warn_));
 }
 
 void RdbWriter::add_libraries(std::string_view payload) {

@@ -26,6 +26,8 @@ class RdbWriter {
   RdbWriter(FileSink& file, RdbFormat format, const Warn& warn);
 
   void add_aux(std::string_view name, std::string_view value);
+  // `commands` are what FT._DUMP gives.
+  void add_indexes_for_redis(std::string_view commands);
   // `payload` is what FUNCTION DUMP gives.
   void add_libraries(std::string_view payload);
   // Readers size their tables by it. Before the database's first key.

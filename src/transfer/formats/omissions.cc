@@ -36,6 +36,14 @@ std::string Omissions::leave_out_command(std::string_view name, std::string_view
   return "";
 }
 
+std::string Omissions::leave_out_definition(const std::string& problem, bool is_harmless) {
+  if (!may_skip_ && !is_harmless) {
+    return option_.empty() ? problem : problem + "; " + option_ + " leaves such indexes out";
+  }
+  warn_("left out: " + problem);
+  return "";
+}
+
 // A busy key is not named with each of its writes.
 bool Omissions::is_first(const std::string& text) {
   constexpr size_t kRememberedMax = 10'000;

@@ -20,7 +20,7 @@ using Warn = std::function<void(const std::string& text)>;
 
 class Omissions {
  public:
-  // Without `may_skip`, keys and commands are refused; `option` names the way to allow it.
+  // Without `may_skip`, keys, commands and indexes are refused; `option` names the way to allow it.
   Omissions(bool may_skip, std::string option, Warn warn)
       : may_skip_(may_skip), option_(std::move(option)), warn_(std::move(warn)) {}
 
@@ -30,6 +30,8 @@ class Omissions {
   // kModuleData.
   [[nodiscard]] std::string leave_out(const RdbRecord& record);
   [[nodiscard]] std::string leave_out_command(std::string_view name, std::string_view argument);
+  // Of search. `problem` names it.
+  [[nodiscard]] std::string leave_out_definition(const std::string& problem, bool is_harmless);
 
   // Of keys and commands.
   [[nodiscard]] int64_t count() const { return count_; }

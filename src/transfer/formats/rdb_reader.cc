@@ -28,7 +28,6 @@ constexpr uint8_t kRdbOpTemplateOrCommand = 0xf2;
 constexpr uint8_t kRdbOpKeyMetaOrImport = 0xf3;
 constexpr uint8_t kRdbOpSlot = 0xf4;
 constexpr uint8_t kRdbOpCandidateLibrary = 0xf6;
-constexpr uint8_t kRdbOpModule = 0xf7;
 constexpr uint8_t kRdbOpIdle = 0xf8;
 constexpr uint8_t kRdbOpFrequency = 0xf9;
 constexpr uint8_t kRdbOpDeadlineSeconds = 0xfd;

@@ -35,6 +35,7 @@ namespace dyno {
 
 inline constexpr uint8_t kRdbOpNeverEvicted = 0xf1;
 inline constexpr uint8_t kRdbOpLibrary = 0xf5;
+inline constexpr uint8_t kRdbOpModule = 0xf7;
 inline constexpr uint8_t kRdbOpAux = 0xfa;
 inline constexpr uint8_t kRdbOpSizes = 0xfb;
 inline constexpr uint8_t kRdbOpDeadline = 0xfc;

@@ -59,10 +59,15 @@ bool Importer::forget_source() {
          (options_.ledger == nullptr || sweep([](KeyLedger::Name&) { return false; }));
 }
 
+bool Importer::define(const IndexCommands& commands) {
+  const auto call = [this](const auto& words) { return pipeline_.call(words); };
+  const std::optional<std::string> error = create_indexes(commands, call, omissions_);
+  return error && passes(*error);
+}
+
 bool Importer::add(const RdbRecord& record) {
   if (const std::optional<IndexCommands> indexes = index_commands_of(record)) {
-    const auto call = [this](const auto& words) { return pipeline_.call(words); };
-    return pipeline_.select(0) && create_indexes(*indexes, call, warn_);
+    return pipeline_.select(0) && define(*indexes);
   }
   switch (record.kind) {
     case RdbRecord::Kind::kKey:
@@ -220,10 +225,7 @@ bool Importer::run_without_keys(const CommandSpec& spec, Words words) {
     return name == "FLUSHDB" ? remove_own(db_, db_) : remove_own(0, KeyLedger::kLibraries - 1);
   }
   if (spec.group == search::kSearchGroup && (spec.flags & kWrite) != 0) {
-    // As in a snapshot, an index that Dyno cannot have costs no data.
-    const auto call = [this](const auto& each) { return pipeline_.call(each); };
-    return create_indexes({{std::vector<std::string>(words.begin(), words.end())}, ""}, call,
-                          warn_);
+    return define({{std::vector<std::string>(words.begin(), words.end())}, ""});
   }
   if (name == "SWAPDB") {
     if (options_.ledger == nullptr) return pipeline_.add(words);

@@ -23,6 +23,8 @@
 
 namespace dyno {
 
+struct IndexCommands;
+
 class Importer {
  public:
   struct Options {
@@ -65,6 +67,7 @@ class Importer {
  private:
   using Transaction = std::vector<std::vector<std::string>>;
 
+  [[nodiscard]] bool define(const IndexCommands& commands);
   [[nodiscard]] bool add_key(const RdbRecord& record);
   [[nodiscard]] bool add_library(std::string_view code);
   [[nodiscard]] bool run_transaction();

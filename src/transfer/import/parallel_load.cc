@@ -197,7 +197,8 @@ class InserterPool {
   std::string error_;
 };
 
-std::string load_indexes(const TransferContext& context, const std::vector<IndexCommands>& all) {
+std::string load_indexes(const TransferContext& context, const std::vector<IndexCommands>& all,
+                         Omissions& omissions) {
   ServerLink node([] { return true; });
   node.adopt(context.connect());
   const auto call = [&](const auto& words) -> std::optional<std::string> {
@@ -205,9 +206,10 @@ std::string load_indexes(const TransferContext& context, const std::vector<Index
         node.send(words) ? node.read_reply() : std::nullopt;
     return reply ? std::optional<std::string>(*reply) : std::nullopt;
   };
-  const auto warn = [&](const std::string& text) { context.warn(text); };
   for (const IndexCommands& each : all) {
-    if (!create_indexes(each, call, warn)) return node.error();
+    const std::optional<std::string> error = create_indexes(each, call, omissions);
+    if (!error) return node.error();
+    if (!error->empty()) return *error;
   }
   return "";
 }
@@ -263,7 +265,7 @@ std::string load_in_parallel(const TransferContext& context, FileSource& file, O
   for (const std::string& each : {file.error(), pool.finish(), error, reader.error()}) {
     if (!each.empty()) return each;
   }
-  return indexes.empty() ? "" : load_indexes(context, indexes);
+  return indexes.empty() ? "" : load_indexes(context, indexes, omissions);
 }
 
 }  // namespace dyno

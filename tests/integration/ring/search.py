@@ -2,7 +2,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """FT.* in real processes: random queries equal a scan, on one node and on rings."""
 
-import base64
 import random
 import struct
 import threading
@@ -15,7 +14,7 @@ import programs
 from changing_ring import ChangingRing
 from durable_node import Node
 from local_ring import DiskRing, Ring
-from moved_data import Dyno, await_true, download, import_file
+from moved_data import Dyno, await_true
 from resp_client import Error, info
 from search_model import Model, blob, pairs
 from tally import Skip, heavy
@@ -190,7 +189,7 @@ class OneNode(unittest.TestCase):
                 # node-redis 4 reads the first two by their places.
                 self.assertEqual([told[9], told[39], pairs(told)[b"Index Errors"][5]], counts)
 
-    def test_a_restart_builds_the_indexes_again(self):
+    def test_a_restart_keeps_the_definitions(self):
         with Node() as node:
             with node.client() as client:
                 made = models(client)
@@ -299,6 +298,29 @@ class ThreeRacks(unittest.TestCase):
         self.assertEqual(first.call("FT.INFO", "i"), b"Unknown index name")
         self.assertEqual(second.must("KEYS", "*"), [b"other"])
 
+    def test_a_cursor_works_at_any_node(self):
+        opener, other = self.clients[0], self.clients[3]
+        opener.must(*NUMBERS)
+        opener.pipeline([("HSET", "k%d" % i, "n", i) for i in range(20)])
+        steps = "SORTBY", 1, "@n", "WITHCURSOR", "COUNT", 2
+        page, cursor = opener.must("FT.AGGREGATE", "i", "*", *steps)
+        self.assertLess(cursor, 2**53)
+        rows = page[1:]
+        for client in self.clients:
+            page, same = client.must("FT.CURSOR", "READ", "i", cursor)
+            self.assertEqual(same, cursor)
+            rows += page[1:]
+        self.assertEqual(rows, [[b"n", b"%d" % i] for i in range(14)])
+        queued = other.pipeline([("MULTI",), ("FT.CURSOR", "READ", "i", cursor), ("EXEC",)])
+        self.assertIn(b"of another node", queued[2][0])
+        other.must("ACL", "SETUSER", "stranger", "on", "nopass", "+@all", "~x*")
+        with self.ring.client(self.ring.nodes[3]) as stranger:
+            stranger.must("AUTH", "stranger", "")
+            self.assertEqual(stranger.call("FT.CURSOR", "READ", "i", cursor)[:6], b"NOPERM")
+        self.assertEqual(other.must("FT.CURSOR", "DEL", "i", cursor), b"OK")
+        for client in opener, other:
+            self.assertIn(b"Cursor not found", client.call("FT.CURSOR", "READ", "i", cursor))
+
     def test_a_transaction_finds_what_it_has_written(self):
         def run(client, *commands):
             return client.pipeline([("MULTI",), *commands, ("EXEC",)])[-1]
@@ -345,70 +367,6 @@ class ThreeRacks(unittest.TestCase):
             for step in range(60):
                 reply = self.clients[step % 6].must("FT.SEARCH", "i", "@n:[2 2]")
                 self.assertEqual([reply[0], *reply[2::2]], [8] + [[b"n", b"2"]] * 8)
-
-
-def redis_file(version, *items):
-    """With these items as the data of Redis' module ft_index0."""
-    data = b"REDIS0009\xf7\x81" + base64.urlsafe_b64decode("ft_index0AA=")[:7] + bytes([version])
-    for item in items:
-        if isinstance(item, str):
-            data += b"\x05%c%s\0" % (len(item) + 1, item.encode())
-        elif isinstance(item, float):
-            data += b"\x04" + struct.pack("<d", item)
-        else:
-            data += b"\x02\x81" + struct.pack(">q", item)
-    return data + b"\0\xff" + bytes(8)
-
-
-class Imports(unittest.TestCase):
-    @heavy
-    def test_definitions_come_with_files_of_dyno(self):
-        with Dyno() as source, Dyno() as target, source.client() as client:
-            model = models(client)[1]
-            client.must("FT.ALIASADD", "other", "j")
-            path = source.path("export.rdb")
-            self.assertEqual(download(source, path).returncode, 0)
-            self.assertEqual(import_file(target, path).returncode, 0)
-            with Dyno("--dbfilename=export.rdb", folder=source.folder) as loaded:
-                for node in target, loaded:
-                    with node.client() as other:
-                        model.check(other, 10)
-                        self.assertEqual(described(other, "other"), described(client, "j"))
-
-    def test_definitions_come_with_files_of_redis(self):
-        # Those of Redis Stack 6.2, of Stack 7.4, of Redis 8.0, and two later ones.
-        for version in 21, 23, 24, 25, 27:
-            with self.subTest(version):
-                self.check_file_of_redis(version)
-
-    def check_file_of_redis(self, version):
-        tag = "t", 1, "$.t", 8, 512 + 1, 0, 1, ""
-        text = "$.w", 0, 1, 2, -1, 0, 2.0
-        tiers = (1,) if version < 22 else (2, 1, 0)
-        links = (1024, 12, 100, 10) if version < 25 else (12, 100, 10, 0.01, 1)[: version // 27 + 4]
-        graph = "v", 1, "$.v", 16, 0, -1, 6, *tiers, 3, 3, 2, 0, *links
-        flat = "$.f", 0, 16, 0, -1, 8, 0, 0, 2, 0, 0, *((1024, 1024) if version < 25 else ())
-        rule = 1, "k", 0, 0, 0, 0, 1.0, 9, *((0,) if version >= 24 else ())
-        flags = 1 + 2 + 8 + 64  # Offsets, fields, stop words and highlights, but no frequencies.
-        index = "i", flags, 4, *tag, *text, *graph, *flat, "JSON", *rule, 1, "der", 0, 1, "other"
-        absent = (32, 0, -1, 0)[: 3 if version < 23 else 4]
-        if version >= 25:
-            absent = 16, 0, -1, 8, 2, 3, 0, 0, 2, 0, 0, 0, 32, 200, 0, 10, 0.01
-        shape = "shapes", 0, 1, "s", 0, *absent, "HASH", *rule, 0, 0
-        same = "ON JSON PREFIX 1 k LANGUAGE german STOPWORDS 1 der NOFREQS "
-        same += "SCHEMA $.t AS t TAG SORTABLE "
-        same += "CASESENSITIVE INDEXMISSING $.w TEXT NOSTEM WEIGHT 2 $.v AS v VECTOR HNSW 10 "
-        same += "TYPE FLOAT16 DIM 3 DISTANCE_METRIC COSINE M 12 EF_CONSTRUCTION 100 "
-        same += "$.f VECTOR FLAT 6 TYPE FLOAT32 DIM 2 DISTANCE_METRIC L2"
-        with Dyno() as node, node.client() as client:
-            with open(node.path("redis.rdb"), "wb") as file:
-                file.write(redis_file(version, 1, 2, *shape, *index))
-            done = import_file(node, node.path("redis.rdb"))
-            self.assertRegex(done.stdout + done.stderr, "left out.*shapes.*(GEOSHAPE|SVS-VAMANA)")
-            imported = described(client, "other")
-            client.must("FT.DROPINDEX", "i")
-            client.must("FT.CREATE", "i", *same.split())
-            self.assertEqual(imported, described(client))
 
 
 class Libraries(unittest.TestCase):

@@ -239,6 +239,8 @@ TEST_CASE("each type gets its facts back, with their timestamps") {
       {{"VADD k VALUES 2 1 2 a", "VADD k VALUES 2 3 1 b SETATTR x", "EXPIRE k 100"},
        {"VADD k VALUES 2 5 5 a", "VSETATTR k b y", "VADD k VALUES 2 0 1 c", "VREM k a"}},
       {{"VADD k VALUES 2 1 2 a"}, {"VREM k a", "VADD k VALUES 3 1 2 3 a BIN"}},
+      {{"FT.SUGADD k a 1 PAYLOAD p", "FT.SUGADD k b 2", "EXPIRE k 100"},
+       {"FT.SUGADD k a 2 INCR", "FT.SUGDEL k b", "FT.SUGDEL k a", "FT.SUGADD k c 1"}},
       {{"ARINSERT k a b c", "ARDEL k 1", "EXPIRE k 100"},
        {"ARMSET k 0 x 1 y 0 z", "ARRING k 2 d", "ARDELRANGE k 0 9", "ARSET k 7 e", "ARSEEK k 3"}},
       {{"BITCONVERT k", "SETBIT k 5000 1", "SET other text"},

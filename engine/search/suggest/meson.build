@@ -1,0 +1,6 @@
+search_sources += files(
+  'commands.cc',
+  'dictionary.cc',
+  'entry_form.cc',
+  'parts.cc',
+)
