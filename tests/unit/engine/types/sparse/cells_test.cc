@@ -163,7 +163,8 @@ TEST_CASE("a sparse bitmap answers as a string does, and has the same bits") {
       REQUIRE(sparse(line) == plain(line));
       if (step % 50 != 0 || plain("EXISTS a") == ":0\r\n") continue;
       REQUIRE(sparse("TYPE a") == "+bitmap\r\n");
-      REQUIRE(plain("COPY a converted REPLACE") + plain("BITCONVERT converted") == ":1\r\n+OK\r\n");
+      REQUIRE(plain("COPY a converted REPLACE") == ":1\r\n");
+      REQUIRE(plain("BITCONVERT converted") == "+OK\r\n");
       const std::string object = object_of(sparse, "a");
       REQUIRE(object == object_of(plain, "converted"));
       REQUIRE(saved_again(object) == object);
