@@ -3,6 +3,7 @@
 
 #include <unistd.h>
 
+#include <algorithm>
 #include <cerrno>
 #include <csignal>
 #include <filesystem>
@@ -15,6 +16,7 @@
 #include "ring/change/change_text.h"
 #include "src/config/certificate_names.h"
 #include "src/config/certificates.h"
+#include "src/config/listen_address.h"
 #include "src/config/member_record.h"
 #include "src/config/ring_settings.h"
 #include "src/network/listener.h"
@@ -136,6 +138,12 @@ class RingFinder {
 
   // A node that the ring has admitted, and that then fails to start, would hold up its changes.
   [[nodiscard]] std::string prepare() {
+    const auto is_remote = [](const PeerAddress& each) { return !is_loopback_host(each.host); };
+    if (!table_.is_given("peer.listen") && std::ranges::any_of(membership_.contacts, is_remote)) {
+      return "peer.listen: expected an address of this machine that the other nodes reach, since "
+             "ring.join names another machine; the default is " +
+             config_.peer.listen.get();
+    }
     const std::string folder = std::filesystem::path(path_).parent_path();
     std::error_code error = make_folder(folder);
     if (!error && ::access(folder.c_str(), W_OK) != 0) error.assign(errno, std::generic_category());

@@ -289,6 +289,9 @@ class JoinTest(Case):
             self.assertIn("admin.listen: cannot listen", ring.refusal(taken, code=1))
             homeless = ring.newcomer("--storage-path=%s/below" % ring.log_path(first))
             self.assertIn("cannot store the node's membership", ring.refusal(homeless, code=1))
+            hidden = ring.newcomer()
+            ring.own_options[hidden][:2] = ["--ring-join=contact.invalid:%d" % first.peer]
+            self.assertIn("peer.listen: expected an address", ring.refusal(hidden, code=1))
             found = ring.ring_info(first)
             self.assertEqual((found["ring_epoch"], found["ring_nodes"]), ("0", "1"))
 
