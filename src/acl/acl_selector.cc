@@ -16,6 +16,14 @@ namespace {
 constexpr std::string_view kSyntaxError = "Syntax error";
 constexpr std::string_view kUnknownCommand = "Unknown command or category name in ACL";
 
+// The command whose work an option does, or null.
+const CommandSpec* implied_command(const CommandTable& commands, const CommandSpec& spec,
+                                   Args args) {
+  if (args.size() <= 4 || spec.name != "RESTORE") return nullptr;
+  const auto blesses = [](std::string_view word) { return is_word(word, "BLESSED"); };
+  return std::ranges::any_of(args.subspan(4), blesses) ? commands.find_name("bless|set") : nullptr;
+}
+
 std::string refuse_after_all(const std::string& flag, const std::string& reset,
                              const std::string& things) {
   return "Adding a pattern after the * pattern (or the '" + flag +
@@ -191,6 +199,9 @@ AclDenial AclSelector::check(const CommandSpec& spec, Args args, int db) const {
     return {AclDenial::What::kDatabase, *argument};
   }
   if (!may_run(spec, args)) return {AclDenial::What::kCommand, 0};
+  if (const CommandSpec* implied = implied_command(*commands_, spec, args)) {
+    if (!allowed_[commands_->index_of(*implied)]) return {AclDenial::What::kCommand, 0};
+  }
   const AclDenial denial = check_keys(spec, args);
   return denial.what != AclDenial::What::kNothing ? denial : check_channels(spec, args);
 }

@@ -251,6 +251,17 @@ class AclTest(unittest.TestCase):
         root.must("ACL", "SETUSER", "u", "-select")
         self.assert_refused(user.call("SELECT", "0"), no_command("u", "select"))
 
+    def test_a_restore_blesses_only_for_who_may_bless(self):
+        server = self.serve()
+        server.must("ACL", "SETUSER", "mover", "on", "nopass", "~*", "+@all", "-bless")
+        server.must("SET", "k", "v")
+        restore = "RESTORE", "copy", 0, server.must("DUMP", "k"), "REPLACE"
+        mover = self.client(server, "mover", "any")
+        self.assertEqual(mover.must(*restore), b"OK")
+        self.assert_refused(mover.call(*restore, "BLESSED"), no_command("mover", "restore"))
+        server.must("ACL", "SETUSER", "mover", "+bless|set")
+        self.assertEqual(mover.must(*restore, "BLESSED"), b"OK")
+
     def test_dangerous_commands(self):
         """Among them are all by which a user could be allowed more."""
         server = self.serve()
