@@ -157,7 +157,7 @@ void merge(Context& c) {
   const uint64_t unless_given = continues ? compression_of(*sources.front()) : highest;
   const auto joined = join(c, sources, request->compression.value_or(unless_given));
   if (!joined || !may_create(c, kTDigest)) return;
-  if (key.deadline() >= 0) key.erase();
+  if (key.deadline() >= 0) key.set_deadline(-1);
   store_and_confirm(key, kTDigest, sketch_of(*joined));
 }
 
