@@ -166,6 +166,7 @@ struct LastCopy : Restarted {
     acknowledge(3);
     const SharedTenure tenure = member->serving();
     const std::vector tokens{token_of("a", 0)};
+    receipt.begin(std::make_shared<Tenures>(Tenures{{tenure}}));
     receipt.note_written(*tenure,
                          tenure->write({tokens, 512, "a=2@512;", 0, kTicket, "+OK"}, [] {}));
     append = {.term = tenure->term() + 1, .before = 3, .before_term = tenure->term(), .commit = 4};
