@@ -15,6 +15,7 @@
 #include "engine/keyspace/access_clock.h"
 #include "engine/keyspace/reclaimer.h"
 #include "engine/keyspace/slot_draw.h"
+#include "engine/keyspace/slot_side.h"
 #include "engine/keyspace/value.h"
 #include "engine/memory/memory.h"
 
@@ -391,10 +392,13 @@ bool Evictor::evict(const Candidate& candidate, int64_t now_ms) {
   KeyHash hash = keyspace.hash(candidate.key);
   Slot& slot = keyspace.slot(hash.slot());
   uint32_t position = position_in_slot(hash.inner, candidate.db);
-  const auto lock = lock_soon(slot);
+  auto lock = lock_soon(slot);
   if (!lock) return false;
   uint64_t* word = slot.table.find(position, {candidate.key, candidate.db});
   bool evicted = word != nullptr && score(EntryTable::node(*word), now_ms) >= candidate.score;
+  // Only those who wait for a stream hear of its end.
+  const bool may_end_waits =
+      evicted && slot.side != nullptr && EntryTable::node(*word)->type() == Type::kStream;
   if (evicted) {
     // Recording a million counters takes seconds, during which other threads would evict on.
     const int64_t leaving = recorder == nullptr ? 0 : large_bytes(EntryTable::node(*word));
@@ -408,6 +412,12 @@ bool Evictor::evict(const Candidate& candidate, int64_t now_ms) {
     executor_.tell(events::kEvicted, candidate.db, candidate.key);
     if (recorder != nullptr) recorder->commit();
     if (leaving != 0) leaving_bytes_ -= leaving;
+  }
+  if (may_end_waits && slot.side != nullptr) {
+    slot.side->changed(candidate.db, candidate.key);
+    const bool has_waiters = slot.side->has_changed();
+    lock.unlock();
+    if (has_waiters) executor_.run_under_locks({hash.slot()}, /*all=*/false, now_ms, [] {});
   }
   return evicted;
 }

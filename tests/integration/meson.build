@@ -64,6 +64,7 @@ foreach name : [
   'key_specs',
   'large_values',
   'live_import',
+  'loses_nothing',
   'long_absence',
   'memory_return',
   'metrics',
