@@ -81,6 +81,7 @@ std::string_view kind_name(MessageKind kind) {
   if (kind == MessageKind::kCatalog) return "catalog";
   if (kind == MessageKind::kChallenge) return "challenge";
   if (kind == MessageKind::kBusy) return "busy";
+  if (kind == MessageKind::kRunning) return "running";
   if (kind == MessageKind::kProof) return "proof";
   if (kind >= MessageKind::kBacklog && kind <= MessageKind::kDiagnosis) return "figures";
   if (kind >= MessageKind::kListeners && kind <= MessageKind::kPublicationsTaken)

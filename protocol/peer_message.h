@@ -109,7 +109,8 @@ enum class MessageKind : uint8_t {
   kTransactionQuestion = 108,
   kTransactionAnswer = 109,
 
-  kBusy = 115,  // No body. The sender lives, but sends no heartbeats for now.
+  kBusy = 115,     // No body. The sender lives, but sends no heartbeats for now.
+  kRunning = 116,  // No body; its id is that of a forward. Sent with the flag kSkip.
 
   // See client_messages.h.
   kListeners = 120,

@@ -165,6 +165,9 @@ Handled Lane::handle_answer(Now now, NodeIndex node, const PeerMessage& message)
       coordinator_.handle_reply(now, node, message.id, reply);
       return Handled::kDone;
     }
+    case MessageKind::kRunning:
+      coordinator_.handle_running(now, node, message.id);
+      return Handled::kDone;
     case MessageKind::kCompareAnswer: {
       CompareAnswer answer;
       if (!read_body(message.body, &answer)) return Handled::kBroken;

@@ -101,6 +101,7 @@ class Lane final : private OwnLinks::Listener {
     coordinator_.ran(now, run, std::move(result));
   }
   void blocked(Now now, uint64_t run) { coordinator_.blocked(now, run); }
+  void still_runs(Now now, uint64_t run) { coordinator_.still_runs(now, run); }
   void hand_back(Now now, uint64_t run) { coordinator_.hand_back(now, run); }
   // Other writes of this thread, in the order in which they were made: under a local plan, by
   // expiry, by eviction.

@@ -9,6 +9,7 @@
 #include <variant>
 
 #include "protocol/check.h"
+#include "protocol/contains.h"
 #include "ring/consensus/raft/followers.h"
 #include "ring/core/planted_fault.h"
 #include "ring/transactions/lock_order.h"
@@ -312,6 +313,14 @@ void Coordinator::blocked(Now now, uint64_t run) {
   if (op.receipt.tenures() != nullptr) op.receipt.note_read(op.tokens, now.mono_us);
 }
 
+void Coordinator::still_runs(Now now, uint64_t run) {
+  Operation& op = *operations_.find(run);
+  put_off_deadline(op, now.mono_us + kAfterRunUs);
+  if (op.requester.is_client) return;
+  write_message_bytes(MessageKind::kRunning, kSkip, op.requester.id, {},
+                      &outbox_.to_links[op.requester.link]);
+}
+
 void Coordinator::hand_back(Now now, uint64_t run) {
   Operation* op = operations_.find(run);
   DYNO_CHECK(op != nullptr && op->phase() == Operation::Phase::kRunning);
@@ -474,6 +483,14 @@ void Coordinator::handle_reply(Now now, NodeIndex from, uint64_t id, const Forwa
   if (op != nullptr) proceed(now, *op, forwarder_.handle_reply(*op, from, reply));
 }
 
+void Coordinator::handle_running(Now now, NodeIndex from, uint64_t id) {
+  Operation* op = operations_.find(id);
+  const bool awaits_it = op != nullptr && op->phase() == Operation::Phase::kForwarded &&
+                         contains(op->forward.pending, from);
+  // The other node should give up first: it knows better what has happened.
+  if (awaits_it) put_off_deadline(*op, now.mono_us + kAfterRunUs * 3 / 2);
+}
+
 void Coordinator::handle_held(Now now, NodeIndex from, uint64_t id, const Held& held) {
   Operation* op = operations_.find(id);
   if (op == nullptr || op->phase() != Operation::Phase::kAcking) return;
@@ -598,6 +615,12 @@ NextStep Coordinator::hedge(Now now, Operation& op) {
                              ? primaries_.hedge(now, op)
                              : replicas_.next_node(op.request, op.tokens, op.forward.tried);
   return node == kNoNode ? NextStep::kWait : dispatch(now, op, node);
+}
+
+void Coordinator::put_off_deadline(Operation& op, int64_t until_us) {
+  // It has arrived, so other writes need not wait for it.
+  throttle_.leave(op);
+  if (op.request.deadline_us < until_us) operations_.set_deadline(op, until_us);
 }
 
 NextStep Coordinator::expire(Operation& op) {

@@ -113,6 +113,9 @@ class Coordinator {
   // A command that the outbox requested has begun to wait for an element. It will write no frames
   // of its own.
   void blocked(Now now, uint64_t run);
+  // It takes long. While this is called several times a second, the request does not time out,
+  // neither here nor at the node that has forwarded it.
+  void still_runs(Now now, uint64_t run);
   void ran(Now now, uint64_t run, Ran result);
   // In the place of ran(): nothing of it has run, and the node of its clients plans its commands
   // again. REQUIRES: Run::may_go_back.
@@ -120,6 +123,7 @@ class Coordinator {
 
   // Answers of other nodes.
   void handle_reply(Now now, NodeIndex from, uint64_t id, const ForwardReply& reply);
+  void handle_running(Now now, NodeIndex from, uint64_t id);
   [[nodiscard]] Handled handle_compare_answer(Now now, NodeIndex from, uint64_t id,
                                               const CompareAnswer& answer) {
     return fetcher_.handle_answer(now, from, id, answer);
@@ -201,6 +205,8 @@ class Coordinator {
   [[nodiscard]] bool has_one_runner(const Operation& op) const {
     return op.request.only_node == kNoNode && replicas_.rule(op.request.level).has_one_runner();
   }
+  // Its command is known to run.
+  void put_off_deadline(Operation& op, int64_t until_us);
   NextStep expire(Operation& op);
 
   SharedLogs& logs_;

@@ -53,6 +53,7 @@ class HeldMessages {
       case MessageKind::kClean:
       case MessageKind::kRefused:
       case MessageKind::kReply:
+      case MessageKind::kRunning:
       case MessageKind::kCompare:
       case MessageKind::kHold:
       case MessageKind::kHeld:

@@ -362,6 +362,7 @@ void LaneDriver::turn() {
   // Clients that wait at a node which is leaving, or in standby, go on at another.
   const bool ends_waits = view_ && view_->nodes[node_.self()].is_resting();
   runs_.time_out(ends_waits ? INT64_MAX : unix_time_ms());
+  runs_.tell_of_long_runs();
   evict_for_peers();
   if (std::exchange(are_reads_due_, false)) tell_reads();
   if (lane_->coordinator().is_yielding()) thread_.move_waiters();

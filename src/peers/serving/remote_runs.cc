@@ -444,6 +444,19 @@ void RemoteRuns::take_over() {
   park(std::move(current_));
 }
 
+void RemoteRuns::tell_of_long_runs() {
+  constexpr int64_t kEveryUs = 100 * kMicrosPerMs;
+  if (away_count_ == 0) return;
+  const Now now = ring_now();
+  if (now.mono_us < next_telling_us_) return;
+  next_telling_us_ = now.mono_us + kEveryUs;
+  for (const auto* jobs : {&parked_, &retried_}) {
+    for (const auto& job : *jobs) {
+      if (job->away) lane_.still_runs(now, job->run.run);
+    }
+  }
+}
+
 // The job stays in its place among the parked ones if it is not done.
 void RemoteRuns::take_back(Job& job, Attempt attempt) {
   Away away = *std::exchange(job.away, std::nullopt);

@@ -99,6 +99,8 @@ class RemoteRuns {
   void run_queued();
   // For the thread that takes over the loop from one in run_queued().
   void take_over();
+  // In each turn: lets those who wait for the runs that are away know that they are still running.
+  void tell_of_long_runs();
   // Answers blocked commands whose deadline has come.
   void time_out(int64_t now_ms);
   // The same for one whose client has gone. If it has not blocked yet, it ends when it does.
@@ -213,6 +215,7 @@ class RemoteRuns {
   int64_t spent_us_ = 0;    // Likewise.
   int64_t began_us_ = 0;    // When current_ began to run.
   size_t away_count_ = 0;
+  int64_t next_telling_us_ = 0;
   uint64_t elections_ = 0;
   bool is_behind_ = false;
   std::unique_ptr<Client> session_;

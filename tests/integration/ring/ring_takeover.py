@@ -101,12 +101,15 @@ class TakeoverTest(unittest.TestCase):
                     self.assertEqual(needy.read_reply(), 1)
                 ring.await_true("it ends", lambda: not ring.figure(leader, "ring_long_commands"))
 
-    def test_a_script_that_its_client_has_given_up_comes_before_later_writes(self):
+    def test_a_script_that_outlasts_its_timeout_comes_before_later_writes(self):
         late = SLOW.replace("return redis.call('RPUSH', KEYS[1]", "redis.call('SET', 'la' .. 'te'")
         with Ring(options=["--server-threads=1", "--ring-timeout=500ms"], base=[]) as ring:
             leader, near, _ = ring.nodes
             ring.await_leader(leader, "list")
-            self.assertRegex(ring.call(near, "EVAL", late, 1, "list", 1500), b"^UNKNOWN")
+            slow = self.enterContext(ring.client(near))
+            slow.send("EVAL", late, 1, "list", 1500)
+            await_long_ones(ring, leader, 1)
+            time.sleep(0.5)  # From now on, a failed link would make its outcome unknown.
             self.assertEqual(ring.call(leader, "SET", "late", "later"), b"OK")
             self.assertEqual(ring.call(leader, "LLEN", "list"), 1)
             self.assertEqual(ring.call(leader, "GET", "late"), b"later")
@@ -120,7 +123,9 @@ class TakeoverTest(unittest.TestCase):
             with ring.client(leader) as holder:
                 holder.send("EVAL", SLOW, 1, "list", 2000)
                 await_long_ones(ring, leader, 1)
-                ring.call(near, "EVAL", late, 1, "own", "list", "late")
+                self.enterContext(ring.client(near)).send("EVAL", late, 1, "own", "list", "late")
+                await_long_ones(ring, leader, 2)
+                time.sleep(0.5)
                 self.assertEqual(ring.call(leader, "SET", "late", "later"), b"OK")
                 holder.read_reply()
             self.assertEqual(ring.call(leader, "MGET", "own", "late")[1], b"later")

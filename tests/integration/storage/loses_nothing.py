@@ -5,6 +5,7 @@
 import unittest
 
 import local_ring
+from local_ring import Ring
 from moved_data import Dyno, Redis, await_true
 
 
@@ -18,6 +19,25 @@ class EvictionTest(unittest.TestCase):
                 node.must("CONFIG", "SET", "maxmemory-policy", "allkeys-random", "maxmemory", 1)
                 await_true("it is evicted", lambda: node.must("EXISTS", "s") == 0)
                 self.assertRegex(consumer.read() or b"", b"^(NOGROUP|UNBLOCKED)")
+
+
+class ReplyTest(unittest.TestCase):
+    SLOW = """
+        local function now() local time = redis.call('TIME') return time[1] + time[2] / 1e6 end
+        local began = now()
+        while now() - began < 3 do end
+        return redis.call('INCR', KEYS[1])"""
+
+    def test_a_slow_script_is_waited_for_while_its_node_lives(self):
+        with Ring(options=["--ring-timeout=1s"], base=[]) as ring:
+            leader, near, _ = ring.nodes
+            ring.await_leader(leader, "n")
+            self.assertEqual(ring.call(near, "EVAL", self.SLOW, 1, "n"), 1)
+            with ring.client(near) as client:
+                client.send("EVAL", self.SLOW, 1, "n")
+                ring.await_true("it runs", lambda: ring.figure(leader, "ring_long_commands"))
+                ring.pause(leader, ring.nodes[2])
+                self.assertRegex(client.read(), b"^UNKNOWN")
 
 
 if __name__ == "__main__":
