@@ -3,6 +3,8 @@
 
 #include <utility>
 
+#include "ring/coordinator/error_replies.h"
+
 namespace dyno {
 
 void ReplySender::answer(Operation& op) {
@@ -34,10 +36,23 @@ void ReplySender::send_logged() {
     send(held.requester, Outcome::kDone, std::move(held.reply), held.writer, held.quiet,
          held.was_served);
   }
+  if (!unlogged_.empty() && log_->is_failing()) give_up_for_clients();
   while (!confirmations_.empty() && log_->has(confirmations_.front().logged)) {
     outbox_.to_links[confirmations_.front().link] += confirmations_.front().message;
     confirmations_.pop_front();
   }
+}
+
+// Other nodes have timeouts of their own, and a pop that was served would lose its element.
+void ReplySender::give_up_for_clients() {
+  std::erase_if(unlogged_, [this](const auto& each) {
+    const HeldReply& held = each.second;
+    if (!held.requester.is_client || held.was_served) return false;
+    operations_.note_reply_given(held.reply.size());
+    send(held.requester, Outcome::kUnknown, std::string(kUnknownOutcomeError), held.writer,
+         held.quiet, /*was_served=*/false);
+    return true;
+  });
 }
 
 void ReplySender::send(const Requester& to, Outcome outcome, std::string bytes, NodeIndex writer,

@@ -26,7 +26,8 @@ class ReplySender {
   [[nodiscard]] bool can_confirm() const;
   // Where to write a message that is sent once the log has all that was merged so far.
   [[nodiscard]] std::string* once_logged(LinkId link);
-  // Gives the replies and confirmations that the log has reached by now.
+  // Gives the replies and confirmations that the log has reached by now. While the disk fails,
+  // this node's clients are told that the outcome is unknown.
   void send_logged();
 
  private:
@@ -45,6 +46,7 @@ class ReplySender {
     std::string message;
   };
 
+  void give_up_for_clients();
   void send(const Requester& to, Outcome outcome, std::string bytes, NodeIndex writer, Quiet quiet,
             bool was_served);
 

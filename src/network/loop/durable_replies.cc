@@ -39,8 +39,14 @@ void DurableReplies::note_written(Client& client) {
   const uint64_t position = WriteLog::position_of_thread();
   if (position == position_) return;
   position_ = position;
+  if (awaits_commit(client)) return;
   // A thread that has taken over the loop may know an earlier position.
   if (log_->replies_wait()) client.held_until = std::max(client.held_until, position);
+}
+
+bool DurableReplies::awaits_commit(const Client& client) {
+  const LedCommand& led = client.led;
+  return led.is_on && led.receipt.has_written() && !led.receipt.has_lasting_effect();
 }
 
 void DurableReplies::hold_for_others(Client& client) const {

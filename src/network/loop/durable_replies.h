@@ -30,6 +30,9 @@ class DurableReplies {
   void note_seen(Client& client, Args args, const KeyHash* hashed) const;
   // After a command of the client: if it wrote, its reply waits. REQUIRES: is_on().
   void note_written(Client& client);
+  // The reply to the client's present command waits for the disks of a majority, and gets an error
+  // after ring.timeout. It need not wait for this one, which may be full.
+  [[nodiscard]] static bool awaits_commit(const Client& client);
   // The thread's position in the log, as of the last call of either.
   [[nodiscard]] uint64_t position() const { return position_; }
   // The client's reply depends on another thread's write: it waits for all writes so far.

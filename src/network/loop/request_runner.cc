@@ -362,7 +362,8 @@ void RequestRunner::take_back(Client& client, const LongCommand& command) {
   forget_parsed(client);
   client.waits_for_write = false;
   // The command ran on another thread.
-  if (command.is_logged) parts_.durable.hold_for_others(client);
+  if (command.is_logged && !DurableReplies::awaits_commit(client))
+    parts_.durable.hold_for_others(client);
   parts_.durable.skip_written();
   if (!client.is_gone) parts_.sockets.enter_loop(client);
   end_request(client, command.size);

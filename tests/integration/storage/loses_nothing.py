@@ -2,10 +2,12 @@
 # SPDX-License-Identifier: Apache-2.0
 """Ordinary steps and single faults lose no key, no reply and no part of a value."""
 
+import os
+import resource
 import unittest
 
 import local_ring
-from local_ring import Ring
+from local_ring import DiskRing, Ring
 from moved_data import Dyno, Redis, await_true
 
 
@@ -38,6 +40,19 @@ class ReplyTest(unittest.TestCase):
                 ring.await_true("it runs", lambda: ring.figure(leader, "ring_long_commands"))
                 ring.pause(leader, ring.nodes[2])
                 self.assertRegex(client.read(), b"^UNKNOWN")
+
+    def test_a_leader_with_a_full_disk_answers_its_own_client(self):
+        with DiskRing(options=["--storage-mode=durable"], base=[]) as ring:
+            leader, near, _ = ring.nodes
+            ring.await_leader(leader, "k")
+            with ring.client(leader) as client:
+                client.must("SET", "k", os.urandom(100_000))
+                resource.prlimit(leader.process.pid, resource.RLIMIT_FSIZE, (50_000, 50_000))
+                reply = client.call("SET", "k", "new")
+                self.assertRegex(reply, b"^(OK|UNKNOWN|TRYAGAIN)")
+                if reply == b"OK":
+                    ring.kill(leader)
+                    self.assertEqual(ring.call(near, "GET", "k"), b"new")
 
 
 if __name__ == "__main__":
