@@ -113,6 +113,11 @@ std::string Server::refusal_to_found() {
     return "a node of a ring loads no RDB file, so a restart would lose the data: restart with "
            "storage.mode = durable first, or for a pure cache send CONFIG SET save \"\"";
   }
+  if (disks_.storage() != nullptr && disks_.storage()->stamps_ahead_ms() != 0) {
+    return "the clock was ahead when data was written: try again in " +
+           std::to_string(disks_.storage()->stamps_ahead_ms() / 100) +
+           " seconds, or import an RDB file of this node into an empty one";
+  }
   for (int db = 0; db < keyspace_.database_end(); ++db) {
     if (keyspace_.physical_db(db) == db) continue;
     return "SWAPDB has moved database " + std::to_string(db) +

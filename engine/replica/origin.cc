@@ -312,7 +312,10 @@ void Origin::Write::run() {
     keep_element();
   if (state_->lapsed && !ends_key()) revive();
   translate();
-  if (state_->is_live && !state_->lapsed && is_overtaken(state_->deadline_ms)) delay_deadline();
+  if (state_->is_live && !state_->lapsed && is_overtaken(state_->deadline_ms) &&
+      !replica_.clock().has_strayed()) {
+    delay_deadline();
+  }
   const bool may_count =
       effect_.kind == EffectKind::kFieldIncrement || effect_.kind == EffectKind::kFieldDeadline;
   if (may_count && state_->field_deadlines != nullptr) delay_field_deadline();
@@ -322,13 +325,16 @@ void Origin::Write::run() {
 
 void Origin::Write::translate() {
   switch (effect_.kind) {
+    case EffectKind::kExpired:
+      if (!replica_.clock().has_strayed() || stamp_ms(state_->latest) < state_->deadline_ms) {
+        return state_.lapse();
+      }
+      [[fallthrough]];
     case EffectKind::kErase:
       if (replica_.log() != nullptr) pending().rewrites.note_clear(state_);
       return clear(stamp_after(state_->latest));
     case EffectKind::kEmptied:
       return state_.set_live(false);
-    case EffectKind::kExpired:
-      return state_.lapse();
     case EffectKind::kEvicted:
       return evict();
     case EffectKind::kDeadline:

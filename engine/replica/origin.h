@@ -37,7 +37,8 @@ class Origin final : public EffectRecorder {
   void record(const Effect& effect) override;
   void will_overwrite(int db, std::string_view key) override;
   [[nodiscard]] int64_t now_ms(int64_t unix_ms) override {
-    return replica_.clock().now_ms(unix_ms);
+    const HybridClock& clock = replica_.clock();
+    return clock.has_strayed() ? unix_ms : clock.latest_ms(unix_ms);
   }
   void begin_command(int64_t now_ms) override;
   void commit() override;

@@ -236,8 +236,9 @@ std::string Storage::read_clock_and_flushes() {
   if (std::string why = store_.get(record_names::kClock, &bytes); !why.empty()) return why;
   const Stamp clock = stamp_of_bytes(bytes);
   replica_->clock().advance_to(clock);
-  if (const int64_t ahead_ms = stamp_ms(clock) - unix_time_ms();
-      !is_alone() && ahead_ms >= kAheadMs) {
+  if (std::string why = store_.get(record_names::kStrayed, &bytes); !why.empty()) return why;
+  replica_->clock().set_strayed(is_alone() && !bytes.empty());
+  if (const int64_t ahead_ms = stamps_ahead_ms(); !is_alone() && ahead_ms != 0) {
     context_.log.write(LogLevel::kWarning,
                        "the clock was ahead when this directory was last used: the node may be "
                        "on standby until that time, unless it starts with an empty one",
@@ -262,9 +263,10 @@ void Storage::start(Spill& spill) {
   };
   log_->start({release, note_state, [this](SlotIndex slot) { return warm_up_->has(slot); }});
   replica_->set_log(log_.get());
+  let_clock_run();
   const Stamp horizon = is_alone() ? replica_->clock().last() : kept_.known.horizon;
   warm_up_->set_on_read([this, &spill, horizon](SlotIndex slot, int db, std::string_view name) {
-    const int64_t now_ms = replica_->clock().now_ms(unix_time_ms());
+    const int64_t now_ms = replica_->clock().latest_ms(unix_time_ms());
     const bool has_changed = replica_->collect_loaded(slot, db, name, horizon, now_ms);
     if (spill.evict_while_reading()) return forget_evicted(slot, now_ms);
     if (!has_changed) {
@@ -367,13 +369,22 @@ bool Storage::holds_back(Client& client, Args args) {
 void Storage::let_clock_run() {
   // The nodes of a ring do not follow one whose clock is ahead.
   if (!is_alone()) return;
-  const int64_t ahead_ms = replica_->clock().run_on(unix_time_ms());
-  if (ahead_ms == 0) is_ahead_ = false;
-  if (ahead_ms < kAheadMs || std::exchange(is_ahead_, true)) return;
+  HybridClock& clock = replica_->clock();
+  (void)clock.run_on(unix_time_ms());
+  const int64_t ahead_ms = stamps_ahead_ms();
+  if (ahead_ms == 0 || clock.has_strayed()) return;
+  // In the log, it comes before all writes that rely on it.
+  log_->put(record_names::kStrayed, "1");
+  clock.set_strayed(true);
   context_.log.write(LogLevel::kWarning,
-                     "the clock was ahead when data was written: until it has caught up, times to "
-                     "live pass more slowly, and EXPIREAT is early",
+                     "the clock was ahead when data was written: this node cannot become a member "
+                     "of a ring until that time has come",
                      {{"ms", std::to_string(ahead_ms)}});
+}
+
+int64_t Storage::stamps_ahead_ms() const {
+  const int64_t ahead_ms = stamp_ms(replica_->clock().last()) - unix_time_ms();
+  return ahead_ms < kAheadMs ? 0 : ahead_ms;
 }
 
 // --- Background ---------------------------------------------------------------------------------
@@ -501,7 +512,7 @@ bool Storage::ends() const {
 // without them, deleted data would be back after a restart.
 void Storage::forget(Tombstones* tombstones) {
   if (log_->kept() < tombstones->position) return;
-  int64_t now_ms = replica_->clock().now_ms(unix_time_ms());
+  int64_t now_ms = replica_->clock().latest_ms(unix_time_ms());
   for (uint32_t slot = 0; tombstones->horizon != 0 && slot < kSlotCount; ++slot) {
     const auto index = static_cast<SlotIndex>(slot);
     if (warm_up_->has(index)) collect(index, tombstones->horizon, now_ms);

@@ -90,8 +90,10 @@ class Storage {
   [[nodiscard]] WriteLog& log() { return *log_; }
 
   // One thread, some ten times a second: if the machine's clock was ahead when the data was
-  // written, times to live must go on until it has caught up.
+  // written, stamps must age until it has caught up, and deadlines must not go by them.
   void let_clock_run();
+  // Any thread: by how much the stamps are ahead of the machine's clock; 0 if that is little.
+  [[nodiscard]] int64_t stamps_ahead_ms() const;
 
   // --- Commands ---
 
@@ -232,7 +234,6 @@ class Storage {
     uint64_t disk_bytes = 0;
     uint64_t data_bytes = 0;
   } compacted_;
-  bool is_ahead_ = false;             // As let_clock_run() has told in the log.
   uint64_t appended_before_ = 0;      // As of tend()'s last look.
   int64_t keys_max_ = 0;              // Since has_much_to_reclaim() was last true,
   uint64_t appended_at_reclaim_ = 0;  // and the position of the log then.

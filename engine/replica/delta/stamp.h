@@ -110,13 +110,24 @@ class HybridClock {
   // This node's time as its replicas see it: the machine's time, or that of the last stamp if it is
   // ahead. Deadlines are judged by it, so that no write is stamped later than a deadline that its
   // writer considered still to come.
+  // It is 0 if the stamps have strayed, so that no deadline counts as passed.
   [[nodiscard]] int64_t now_ms(int64_t unix_ms) const {
-    int64_t last_ms = stamp_ms(last());
-    return unix_ms > last_ms ? unix_ms : last_ms;
+    return has_strayed() ? 0 : latest_ms(unix_ms);
   }
+  // The time by which stamps age.
+  [[nodiscard]] int64_t latest_ms(int64_t unix_ms) const {
+    return std::max(unix_ms, stamp_ms(last()));
+  }
+
+  // For a node without a ring: its stamps have once been far ahead of the machine's time. Commands
+  // go by the machine's time then, so a key may be newer than its deadline, which would not hide it.
+  // Merges and exports therefore leave expiry alone, and the Origin deletes such a key.
+  void set_strayed(bool is_so) { has_strayed_.store(is_so); }
+  [[nodiscard]] bool has_strayed() const { return has_strayed_.load(std::memory_order_relaxed); }
 
  private:
   const uint8_t rack_;
+  std::atomic<bool> has_strayed_{false};
   std::atomic<Stamp> last_{0};
 };
 

@@ -27,6 +27,8 @@ inline constexpr std::string_view kHeat = "heat";
 inline constexpr std::string_view kSaved = "saved";
 // The largest stamp drawn.
 inline constexpr std::string_view kClock = "clock";
+// Not empty: HybridClock::has_strayed().
+inline constexpr std::string_view kStrayed = "strayed";
 // What WriteLog::keep_known() was told.
 inline constexpr std::string_view kKnown = "known";
 // Lineage::born, in decimal. Without it the data counts as older than any other.
@@ -59,9 +61,9 @@ inline constexpr std::string_view kHoles = "holes";
 }
 
 [[nodiscard]] inline std::vector<std::string> all() {
-  const auto fixed = {kIdentity, kFunctions, kHeat, kSaved,    kClock,    kKnown,  kBorn,
-                      kDropped,  kWasStale,  kGaps, kFounder,  kReplicas, kHoles,  kScripts,
-                      kCatalog,  kMember,    kRing, kDetached, kSwaps,    kIndexes};
+  const auto fixed = {kIdentity, kFunctions, kHeat, kSaved,    kClock,    kKnown,   kBorn,
+                      kDropped,  kWasStale,  kGaps, kFounder,  kReplicas, kHoles,   kScripts,
+                      kCatalog,  kMember,    kRing, kDetached, kSwaps,    kIndexes, kStrayed};
   std::vector<std::string> names(fixed.begin(), fixed.end());
   for (const int group : kFlushGroups) names.push_back(flushes_of(group));
   return names;

@@ -139,7 +139,7 @@ std::string WarmUp::read(SlotIndex slot) {
   auto read_key = [&](int db, std::string_view name, std::string_view frame) {
     std::string why = merge_stored(replica_, db, name, frame, now_ms);
     if (!why.empty()) refused = std::move(why);
-    if (has_limit) set_last_use(slot, db, name, used_ms);
+    if (has_limit || replica_.clock().has_strayed()) set_last_use(slot, db, name, used_ms);
     if (on_read_) on_read_(slot, db, name);
     keys_read_.fetch_add(1, std::memory_order_relaxed);
     work_ += 1 + frame.size() / kKeyBytes;

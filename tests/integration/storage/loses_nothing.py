@@ -4,11 +4,16 @@
 
 import os
 import resource
+import struct
+import tempfile
+import time
 import unittest
 
 import local_ring
 from local_ring import DiskRing, Ring
-from moved_data import Dyno, Redis, await_true
+from moved_data import Dyno, PlainDyno, Redis, await_true
+from ring_clock import CLOCK, HOUR
+from slow_disk import preloaded
 
 
 class EvictionTest(unittest.TestCase):
@@ -53,6 +58,63 @@ class ReplyTest(unittest.TestCase):
                 if reply == b"OK":
                     ring.kill(leader)
                     self.assertEqual(ring.call(near, "GET", "k"), b"new")
+
+
+class ClockTest(unittest.TestCase):
+    def setUp(self):
+        folder = self.enterContext(tempfile.TemporaryDirectory(prefix="dyno-clock-"))
+        self.enterContext(preloaded(CLOCK, folder))
+        self.clock = os.path.join(folder, "clock")
+        self.set_clock(2 * HOUR)
+        self.node = PlainDyno()
+        words = ["env", "CLOCK_FILE=" + self.clock, *self.node.words()]
+        self.node.words = lambda: words
+        self.enterContext(self.node).must("SET", "old", 1)
+
+    def set_clock(self, seconds):
+        with open(os.open(self.clock, os.O_RDWR | os.O_CREAT), "r+b") as file:
+            file.write(struct.pack("qq", seconds, 0))
+
+    def restart(self, seconds):
+        self.node.kill()
+        self.set_clock(seconds)
+        self.node.start()
+
+    def check_deadlines(self):
+        """Of keys that are written now, under stamps of two hours later."""
+        node, now = self.node, int(time.time())
+        node.must("SET", "string", 1, "EXAT", now + HOUR)
+        node.must("SET", "late", 1, "EXAT", now + 3 * HOUR)
+        node.must("RPUSH", "list", 1)
+        node.must("EXPIREAT", "list", now + HOUR // 2)
+        node.must("RPUSH", "list", 2)
+        node.must("HSETEX", "hash", "EXAT", now + HOUR, "FIELDS", 1, "brief", 1)
+        node.must("HINCRBY", "hash", "brief", 1)
+        node.must("HSET", "hash", "lasting", 1)
+        for _ in range(2):
+            self.assertEqual(node.must("EXPIRETIME", "string"), now + HOUR)
+            self.assertEqual(node.must("LLEN", "list"), 2)
+            self.assertEqual(node.must("HGET", "hash", "brief"), b"2")
+            self.assertLess(node.must("OBJECT", "IDLETIME", "late"), HOUR)
+            self.restart(0)
+        self.assertRegex(node.call("RING", "CREATE", "127.0.0.1:1"), b"^ERR .*clock was ahead")
+        self.set_clock(HOUR * 3 // 4)
+        await_true("the list expires", lambda: node.must("DBSIZE") == 4)
+        node.must("RPUSH", "list", "anew")
+        self.restart(HOUR * 5 // 2)
+        self.assertEqual(sorted(node.must("KEYS", "*")), [b"hash", b"late", b"list", b"old"])
+        self.assertEqual(node.must("LRANGE", "list", 0, -1), [b"anew"])
+        self.assertEqual(node.must("TTL", "list"), -1)
+        self.assertEqual(node.must("HGETALL", "hash"), [b"lasting", b"1"])
+
+    def test_deadlines_follow_a_clock_that_is_corrected(self):
+        self.set_clock(0)
+        await_true("it notices", lambda: "the clock was ahead" in self.node.log())
+        self.check_deadlines()
+
+    def test_also_before_a_restart(self):
+        self.restart(0)
+        self.check_deadlines()
 
 
 if __name__ == "__main__":
