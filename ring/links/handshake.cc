@@ -185,6 +185,11 @@ std::string Handshake::check_epoch(const Hello& hello, NodeIndex* node) const {
   if (identity_.ring != nullptr && identity_.ring->is_stranger(hello.extensions)) {
     return other + ": a node of another ring, as by a storage.path from a trial";
   }
+  if (identity_.ring != nullptr && identity_.ring->risks_single_data(hello.extensions)) {
+    return other +
+           ": a flush of the ring could remove the data of a single node. Keep that node's "
+           "storage.path, and start the others with empty ones";
+  }
   if (said.epoch == 0 && document.epoch == 0) return check_list(hello, node);
   const bool has_ids = said.epoch != 0 && document.epoch != 0;
   if ((said.epoch == 0 ? hello.topology : said.founding) != document.founding ||

@@ -11,6 +11,9 @@
 // A directory that never saw its ring complete has no seal. It is refused if it shares no mark with
 // the ring, and brings a flush from after the sealing.
 //
+// The data of a single node may be the only copy, and any flush of a ring could remove it. So it
+// stays apart from nodes that have flushed, unless they share a mark with it.
+//
 // Thread-safe: all lanes of a node share one.
 #pragma once
 
@@ -20,6 +23,7 @@
 #include <set>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "ring/core/topology.h"
@@ -37,6 +41,15 @@ struct RingMarks {
   void visit(auto& codec) { codec(marks, sealed_ms, flushed_ms); }
 };
 
+// Another extension of both. A node without a seal speaks for those that it has met, too.
+inline constexpr uint8_t kFlushRiskTag = 171;
+struct FlushRisk {
+  bool has_single_data = false;  // Only without a seal.
+  bool has_flushed = false;
+
+  void visit(auto& codec) { codec(has_single_data, has_flushed); }
+};
+
 class RingIdentity {
  public:
   // Called with each change, under the lock.
@@ -50,6 +63,11 @@ class RingIdentity {
   // seal it tells no identity, so that no new one is sealed.
   void begin(std::string_view bytes, int64_t flushed_ms, bool has_data_aside);
 
+  // Before any greeting: the data is that of a node that has never been in a ring.
+  void note_single_data();
+  // Before any greeting. `has_flushed` tells whether the data has a flush, on any thread.
+  void watch_flushes(std::function<bool()> has_flushed) { has_flushed_ = std::move(has_flushed); }
+
   // RingMarks::marks.
   [[nodiscard]] std::vector<uint64_t> marks() const {
     const std::lock_guard lock(mutex_);
@@ -58,18 +76,26 @@ class RingIdentity {
   void append_to(std::string* extensions) const;
   // Whether a greeting with these extensions is of another ring.
   [[nodiscard]] bool is_stranger(std::string_view extensions) const;
+  // Whether one of the two nodes has flushes that could remove the data of a single node.
+  [[nodiscard]] bool risks_single_data(std::string_view extensions) const;
   // Learns from the greeting of a node that is otherwise accepted. False if it is of another ring,
   // which another lane may have found out only now.
   [[nodiscard]] bool meet(int64_t unix_ms, const Topology& topology, NodeIndex node,
                           std::string_view extensions);
 
  private:
+  // These two need the lock.
+  [[nodiscard]] FlushRisk own_risk() const;
+  [[nodiscard]] bool is_at_risk(const RingMarks& said, const FlushRisk& risk) const;
+
   const NodeIndex self_;
   const Keep keep_;
+  std::function<bool()> has_flushed_;
   mutable std::mutex mutex_;
   RingMarks own_;  // Guarded by mutex_, as is what follows.
   std::set<NodeIndex> met_;
   bool has_data_aside_ = false;
+  mutable FlushRisk risk_;
 };
 
 }  // namespace dyno

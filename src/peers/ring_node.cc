@@ -147,6 +147,12 @@ RingNode::RingNode(RingContext context, RingMembership membership, int lanes)
       loading_(monotonic_us(), /*has_peers=*/membership_.topology.nodes().size() > 1),
       was_being_filled_(kNodesMax) {
   identity_.ring = &ring_identity_;
+  ring_identity_.watch_flushes([this] {
+    // A greeting must not wait for a script, which is unlikely to hold both.
+    auto lock = context_.keyspace.slot(0).lock.guard_soon();
+    if (!lock) lock = context_.keyspace.slot(kSlotCount - 1).lock.guard_soon();
+    return lock && !replica_.flushes().flushed().empty();
+  });
   identity_.version = &version_;
   const Topology& topology = membership_.topology;
   const Topology::Node& own = topology.node(self());
@@ -240,6 +246,7 @@ LaneOptions RingNode::lane_options(HintDisk& disk, LogDisk* log) const {
 
 void RingNode::begin_with(const Storage::Kept& kept) {
   ring_identity_.begin(kept.ring, kept.flushed_ms, kept.has_data_aside);
+  if (kept.is_of_single_node) ring_identity_.note_single_data();
   steward_->expect_readers();
   if (kept.lacks_writes) steward_->await_all_donors();
   if (!kept.has_data) return;

@@ -128,6 +128,7 @@ class Storage {
     std::string ring;  // See RingIdentity::begin(), also for what follows.
     int64_t flushed_ms = 0;
     bool has_data_aside = false;
+    bool is_of_single_node = false;
     std::string restore_evidence;  // See RestoreDetector.
   };
   [[nodiscard]] const Kept& kept() const { return kept_; }

@@ -67,6 +67,7 @@ std::string Storage::open_ring_records() {
       const Stamp flushed = last_flush(replica_->flushes());
       if (flushed != 0 && kept_.known.complete != kBeforeAnyRing)
         kept_.flushed_ms = stamp_ms(flushed);
+      kept_.is_of_single_node = kept_.has_data && kept_.known.complete == kBeforeAnyRing;
     }
     if (lacks_ranges) batch.put(record_names::kHoles, holes = "1");
     if (ring.topology()->epoch() != 0) add_epoch(*ring.topology(), ring.self(), &batch);

@@ -2,6 +2,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """No process serves as a ring that it is not a member of, and no ring takes in another's data."""
 
+import contextlib
 import shutil
 import socket
 import unittest
@@ -11,7 +12,7 @@ import resp_client
 from audit_lines import audited
 from authority import Authority
 from local_ring import WITH_SECRET, DiskRing
-from moved_data import RingNode, download
+from moved_data import PlainDyno, RingNode, download
 from ring_join import DURABLE, KEYS, GrowingRing, SingleNode
 from tally import PATIENCE
 
@@ -195,6 +196,34 @@ class TrialTest(unittest.TestCase):
         with DiskRing(options=DURABLE) as ring:
             trial.await_true("it serves", lambda: trial.call(first, "PING") == b"PONG")
             self.require_kept_out(ring, trial)
+
+    def test_the_data_of_a_single_node_is_kept_from_the_flush_of_a_trial(self):
+        with PlainDyno() as single, DiskRing(options=DURABLE) as ring:
+            single.must("SET", "real", 1)
+            self.assertEqual(single.stop(), 0)
+            node, *tried = ring.nodes
+            ring.call(tried[0], "FLUSHALL")
+            ring.await_settled()
+            ring.empty(node)
+            shutil.copytree(single.folder, ring.path(node))
+            for attempt in range(2):
+                ring.start(node)
+
+                def has_ended():
+                    with contextlib.suppress(OSError, resp_client.Closed):
+                        self.assertNotEqual(ring.call(node, "KEYS", "*"), [])
+                    return node.process.poll() is not None
+
+                ring.await_true("it gives up", has_ended)
+                self.assertEqual(node.process.returncode, 2)
+                self.assertIn("could remove the data of a single node", ring.log(node))
+                for each in tried:
+                    ring.kill(each) if attempt == 0 else ring.empty(each)
+                for each in tried:
+                    ring.start(each)
+            ring.start(node)
+            ring.await_normal(ring.nodes)
+            ring.await_true("all have it", lambda: ring.call(tried[0], "GET", "real") == b"1")
 
 
 class AbsenceTest(unittest.TestCase):
