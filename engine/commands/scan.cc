@@ -14,6 +14,7 @@
 #include <optional>
 #include <vector>
 
+#include "engine/base/held_deadline.h"
 #include "engine/base/stats.h"
 #include "engine/commands/cluster_cursor.h"
 #include "engine/commands/swap_keeper.h"
@@ -25,6 +26,7 @@
 #include "engine/keyspace/reclaimer.h"
 #include "engine/keyspace/shown_keys.h"
 #include "engine/keyspace/slot_draw.h"
+#include "engine/keyspace/value.h"
 #include "engine/types/data_type.h"
 #include "engine/types/shared/scan_cursor.h"
 #include "protocol/glob.h"
@@ -65,13 +67,18 @@ struct KeyFilter {
   ShownKeys shown;
   std::optional<std::string_view> pattern;
   std::optional<Type> type;
+  bool only_held = false;  // Keys that may have a deadline which an import holds.
 
+  [[nodiscard]] static bool may_be_held(const Entry* entry) {
+    return (entry->has_deadline() && is_held_deadline(entry->deadline())) ||
+           next_element_deadline(entry) >= 0;
+  }
   [[nodiscard]] bool is_live(const Entry* entry) const {
     return entry->db() == db && !entry->is_expired(now_ms) && shown.have(entry);
   }
   [[nodiscard]] bool shows(const Entry* entry) const {
     return is_live(entry) && (!type || entry->type() == *type) &&
-           (!pattern || key_matches(*pattern, entry->key()));
+           (!only_held || may_be_held(entry)) && (!pattern || key_matches(*pattern, entry->key()));
   }
 };
 
@@ -154,6 +161,8 @@ bool read_scan_options(Context& c, ScanOptions* options) {
       options->nothing = !options->filter.type;
     } else if (is_word(c.args[i], "SLOTS") && is_word(value, "ALL")) {
       options->shows_hidden = true;
+    } else if (is_word(c.args[i], "DEADLINES") && is_word(value, "HELD")) {
+      options->filter.only_held = true;
     } else if (is_word(c.args[i], "SLOT") && c.spec->name == "CLUSTERSCAN") {
       if (options->only_slot) return c.error("ERR SLOT option can only be specified once"), false;
       const uint64_t slot = parse_uint64(value).value_or(kSlotCount);

@@ -41,7 +41,9 @@ void replicaof(Context& c) {
   }
   if (const auto error = parts.config_table.set({&setting, 1})) return c.error("ERR " + *error);
   if (is_same) follower.follow_setting();
-  if (!ends || c.in_exec || before.phase == ImportStatus::Phase::kNone) return c.reply.ok();
+  const bool was_idle = before.phase == ImportStatus::Phase::kNone;
+  if (ends && was_idle && parts.ring != nullptr) follower.end_abandoned();
+  if (!ends || c.in_exec || (was_idle && parts.ring == nullptr)) return c.reply.ok();
   follower.await_end([reply = reply_later(c)](const std::string& error) {
     reply(error.empty() ? "" : "ERR " + error);
   });

@@ -40,8 +40,10 @@ bool KeyScan::next(std::vector<std::string>* keys) {
   keys->clear();
   if (cursor_ == "0") return false;
   if (cursor_.empty()) cursor_ = "0";
-  const auto reply = of_ == Of::kDyno
-                         ? node_.must({"SCAN", cursor_, "COUNT", "1000", "SLOTS", "ALL"})
+  const auto reply =
+      of_ == Of::kHeld
+          ? node_.must({"SCAN", cursor_, "COUNT", "10000", "SLOTS", "ALL", "DEADLINES", "HELD"})
+      : of_ == Of::kDyno ? node_.must({"SCAN", cursor_, "COUNT", "1000", "SLOTS", "ALL"})
                          : node_.must({"SCAN", cursor_, "COUNT", "200"});
   if (!reply) return false;
   const std::string_view parts = reply->substr(reply->find('\n') + 1);

@@ -37,7 +37,8 @@ struct DumpedKey {
 // The keys of the selected database, on all nodes of a rack.
 class KeyScan {
  public:
-  enum class Of : uint8_t { kDyno, kOtherServer };
+  // kHeld: of Dyno, but only those that may have held deadlines. It needs peer protocol 3.
+  enum class Of : uint8_t { kDyno, kHeld, kOtherServer };
 
   explicit KeyScan(ServerLink& node, Of of = Of::kDyno) : node_(node), of_(of) {}
 

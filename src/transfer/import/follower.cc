@@ -90,6 +90,15 @@ void Follower::follow_setting() {
   take_up(/*is_ordered=*/true);
 }
 
+void Follower::end_abandoned() {
+  {
+    const std::lock_guard lock(mutex_);
+    if (!is_started_ || is_busy_) return;
+    is_busy_ = true;
+  }
+  take_up(/*is_ordered=*/true);
+}
+
 void Follower::take_up(bool is_ordered) {
   const std::lock_guard lock(mutex_);
   if (!is_started_ || order_.load() == Order::kStop) return;
@@ -206,6 +215,11 @@ bool Follower::follow(const SourceAddress& source) {
 std::string Follower::end() {
   make_import();
   ImportStatus status = status_.get();
+  if (status.phase == ImportStatus::Phase::kNone && !followed_ &&
+      !LedgerFiles(context_.config).has_active()) {
+    const std::string why = std::exchange(import_, nullptr)->release_abandoned().why;
+    return why.empty() ? "" : "keys of an earlier import may not be able to expire yet: " + why;
+  }
   // The link may have broken only a moment ago.
   if (followed_ && status.phase == ImportStatus::Phase::kConnecting && !status.history.empty()) {
     is_ending_ = true;

@@ -33,6 +33,8 @@ class Follower {
   void stop();
   // import.source has changed, or an import that has failed is to be tried again.
   void follow_setting();
+  // REPLICAOF NO ONE at a node of a ring: see LiveImport::release_abandoned().
+  void end_abandoned();
   // Calls `then` when no import runs or is ending, with the error if the last one is incomplete.
   void await_end(WhenDone then);
 

@@ -287,7 +287,7 @@ bool Importer::settle() {
 }
 
 bool Importer::release_deadlines() {
-  if (options_.ledger == nullptr) return !has_held_ || release_by_scan();
+  if (options_.ledger == nullptr) return !has_held_ || release_by_scan(KeyScan::Of::kHeld);
   return sweep([this](KeyLedger::Name& own) {
     if (std::exchange(own.is_timed, false)) {
       static_cast<void>(pipeline_.select(own.db) &&
@@ -297,11 +297,11 @@ bool Importer::release_deadlines() {
   });
 }
 
-bool Importer::release_by_scan() {
+bool Importer::release_by_scan(KeyScan::Of keys_of) {
   std::vector<std::string> keys;
   for (int64_t db = 0; db < facts_.databases; ++db) {
     if (!pipeline_.set_repeatable(true) || !pipeline_.select(static_cast<uint64_t>(db))) break;
-    for (KeyScan scan(link_); pipeline_.settle() && scan.next(&keys);) {
+    for (KeyScan scan(link_, keys_of); pipeline_.settle() && scan.next(&keys);) {
       for (const std::string& key : keys) {
         if (!pipeline_.add({"TRANSFER", "RELEASE", key})) return false;
       }

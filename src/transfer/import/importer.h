@@ -54,6 +54,8 @@ class Importer {
   [[nodiscard]] bool settle();
   // Lets keys expire by themselves again.
   [[nodiscard]] bool release_deadlines();
+  // The same for all that a scan finds, whichever import has brought them.
+  [[nodiscard]] bool release_by_scan(KeyScan::Of keys_of);
   // Waits until the disk and the other racks have all, and warns of keys that were evicted.
   [[nodiscard]] bool finish();
 
@@ -80,7 +82,6 @@ class Importer {
   [[nodiscard]] bool delete_library(std::string_view name);
   // Lets `visit` write for each name of the ledger: see KeyLedger::sweep().
   [[nodiscard]] bool sweep(const std::function<bool(KeyLedger::Name&)>& visit);
-  [[nodiscard]] bool release_by_scan();
   void note(uint64_t db, std::string_view key, bool is_timed, bool is_deleted = false);
   [[nodiscard]] bool passes(const std::string& error) {
     return error.empty() || pipeline_.fail(error);

@@ -3,6 +3,8 @@
 
 #include <utility>
 
+#include "protocol/peer_version.h"
+#include "src/peers/ring_node.h"
 #include "src/peers/serving/request_text.h"
 
 namespace dyno {
@@ -44,7 +46,23 @@ ImportFailure LiveImport::end(const SourceAddress* source) {
   if (ImportFailure failure = open(source); !failure.why.empty()) return failure;
   if (!importer_->release_deadlines() || !importer_->finish()) return importer_->failure();
   if (ledger_ != nullptr) files_.end(context_.ring != nullptr ? source : nullptr);
-  return {};
+  return release_abandoned();
+}
+
+ImportFailure LiveImport::release_abandoned() {
+  if (context_.ring == nullptr) return {};
+  bool has_others = false;
+  if (ImportFailure failure = claim_.leave(&has_others); !failure.why.empty() || has_others) {
+    return failure;
+  }
+  const Warn warn = [this](const std::string& text) { context_.warn(text); };
+  Omissions none(/*may_skip=*/false, "", warn);
+  ServerLink node([this] { return !is_stopping_(); });
+  node.adopt(context_.connect());
+  Importer releaser(node, context_.executor.commands(), {}, none, warn);
+  const bool can_filter = context_.ring->replica().version_refusal(kPeerVersion3, "").empty();
+  const KeyScan::Of keys = can_filter ? KeyScan::Of::kHeld : KeyScan::Of::kDyno;
+  return releaser.begin() && releaser.release_by_scan(keys) ? ImportFailure() : releaser.failure();
 }
 
 ImportFailure LiveImport::open(const SourceAddress* source) {

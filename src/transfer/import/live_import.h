@@ -26,6 +26,9 @@ class LiveImport {
   [[nodiscard]] std::string compare_with_copy(const SourceAddress& source);
   // Releases the held deadlines. `source` is null for an import of an earlier process.
   [[nodiscard]] ImportFailure end(const SourceAddress* source);
+  // On a ring: releases those that the imports of lost nodes have left, unless another node is
+  // importing. end() does that, too.
+  [[nodiscard]] ImportFailure release_abandoned();
 
  private:
   // Replaces an importer that has failed.

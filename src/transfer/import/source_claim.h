@@ -10,6 +10,7 @@
 #include <string>
 #include <string_view>
 #include <utility>
+#include <vector>
 
 #include "src/transfer/formats/transfer_context.h"
 #include "src/transfer/import/write_pipeline.h"
@@ -23,8 +24,15 @@ class SourceClaim {
 
   // In place of the earlier one. Of two nodes that claim at once, both may fail.
   [[nodiscard]] ImportFailure claim(std::string_view history);
+  // Ends the claim. `has_others`: whether other nodes still follow some source.
+  [[nodiscard]] ImportFailure leave(bool* has_others);
 
  private:
+  void unsubscribe();
+  // The elements of the ring's reply to PUBSUB.
+  [[nodiscard]] ImportFailure ask(std::string_view subcommand, std::string_view argument,
+                                  std::vector<std::string>* elements) const;
+
   const TransferContext& context_;
   const ServerLink::GoesOn goes_on_;
   std::unique_ptr<ServerLink> subscriber_;

@@ -10,8 +10,9 @@ import time
 import unittest
 
 import local_ring
+from live_import import RING, follow
 from local_ring import DiskRing, Ring
-from moved_data import Dyno, PlainDyno, Redis, await_true
+from moved_data import Dyno, PlainDyno, Redis, RingNode, await_offset, await_true
 from ring_clock import CLOCK, HOUR
 from slow_disk import preloaded
 
@@ -115,6 +116,25 @@ class ClockTest(unittest.TestCase):
     def test_also_before_a_restart(self):
         self.restart(0)
         self.check_deadlines()
+
+
+class ImportTest(unittest.TestCase):
+    def test_keys_expire_after_the_importing_node_is_lost(self):
+        with Redis("--enable-debug-command", "yes") as redis, Ring(options=RING, base=[]) as ring:
+            other, _, importer = map(RingNode, ring.nodes)
+            redis.must("SET", "lasting", 1, "EX", 900)
+            follow(importer, redis.port)
+            redis.must("DEBUG", "SET-ACTIVE-EXPIRE", 0)
+            redis.must("SET", "brief", 1, "PX", 100)
+            await_offset(importer, redis)
+            await_true("its time has come", lambda: other.must("PTTL", "brief") == 0)
+            self.assertEqual(other.must("REPLICAOF", "NO", "ONE"), b"OK")
+            self.assertEqual(other.must("EXISTS", "brief"), 1)
+            ring.kill(ring.nodes[2])
+            ring.await_nodes_up(ring.nodes[0], 2)
+            self.assertEqual(other.must("REPLICAOF", "NO", "ONE"), b"OK")
+            self.assertEqual(other.must("KEYS", "*"), [b"lasting"])
+            self.assertEqual(*(each.must("PEXPIRETIME", "lasting") for each in (other, redis)))
 
 
 if __name__ == "__main__":
