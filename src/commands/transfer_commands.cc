@@ -120,12 +120,14 @@ void transfer_begin(Context& c) {
     return c.error("READONLY the node is loading a file, or follows a source");
   }
   client.is_transfer = client.no_evict = true;
-  c.reply.array(5);
+  c.reply.array(6);
   c.reply.integer(ring != nullptr ? 1 : 0);
   c.reply.integer(c.keyspace.is_redis_cluster() ? 1 : int64_t{c.limits.databases});
   c.reply.integer(other_racks);
   c.reply.integer(ring == nullptr || ring->catalog() != nullptr ? 1 : 0);
   c.reply.integer(parts.disks.storage() != nullptr ? 1 : 0);
+  const bool refuses = parts.config.ring.refuses_cross_slot || parts.config.ring.redirects();
+  c.reply.integer(ring != nullptr && refuses ? 1 : 0);
 }
 
 void transfer_dump(Context& c) {

@@ -13,7 +13,9 @@ std::optional<NodeFacts> begin_transfer(ServerLink& node) {
   const auto facts = reply ? elements_of_reply(*reply) : std::nullopt;
   if (!facts || facts->size() < 5) return node.fail("expected a node of Dyno"), std::nullopt;
   const auto number = [&](size_t at) { return integer_of_reply((*facts)[at]).value_or(0); };
-  return NodeFacts{number(0) != 0, number(1), number(2), number(3) != 0, number(4) != 0};
+  // Dyno 0.3.0 does not say whether it takes keys of several owners.
+  return NodeFacts{number(0) != 0, number(1),      number(2),
+                   number(3) != 0, number(4) != 0, number(facts->size() > 5 ? 5 : 0) != 0};
 }
 
 // A whole-keyspace read at a quorum level does that.

@@ -20,6 +20,7 @@ struct NodeFacts {
   int64_t other_racks = 0;  // In its datacenter.
   bool shares_functions = false;
   bool is_durable = false;
+  bool refuses_cross_slot = false;
 };
 [[nodiscard]] std::optional<NodeFacts> begin_transfer(ServerLink& node);
 

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Applies a source's write to a ring on which its keys may have several owners. The source has run
+// Applies a source's write to a ring that refuses keys of several owners. The source has run
 // the command, so its conditions hold; and nothing else writes these keys, so it can be taken
 // apart into commands with one key each.
 #pragma once

@@ -142,30 +142,39 @@ bool Importer::apply(Words words) {
   return true;
 }
 
+// The others need a reply before the next command is sent.
+bool Importer::may_queue(const std::vector<std::string>& words) const {
+  const CommandSpec* spec = commands_.find_name(words[0]);
+  if (spec == nullptr) return false;
+  const std::string_view name = spec->name;
+  if (name == "FLUSHALL" || name == "FLUSHDB" || name == "FUNCTION") return options_.owns_all_data;
+  return spec->keys.first != 0 || spec->find_keys != nullptr || name == "XGROUP" ||
+         name == "BLESS" || name == "PUBLISH" || name == "SELECT";
+}
+
 bool Importer::run_transaction() {
   const Transaction commands = *std::exchange(transaction_, std::nullopt);
-  // A SELECT or a flush may need a reply before the next command is sent.
-  const auto has_keys = [this](const std::vector<std::string>& words) {
-    const CommandSpec* spec = commands_.find_name(words[0]);
-    return spec != nullptr &&
-           (spec->keys.first != 0 || spec->find_keys != nullptr || spec->name == "XGROUP" ||
-            spec->name == "BLESS" || spec->name == "PUBLISH");
-  };
-  // Redis puts the SELECT of a transaction's first write inside it.
-  const bool selects = !commands.empty() && is_word(commands.front()[0], "SELECT");
-  const bool is_atomic = !facts_.is_ring && std::all_of(commands.begin() + (selects ? 1 : 0),
-                                                        commands.end(), has_keys);
-  std::vector<std::string_view> words;
-  for (size_t i = 0; i < commands.size(); ++i) {
-    const bool opens = is_atomic && i == (selects ? 1 : 0);
-    if (opens &&
-        !(pipeline_.set_repeatable(false) && pipeline_.select(db_) && pipeline_.add({"MULTI"}))) {
-      return false;
+  const bool is_atomic =
+      !facts_.refuses_cross_slot &&
+      std::ranges::all_of(commands, [this](auto& each) { return may_queue(each); });
+  if (is_atomic) {
+    if (!pipeline_.set_repeatable(false)) return false;
+    // Only outside of a transaction does SELECT tell at once whether the database exists.
+    uint64_t first_db = db_;
+    for (const std::vector<std::string>& each : commands) {
+      if (!is_word(each[0], "SELECT") || each.size() != 2) continue;
+      const uint64_t db = parse_uint64(each[1]).value_or(UINT64_MAX);
+      if (&each == &commands.front()) first_db = db;
+      if (!pipeline_.select(db)) return false;
     }
-    words.assign(commands[i].begin(), commands[i].end());
+    if (!pipeline_.select(first_db) || !pipeline_.add({"MULTI"})) return false;
+  }
+  std::vector<std::string_view> words;
+  for (const std::vector<std::string>& each : commands) {
+    words.assign(each.begin(), each.end());
     if (!run(words)) return false;
   }
-  return !is_atomic || commands.size() <= (selects ? 1 : 0) || pipeline_.add({"EXEC"});
+  return !is_atomic || pipeline_.add({"EXEC"});
 }
 
 bool Importer::run(Words words) {
@@ -206,7 +215,8 @@ bool Importer::run_on_keys(const CommandSpec& spec, Words words) {
   const uint64_t other_db = destination_db(spec.name, translated, db_);
   if (other_db != db_) note(other_db, key_at(keys_.back()), is_timed);
   const bool has_patterns = spec.name == "SORT";
-  if (!facts_.is_ring || (keys_.size() == 1 && !has_patterns)) return pipeline_.add(translated);
+  if (!facts_.refuses_cross_slot || (keys_.size() == 1 && !has_patterns))
+    return pipeline_.add(translated);
   return CrossOwnerWrite(pipeline_, *options_.ledger, static_cast<DatabaseIndex>(db_), translated,
                          keys_)
       .apply(spec);

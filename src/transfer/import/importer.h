@@ -4,7 +4,7 @@
 // node. On a ring it works at dc_primary, so the writes of a key keep their order.
 //
 // With a ledger, the source is one among others: its flushes remove only what it has brought.
-// Without one, all data is the source's, and its transactions stay atomic.
+// Without one, all data is the source's.
 //
 // Used by one thread. After a failure, all calls fail.
 #pragma once
@@ -72,6 +72,7 @@ class Importer {
   [[nodiscard]] bool define(const IndexCommands& commands);
   [[nodiscard]] bool add_key(const RdbRecord& record);
   [[nodiscard]] bool add_library(std::string_view code);
+  [[nodiscard]] bool may_queue(const std::vector<std::string>& words) const;
   [[nodiscard]] bool run_transaction();
   [[nodiscard]] bool run(Words words);
   [[nodiscard]] bool run_on_keys(const CommandSpec& spec, Words words);

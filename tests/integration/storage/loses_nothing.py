@@ -15,6 +15,7 @@ from local_ring import DiskRing, Ring
 from moved_data import Dyno, PlainDyno, Redis, RingNode, await_offset, await_true
 from ring_clock import CLOCK, HOUR
 from slow_disk import preloaded
+from tally import PATIENCE
 
 
 class EvictionTest(unittest.TestCase):
@@ -135,6 +136,35 @@ class ImportTest(unittest.TestCase):
             self.assertEqual(other.must("REPLICAOF", "NO", "ONE"), b"OK")
             self.assertEqual(other.must("KEYS", "*"), [b"lasting"])
             self.assertEqual(*(each.must("PEXPIRETIME", "lasting") for each in (other, redis)))
+
+    def require_whole_transactions(self, node, reader, last_db):
+        keys = ["k%d" % number for number in range(8)]
+
+        def in_one_step(*verb):
+            commands = [[*verb, key] for key in keys]
+            return [["MULTI"], *commands[:-1], ["SELECT", last_db], commands[-1], ["SELECT", 0],
+                    ["EXEC"]]
+
+        with Redis() as redis, redis.client() as writer, reader.client() as client:
+            follow(node, redis.port)
+            writer.pipeline(in_one_step("INCR") * 300)
+
+            def has_all():
+                seen = set(client.pipeline(in_one_step("GET"))[-1]) - {b"OK"}
+                self.assertEqual(len(seen), 1, seen)
+                return seen == {b"300"}
+
+            deadline = time.monotonic() + PATIENCE
+            while not has_all():
+                self.assertLess(time.monotonic(), deadline, node.info())
+
+    def test_a_ring_applies_a_transaction_of_the_source_at_once(self):
+        with Ring(nodes=2, options=RING, base=[]) as ring:
+            self.require_whole_transactions(RingNode(ring.nodes[0]), RingNode(ring.nodes[3]), 1)
+
+    def test_so_does_a_single_node_with_one_on_two_databases(self):
+        with Dyno() as node:
+            self.require_whole_transactions(node, node, 1)
 
 
 if __name__ == "__main__":
