@@ -114,6 +114,7 @@ std::string Server::refusal_to_found() {
            "storage.mode = durable first, or for a pure cache send CONFIG SET save \"\"";
   }
   if (disks_.storage() != nullptr && disks_.storage()->stamps_ahead_ms() != 0) {
+    // The stamps run on at nine tenths of the clock's pace.
     return "the clock was ahead when data was written: try again in " +
            std::to_string(disks_.storage()->stamps_ahead_ms() / 100) +
            " seconds, or import an RDB file of this node into an empty one";

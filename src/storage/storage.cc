@@ -378,7 +378,7 @@ void Storage::let_clock_run() {
   clock.set_strayed(true);
   context_.log.write(LogLevel::kWarning,
                      "the clock was ahead when data was written: this node cannot become a member "
-                     "of a ring until that time has come",
+                     "of a ring until the clock has caught up",
                      {{"ms", std::to_string(ahead_ms)}});
 }
 
