@@ -49,23 +49,34 @@ void CommandStream::add_change(const FeedChange& change, std::string* out) const
   if (change.kind == Kind::kFlush) {
     return append_command(out, {change.db < 0 ? "FLUSHALL" : "FLUSHDB"});
   }
-  if (format_ == RdbFormat::kAuto) {
+  const bool is_auto = format_ == RdbFormat::kAuto;
+  // All commands on streams begin with an X.
+  if (is_auto &&
+      (streams_ == StreamForm::kByFormat || change.body.find("\nX") == change.body.npos)) {
     out->append(change.body);
     return;
   }
   // The other formats have neither blessings nor deadlines of members, and only one those of
   // fields.
-  for_each_request(change.body, [out, has_fields = format_ == RdbFormat::kValkey9](Words words) {
-    if (words[0] == "BLESS" || words[0] == "SPEXPIREAT" || words[0] == "SPERSIST") return;
-    if (has_fields) return append_words(out, words);
-    if (words[0] == "HSETEX") return append_command(out, {"HSET", words[1], words[5], words[6]});
-    if (words[0] != "HPEXPIREAT" && words[0] != "HPERSIST") append_words(out, words);
-  });
+  for_each_request(
+      change.body, [out, is_auto, has_fields = format_ == RdbFormat::kValkey9](Words words) {
+        if (words[0] == "XIDMPRECORD" || words[0] == "XCFGSET") return;
+        if (words[0] == "XNACK") {
+          return append_command(out, {"XCLAIM", words[1], words[2], "", "0", words[6], "TIME", "0",
+                                      "RETRYCOUNT", words[8], "FORCE", "JUSTID"});
+        }
+        if (is_auto) return append_words(out, words);
+        if (words[0] == "BLESS" || words[0] == "SPEXPIREAT" || words[0] == "SPERSIST") return;
+        if (has_fields) return append_words(out, words);
+        if (words[0] == "HSETEX")
+          return append_command(out, {"HSET", words[1], words[5], words[6]});
+        if (words[0] != "HPEXPIREAT" && words[0] != "HPERSIST") append_words(out, words);
+      });
 }
 
 void CommandStream::add_value(const FeedChange& change, std::string* out) const {
   std::string converted;
-  const FeedValue value = fit_to_format(FeedValue::of(change.body), format_, &converted);
+  const FeedValue value = fit_to_format(FeedValue::of(change.body), format_, &converted, streams_);
   const std::string deadline = std::to_string(std::max<int64_t>(value.deadline_ms, 0));
   // SET and RESTORE keep a blessing.
   if (value.blessing == FeedValue::Blessing::kNo) append_command(out, {"DEL", change.key});

@@ -9,12 +9,14 @@
 
 #include "src/config/config.h"
 #include "src/feed/change.h"
+#include "src/transfer/export/rdb_writer.h"
 
 namespace dyno {
 
 class CommandStream {
  public:
-  explicit CommandStream(RdbFormat format) : format_(format) {}
+  explicit CommandStream(RdbFormat format, StreamForm streams = StreamForm::kByFormat)
+      : format_(format), streams_(streams) {}
 
   // The changes are atomic. With `omits_modules`, the keys of modules are deleted instead.
   void add(std::string_view changes, bool omits_modules, std::string* out);
@@ -27,6 +29,7 @@ class CommandStream {
   void add_value(const FeedChange& change, std::string* out) const;
 
   const RdbFormat format_;
+  const StreamForm streams_;
   int db_ = -1;
 };
 

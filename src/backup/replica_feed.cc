@@ -19,6 +19,11 @@ constexpr int64_t kFollowerSignUs = 1'000'000;
 constexpr int64_t kFollowerAwayUs = 60'000'000;
 constexpr char kFollowerIsGone[] = "the follower has gone";
 
+// A replica does not say what it can read, and goes on after a command that it has refused.
+StreamForm stream_form_for(FollowerModules modules) {
+  return modules == FollowerModules::kSend ? StreamForm::kByFormat : StreamForm::kOfRedis7;
+}
+
 }  // namespace
 
 ReplicaFeed::ReplicaFeed(const TransferContext& context, uint64_t client, std::string address,
@@ -26,7 +31,7 @@ ReplicaFeed::ReplicaFeed(const TransferContext& context, uint64_t client, std::s
     : context_(context),
       format_(format),
       modules_(context.config.followers.modules.load()),
-      stream_(format),
+      stream_(format, stream_form_for(modules_)),
       pipe_(std::in_place, context.clients, client, is_stopping_),
       kept_(1),
       status_{.client = client, .address = std::move(address)} {
@@ -133,6 +138,7 @@ std::string ReplicaFeed::send_instant(NodeFeed& feed, const Feed::Sink& sink) {
   FileSink spool(folder, FileSink::Open::kUnnamed);
   const auto goes_on = [&] { return feed.keep_up(sink); };
   std::string why = feed.write_instant(spool, {.format = format_,
+                                               .streams = stream_form_for(modules_),
                                                .spool = folder,
                                                .judge_module = [this] { return judge_module(); },
                                                .omits_modules = modules_ == FollowerModules::kOmit,

@@ -269,15 +269,26 @@ void KeyCommands::add_to_stream(const Effect& effect, std::string_view command) 
     case Kind::kConsumer:
       return begin(
           {"XGROUP", erases ? "DELCONSUMER" : "CREATECONSUMER", name, part.group, part.consumer});
-    // As in an RDB file, producers are left out, and a released entry's consumer has no name.
-    case Kind::kProducers:
+    case Kind::kProducers: {
+      if (command != "XCFGSET") return;
+      const ProducerHead head = read_producer_head(effect.value).value();
+      return begin({"XCFGSET", name, "IDMP-DURATION", std::to_string(head.seconds), "IDMP-MAXSIZE",
+                    std::to_string(head.messages)});
+    }
     case Kind::kMessage:
-      return;
+      // The other server forgets messages by itself.
+      if (erases) return;
+      return begin({"XIDMPRECORD", name, part.group, part.consumer,
+                    read_message_id(effect.value).value().text()});
     case Kind::kPending: {
       if (erases) return begin({"XACK", name, part.group, part.id.text()});
       const PendingValue pending = read_pending_value(effect.value).value();
+      if (pending.is_released) {
+        return begin({"XNACK", name, part.group, "FAIL", "IDS", "1", part.id.text(), "RETRYCOUNT",
+                      std::to_string(pending.deliveries), "FORCE"});
+      }
       return begin({"XCLAIM", name, part.group, pending.consumer, "0", part.id.text(), "TIME",
-                    std::to_string(pending.is_released ? 0 : pending.delivered_ms), "RETRYCOUNT",
+                    std::to_string(pending.delivered_ms), "RETRYCOUNT",
                     std::to_string(pending.deliveries), "FORCE", "JUSTID"});
     }
   }

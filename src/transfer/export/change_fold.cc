@@ -162,6 +162,8 @@ std::string ChangeFold::run(Args words) {
   // Only the changes may remove what has expired.
   const std::string reply = scratch_->run(translator_.translate(spec->name, words, unix_time_ms()),
                                           /*protocol=*/2, folding_limits());
+  // A producer has used a message's name again, which this machine's clock takes for still valid.
+  if (spec->name == "XIDMPRECORD" && reply.starts_with("-ERR IID already exists")) return "";
   return is_error_reply(reply) ? std::string(spec->name) + ": " + reply_line(reply) : "";
 }
 

@@ -120,7 +120,7 @@ std::string NodeFeed::write_instant(FileSink& file, const Instant& instant) {
   const std::optional<std::string> commands = indexes();
   if (!commands) return kIndexesUnread;
   const Warn warn = [this](const std::string& text) { context_.warn(text); };
-  RdbWriter writer(file, instant.format, warn);
+  RdbWriter writer(file, instant.format, warn, instant.streams);
   if (instant.at_instant) instant.at_instant(writer);
   if (!commands->empty()) writer.add_aux(kIndexAuxName, *commands);
   if (context_.config.rdb.has_redis_indexes) writer.add_indexes_for_redis(*commands);

@@ -13,13 +13,12 @@
 
 #include "src/feed/feed.h"
 #include "src/os/gentle_pace.h"
+#include "src/transfer/export/rdb_writer.h"
 #include "src/transfer/formats/plain_file.h"
 #include "src/transfer/formats/server_link.h"
 #include "src/transfer/formats/transfer_context.h"
 
 namespace dyno {
-
-class RdbWriter;
 
 inline constexpr char kIndexesUnread[] = "the definitions of indexes cannot be read";
 
@@ -50,6 +49,7 @@ class NodeFeed {
  public:
   struct Instant {
     RdbFormat format = RdbFormat::kAuto;
+    StreamForm streams = StreamForm::kByFormat;
     std::filesystem::path spool;  // A folder with room for about the file's size.
     // Returns an error if such a key must not be there; unset: all may be.
     std::function<std::string()> judge_module = {};

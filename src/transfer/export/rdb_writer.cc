@@ -27,15 +27,18 @@ uint8_t rdb_type_of(const FeedValue& value) {
 
 }  // namespace
 
-FeedValue fit_to_format(FeedValue value, RdbFormat format, std::string* converted) {
+FeedValue fit_to_format(FeedValue value, RdbFormat format, std::string* converted,
+                        StreamForm streams) {
   const uint8_t type = rdb_type_of(value);
   value.deadline_ms = released_deadline(value.deadline_ms);
   value.version = kRdbVersionRedis6;
   if (is_rdb_stream(type) && format == RdbFormat::kRedis6) {
     value.object = *converted = convert_stream_for_redis6(value.object).value_or("");
+  } else if (type == kRdbStreamReleased && format == RdbFormat::kAuto &&
+             streams == StreamForm::kByFormat) {
+    value.version = kRdbVersionStreamReleased;
   } else if (is_rdb_stream(type)) {
     value.version = kRdbVersionStream;
-    // One such stream would keep all servers but Redis 8.8 from reading the file.
     if (type == kRdbStreamReleased) {
       value.object = *converted = convert_stream_for_redis7(value.object).value_or("");
     }
@@ -62,8 +65,8 @@ FeedValue fit_to_format(FeedValue value, RdbFormat format, std::string* converte
   return value;
 }
 
-RdbWriter::RdbWriter(FileSink& file, RdbFormat format, const Warn& warn)
-    : file_(file), format_(format), warn_(warn), version_(kRdbVersionRedis6) {
+RdbWriter::RdbWriter(FileSink& file, RdbFormat format, const Warn& warn, StreamForm streams)
+    : file_(file), format_(format), streams_(streams), warn_(warn), version_(kRdbVersionRedis6) {
   file_.append(header());
   add_aux("dyno-ver", DYNO_VERSION);
   add_aux("ctime", std::to_string(unix_time_ms() / 1000));
@@ -101,7 +104,7 @@ void RdbWriter::expect(uint64_t db, uint64_t keys) {
 
 std::string RdbWriter::add_key(uint64_t db, std::string_view name, const FeedValue& value) {
   std::string converted;
-  const FeedValue fitted = fit_to_format(value, format_, &converted);
+  const FeedValue fitted = fit_to_format(value, format_, &converted, streams_);
   if (fitted.object.empty()) return describe_key(db, name) + " cannot be converted";
   const bool is_of_redis8 =
       fitted.version >= kRdbVersionArray && fitted.version < kRdbVersionValkey;
@@ -112,6 +115,9 @@ std::string RdbWriter::add_key(uint64_t db, std::string_view name, const FeedVal
   if (is_timed_hash_type(rdb_type_of(value)) && rdb_type_of(fitted) == kRdbHash) ++untimed_hashes_;
   if (is_timed_set_type(rdb_type_of(value)) && rdb_type_of(fitted) == kRdbSet) ++untimed_sets_;
   if (value.is_blessed() && !fitted.is_blessed()) ++unblessed_keys_;
+  if (rdb_type_of(value) == kRdbStreamReleased && rdb_type_of(fitted) != kRdbStreamReleased) {
+    ++reduced_streams_;
+  }
   head_.clear();
   if (std::exchange(db_, db) != db) {
     head_ += static_cast<char>(kRdbOpDatabase);
@@ -148,6 +154,10 @@ std::string RdbWriter::finish(const std::function<bool()>& goes_on) {
   tell("the TTLs of fields, in ", untimed_hashes_, " hashes");
   tell("the TTLs of members, in ", untimed_sets_, " sets");
   tell("the protection from eviction, of ", unblessed_keys_, " keys");
+  if (reduced_streams_ != 0) {
+    warn_("the RDB file leaves out idempotent producers and the marks of XNACK, in " +
+          std::to_string(reduced_streams_) + " streams");
+  }
   file_.append(std::string(1, static_cast<char>(kRdbOpEnd)));
   file_.overwrite(0, header());
   uint64_t checksum = 0;

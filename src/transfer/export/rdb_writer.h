@@ -16,14 +16,19 @@
 
 namespace dyno {
 
+// Only Redis 8.8 has the idempotent producers of streams, and the entries that XNACK has released.
+enum class StreamForm : uint8_t { kByFormat, kOfRedis7 };
+
 // The value as the format wants it, without held deadlines; its object is empty if it is malformed.
 // `converted` holds the object if that is another one.
-[[nodiscard]] FeedValue fit_to_format(FeedValue value, RdbFormat format, std::string* converted);
+[[nodiscard]] FeedValue fit_to_format(FeedValue value, RdbFormat format, std::string* converted,
+                                      StreamForm streams = StreamForm::kByFormat);
 
 class RdbWriter {
  public:
   // REQUIRES: the file is empty.
-  RdbWriter(FileSink& file, RdbFormat format, const Warn& warn);
+  RdbWriter(FileSink& file, RdbFormat format, const Warn& warn,
+            StreamForm streams = StreamForm::kByFormat);
 
   void add_aux(std::string_view name, std::string_view value);
   // `commands` are what FT._DUMP gives.
@@ -44,6 +49,7 @@ class RdbWriter {
 
   FileSink& file_;
   const RdbFormat format_;
+  const StreamForm streams_;
   const Warn& warn_;
   uint16_t version_;
   uint64_t db_ = UINT64_MAX;
@@ -53,6 +59,7 @@ class RdbWriter {
   int64_t untimed_hashes_ = 0;
   int64_t untimed_sets_ = 0;
   int64_t unblessed_keys_ = 0;
+  int64_t reduced_streams_ = 0;
 };
 
 }  // namespace dyno

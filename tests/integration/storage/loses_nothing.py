@@ -10,9 +10,13 @@ import time
 import unittest
 
 import local_ring
-from live_import import RING, follow
+from backups import FolderTest
+from followed_data import await_backup, must_restore
+from followers import await_writes, follow
+from live_import import RING, follow as import_from
 from local_ring import DiskRing, Ring
-from moved_data import Dyno, PlainDyno, Redis, RingNode, await_offset, await_true
+from moved_data import (Dyno, PlainDyno, Redis, RingNode, await_offset, await_true, download,
+                        import_file)
 from ring_clock import CLOCK, HOUR
 from slow_disk import preloaded
 from tally import PATIENCE
@@ -124,7 +128,7 @@ class ImportTest(unittest.TestCase):
         with Redis("--enable-debug-command", "yes") as redis, Ring(options=RING, base=[]) as ring:
             other, _, importer = map(RingNode, ring.nodes)
             redis.must("SET", "lasting", 1, "EX", 900)
-            follow(importer, redis.port)
+            import_from(importer, redis.port)
             redis.must("DEBUG", "SET-ACTIVE-EXPIRE", 0)
             redis.must("SET", "brief", 1, "PX", 100)
             await_offset(importer, redis)
@@ -146,7 +150,7 @@ class ImportTest(unittest.TestCase):
                     ["EXEC"]]
 
         with Redis() as redis, redis.client() as writer, reader.client() as client:
-            follow(node, redis.port)
+            import_from(node, redis.port)
             writer.pipeline(in_one_step("INCR") * 300)
 
             def has_all():
@@ -165,6 +169,39 @@ class ImportTest(unittest.TestCase):
     def test_so_does_a_single_node_with_one_on_two_databases(self):
         with Dyno() as node:
             self.require_whole_transactions(node, node, 1)
+
+
+class BackupTest(FolderTest):
+    def test_streams_keep_their_producers_and_released_entries(self):
+        def write(key):
+            node.must("XGROUP", "CREATE", key, "g", 0, "MKSTREAM")
+            node.must("XCFGSET", key, "IDMP-DURATION", 900)
+            first = node.must("XADD", key, "IDMP", "p", "m", "*", "f", 1)
+            node.must("XREADGROUP", "GROUP", "g", "ann", "STREAMS", key, ">")
+            node.must("XNACK", key, "g", "FAIL", "IDS", 1, first)
+            return first
+
+        def require_same_streams(server):
+            for key, first in firsts.items():
+                for words in ("XINFO", "STREAM", key), ("XPENDING", key, "g", "-", "+", 9):
+                    self.assertEqual(server.must(*words), node.must(*words))
+                self.assertEqual(server.must("XADD", key, "IDMP", "p", "m", "*", "f", 1), first)
+
+        with Dyno(self.setting) as node, Dyno() as restored, Dyno() as imported, Redis() as redis:
+            follow(redis, node)
+            await_backup(node)
+            firsts = {"by commands": write("by commands"), "by value": write("renamed")}
+            node.must("RENAME", "renamed", "by value")
+            must_restore(self.backups, await_backup(node), restored)
+            require_same_streams(restored)
+            path = os.path.join(self.folder, "file.rdb")
+            node.must("CONFIG", "SET", "rdb.format", "auto")
+            self.assertEqual(download(node, path).returncode, 0)
+            self.assertEqual(import_file(imported, path).returncode, 0)
+            require_same_streams(imported)
+            await_writes(redis, node)
+            self.assertEqual([redis.must("XPENDING", key, "g")[0] for key in firsts], [1, 1])
+            self.assertNotIn("CRITICAL", redis.log())
 
 
 if __name__ == "__main__":
