@@ -2,9 +2,11 @@
 #include "src/backup/replica_feed.h"
 
 #include <algorithm>
+#include <functional>
 #include <utility>
 
 #include "engine/base/system_clock.h"
+#include "engine/types/sparse/rdb_codes.h"
 #include "src/feed/capture.h"
 #include "src/os/named_thread.h"
 #include "src/stats/audit_log.h"
@@ -21,7 +23,7 @@ constexpr char kFollowerIsGone[] = "the follower has gone";
 
 // A replica does not say what it can read, and goes on after a command that it has refused.
 StreamForm stream_form_for(FollowerModules modules) {
-  return modules == FollowerModules::kSend ? StreamForm::kByFormat : StreamForm::kOfRedis7;
+  return modules == FollowerModules::kSendAll ? StreamForm::kByFormat : StreamForm::kOfRedis7;
 }
 
 }  // namespace
@@ -75,16 +77,21 @@ std::string* ReplicaFeed::tail() {
   return &kept_.back();
 }
 
-std::string ReplicaFeed::judge_module() {
-  if (modules_ != FollowerModules::kRefuse) return "";
+std::string ReplicaFeed::judge_module(const FeedChange& change) {
+  // The first change of each bitmap is its value.
+  const bool is_sparse_bitmap =
+      change.kind == FeedChange::Kind::kValue &&
+      FeedValue::of(change.body).object.starts_with(static_cast<char>(kRdbSparseBitmap));
+  const bool lacks_bitmaps = is_sparse_bitmap && modules_ == FollowerModules::kSend;
+  if (modules_ != FollowerModules::kRefuse && !lacks_bitmaps) return "";
   const std::lock_guard lock(mutex_);
-  status_.lacks_modules = true;
-  return kFollowerLacksModules;
+  return status_.lack = lacks_bitmaps ? kFollowerLacksBitmaps : kFollowerLacksModules;
 }
 
 std::string ReplicaFeed::add(std::string_view changes) {
-  if (find_change(changes, std::mem_fn(&FeedChange::is_of_module))) {
-    if (std::string refusal = judge_module(); !refusal.empty()) return refusal;
+  for (std::string_view rest = changes; const auto change = FeedChange::take(&rest);) {
+    if (!change->is_of_module) continue;
+    if (std::string refusal = judge_module(*change); !refusal.empty()) return refusal;
   }
   // What was sent is of use only to a follower that comes back.
   const int64_t limit = buffer_limit(context_.config.followers.buffer_bytes.load(),
@@ -137,12 +144,13 @@ std::string ReplicaFeed::send_instant(NodeFeed& feed, const Feed::Sink& sink) {
   const std::filesystem::path folder = spool_folder(context_.config);
   FileSink spool(folder, FileSink::Open::kUnnamed);
   const auto goes_on = [&] { return feed.keep_up(sink); };
-  std::string why = feed.write_instant(spool, {.format = format_,
-                                               .streams = stream_form_for(modules_),
-                                               .spool = folder,
-                                               .judge_module = [this] { return judge_module(); },
-                                               .omits_modules = modules_ == FollowerModules::kOmit,
-                                               .meanwhile = goes_on});
+  std::string why =
+      feed.write_instant(spool, {.format = format_,
+                                 .streams = stream_form_for(modules_),
+                                 .spool = folder,
+                                 .judge_module = std::bind_front(&ReplicaFeed::judge_module, this),
+                                 .omits_modules = modules_ == FollowerModules::kOmit,
+                                 .meanwhile = goes_on});
   if (!why.empty()) return why;
   is_sending_file_ = true;
   FileSource file = spool.read();

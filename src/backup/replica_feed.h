@@ -27,7 +27,7 @@ class ReplicaFeed {
     bool has_file = false;  // It was sent.
     int64_t offset = 0;     // Of the last byte that the stream has.
     int64_t acknowledged = 0;
-    bool lacks_modules = false;  // That has ended the feed.
+    const char* lack = nullptr;  // Why followers.modules has refused it.
   };
 
   ReplicaFeed(const TransferContext& context, uint64_t client, std::string address,
@@ -49,7 +49,7 @@ class ReplicaFeed {
   [[nodiscard]] std::string send_instant(NodeFeed& feed, const Feed::Sink& sink);
   [[nodiscard]] std::string send_changes(NodeFeed& feed, const Feed::Sink& sink);
   [[nodiscard]] std::string add(std::string_view changes);
-  [[nodiscard]] std::string judge_module();
+  [[nodiscard]] std::string judge_module(const FeedChange& change);
   [[nodiscard]] std::string* tail();
   // Drops what was acknowledged, and takes over a client that resumes.
   void look_at_follower();
@@ -80,5 +80,8 @@ class ReplicaFeed {
 inline constexpr char kFollowerLacksModules[] =
     "the data has types that Redis 7 lacks: set followers.modules to send if the follower has "
     "them, or to omit";
+inline constexpr char kFollowerLacksBitmaps[] =
+    "the data has sparse bitmaps, which need Redis 8.12: set followers.modules to send_all if the "
+    "follower has them, or to omit";
 
 }  // namespace dyno

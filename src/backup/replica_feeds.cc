@@ -23,7 +23,10 @@ std::string ReplicaFeeds::begin(uint64_t client, const std::string& address, std
   if (is_stopped_) return "the node is shutting down";
   feeds_.remove_if([this](const ReplicaFeed& each) {
     if (!each.is_over()) return false;
-    if (each.status().lacks_modules) refuses_until_us_ = monotonic_us() + kRefusalUs;
+    if (const char* lack = each.status().lack) {
+      refusal_ = lack;
+      refuses_until_us_ = monotonic_us() + kRefusalUs;
+    }
     return true;
   });
   for (ReplicaFeed& each : feeds_) {
@@ -32,10 +35,9 @@ std::string ReplicaFeeds::begin(uint64_t client, const std::string& address, std
     if (each.status().client == 0) each.stop();
   }
   const Config& config = context_.config;
-  if (config.followers.modules == Config::Followers::Modules::kRefuse &&
-      monotonic_us() < refuses_until_us_) {
-    return kFollowerLacksModules;
-  }
+  using Modules = Config::Followers::Modules;
+  const Modules refusing = refusal_ == kFollowerLacksBitmaps ? Modules::kSend : Modules::kRefuse;
+  if (config.followers.modules == refusing && monotonic_us() < refuses_until_us_) return refusal_;
   if (feeds_.size() >= kFeedsMax) {
     for (ReplicaFeed& each : feeds_) {
       if (each.status().client == 0) each.stop();

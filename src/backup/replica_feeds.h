@@ -41,6 +41,7 @@ class ReplicaFeeds {
   std::list<ReplicaFeed> feeds_;
   std::set<uint64_t> of_valkey9_;  // Clients.
   int64_t refuses_until_us_ = 0;
+  std::string refusal_;
   bool is_stopped_ = false;
   Figures counts_;
 };

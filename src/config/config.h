@@ -252,7 +252,7 @@ struct Config {
   } backup;
 
   struct Followers {
-    enum class Modules : uint8_t { kRefuse, kSend, kOmit };
+    enum class Modules : uint8_t { kRefuse, kSend, kOmit, kSendAll };
     std::atomic<Modules> modules{Modules::kRefuse};
     std::atomic<int64_t> buffer_bytes{0};
   } followers;

@@ -147,7 +147,8 @@ void add_import_rows(std::vector<ConfigRow>& rows, Config::Import& import) {
 
 void add_backup_rows(std::vector<ConfigRow>& rows, Config& config) {
   // In the order of Config::Followers::Modules.
-  static constexpr std::array<std::string_view, 3> kModules = {"refuse", "send", "omit"};
+  static constexpr std::array<std::string_view, 4> kModules = {"refuse", "send", "omit",
+                                                               "send_all"};
   rows.insert(
       rows.end(),
       {{.name = "backup.path",
@@ -176,8 +177,10 @@ void add_backup_rows(std::vector<ConfigRow>& rows, Config& config) {
         .fallback = "refuse",
         .change = ConfigChange::kLive,
         .number = bind(config.followers.modules),
-        .doc = "If the data has types that Redis 7 lacks, such as JSON: refuse followers, send the "
-               "keys since followers have those types, or omit the keys."},
+        .doc =
+            "If the data has types that Redis 7 lacks, such as JSON: refuse followers, send the "
+            "keys since followers have those types, or omit the keys. Only send_all sends sparse "
+            "bitmaps and idempotent producers, for Redis 8.12."},
        {.name = "followers.buffer",
         .alias = "followers-buffer",
         .shape = bytes(kMegabyte),

@@ -107,7 +107,7 @@ std::string NodeFeed::write_instant(FileSink& file, const Instant& instant) {
       if (change->is_of_module && instant.omits_modules) {
         change = FeedChange{.db = change->db, .key = change->key};
       } else if (change->is_of_module && instant.judge_module) {
-        error = instant.judge_module();
+        error = instant.judge_module(*change);
       }
       if (error.empty()) error = fold.add(*change);
       if (!error.empty()) break;

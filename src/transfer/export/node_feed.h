@@ -52,7 +52,7 @@ class NodeFeed {
     StreamForm streams = StreamForm::kByFormat;
     std::filesystem::path spool;  // A folder with room for about the file's size.
     // Returns an error if such a key must not be there; unset: all may be.
-    std::function<std::string()> judge_module = {};
+    std::function<std::string(const FeedChange&)> judge_module = {};
     bool omits_modules = false;
     // Is called often while the file is written, to keep_up(). False: the file is not wanted any
     // more. Unset: the feed ends at the instant.

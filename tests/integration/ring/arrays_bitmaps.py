@@ -13,7 +13,7 @@ import programs
 from durable_node import Node
 from followers import RawFollower, await_writes
 from local_ring import DiskRing
-from moved_data import Dyno, Redis, await_link, await_offset, download, import_file
+from moved_data import Dyno, Redis, await_link, await_offset, await_true, download, import_file
 from resp_client import info
 from tally import Skip, heavy
 
@@ -84,13 +84,23 @@ class OneNode(TypesTest):
             self.assertIn("needs rdb.format = auto", source.log())
 
     def test_a_follower_gets_commands_and_not_whole_values(self):
-        with Dyno(SPARSE, "--followers-modules=send") as node:
+        with Dyno(SPARSE, "--followers-modules=send_all") as node:
             node.must("SETBIT", "bits", 1, 1)
             follower = RawFollower(node)
             self.addCleanup(follower.close)
             lines = ["ARSET a 1 x y", "ARRING a 2 z", "ARDELRANGE a 0 9", "SETBIT bits 70000 1"]
             write(node, map(str.split, lines))
             self.assertEqual([follower.command() for _ in range(5)], ["SELECT 0", *lines])
+
+    def test_a_follower_does_not_go_on_without_a_sparse_bitmap(self):
+        with Dyno(SPARSE, "--followers-modules=send") as node, Redis() as redis:
+            node.must("SET", "kept", 1)
+            redis.must("REPLICAOF", "127.0.0.1", node.port)
+            await_link(redis)
+            node.must("SETBIT", "bits", 1, 1)
+            await_true(redis.log, lambda: "followers.modules to send_all" in redis.log())
+            self.assertEqual(redis.info()["master_link_status"], "down")
+            self.assertEqual(redis.must("KEYS", "*"), [b"kept"])
 
     def test_arrays_move_from_redis_and_back(self):
         with Redis() as source, Dyno("--followers-modules=send") as node, Redis() as target:
