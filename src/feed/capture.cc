@@ -80,7 +80,8 @@ void Capture::push(SlotIndex slot, std::string_view changes) {
 
 uint64_t Capture::digest_of(SlotIndex slot) const {
   const ReplicaSlot& state = digests_->replica.slot(slot);
-  const bool is_told = slots_[slot].is_covered && slots_[slot].owed == nullptr;
+  const bool is_told =
+      slots_[slot].is_covered && slots_[slot].owed == nullptr && slots_[slot].diverged == 0;
   return is_told && state.is_adopted ? (state.digest.low ^ state.digest.high) | 1
                                      : SlotDigests::kUnknown;
 }
@@ -120,7 +121,11 @@ void Capture::add(const WrittenUnit& unit) {
     if (was_owed && !unit.drafts.empty()) undecided.paid.emplace_back(key.db, key.name);
     if (was_owed || key.commands.needs_value()) {
       add_value(key.db, key.name, &changes);
+    } else if (key.commands.may_diverge() && unit.drafts.empty() && !has_diverged_.load() &&
+               has_budget()) {
+      add_from_budget(slot, {key.db, key.name}, &changes);
     } else if (const std::string_view body = key.commands.finish(); !body.empty()) {
+      if (key.commands.may_diverge()) note_diverged(slot, {key.db, key.name});
       FeedChange{Kind::kCommands, key.commands.is_of_module(), keyspace_.client_db(key.db),
                  key.name, body}
           .append_to(&changes);
@@ -196,6 +201,44 @@ void Capture::add_value(int db, std::string_view name, std::string* changes) {
   change.append_to(changes);
 }
 
+bool Capture::has_budget() const {
+  return spent_until_us_.load() <= monotonic_us();
+}
+
+void Capture::add_from_budget(SlotIndex slot, const Name& name, std::string* changes) {
+  constexpr int64_t kUsPerByte = 4;  // 250 KB a second.
+  constexpr int64_t kSavedUsMax = 4'000'000;
+  const size_t before = changes->size();
+  add_value(name.first, name.second, changes);
+  const std::lock_guard lock(mutex_);
+  spent_until_us_ = std::max(spent_until_us_.load(), monotonic_us() - kSavedUsMax) +
+                    static_cast<int64_t>(changes->size() - before) * kUsPerByte;
+  slots_[slot].diverged -= static_cast<uint32_t>(diverged_.erase(name));
+  has_diverged_ = !diverged_.empty();
+}
+
+void Capture::note_diverged(SlotIndex slot, Name name) {
+  const std::lock_guard lock(mutex_);
+  if (diverged_.insert(std::move(name)).second) ++slots_[slot].diverged;
+  has_diverged_ = true;
+}
+
+void Capture::correct_diverged() {
+  while (has_budget() && !has_failed_.load()) {
+    std::unique_lock listed(mutex_);
+    if (diverged_.empty()) return;
+    const auto next = diverged_.upper_bound(last_corrected_);
+    const Name name = last_corrected_ = next == diverged_.end() ? *diverged_.begin() : *next;
+    listed.unlock();
+    const SlotIndex slot = keyspace_.hash(name.second).slot();
+    const SlotLock::Guard lock = lock_settled(slot);
+    if (!lock) return;
+    std::string changes;
+    add_from_budget(slot, name, &changes);
+    push(slot, changes);
+  }
+}
+
 SlotLock::Guard Capture::lock_settled(SlotIndex slot) {
   constexpr int64_t kPatienceUs = 2000;
   SlotLock::Guard lock = keyspace_.slot(slot).lock.guard_within(kPatienceUs);
@@ -263,6 +306,7 @@ bool Capture::scan() {
 }
 
 void Capture::refresh() {
+  correct_diverged();
   std::unique_lock listed(mutex_);
   const std::set<SlotIndex> stale = std::exchange(stale_slots_, {});
   listed.unlock();

@@ -89,7 +89,7 @@ class Capture {
   void keep_held();
   // Tells some keys that were not told yet. False if there are none, or all are locked.
   bool scan();
-  // Tells the stale keys, except for those that are locked.
+  // Tells the stale keys, and some that may have diverged, except for those that are locked.
   void refresh();
   [[nodiscard]] Batch take();
   // Marks the units of aborted transactions. REQUIRES: all are decided.
@@ -106,6 +106,7 @@ class Capture {
     bool is_scanned = false;
     bool is_covered = false;  // All of its tokens.
     std::unique_ptr<std::map<Name, Debt>> owed;
+    uint32_t diverged = 0;  // So many of diverged_.
   };
 
   [[nodiscard]] bool covers(Token token) const;
@@ -117,6 +118,12 @@ class Capture {
   // Whether the key was owed.
   bool forgive(SlotIndex slot, const Name& name);
   void add_value(int db, std::string_view name, std::string* changes);
+  // For commands that depend on chance, values are sent instead while a budget lasts. Then the
+  // commands are sent, and the key may have *diverged* until there is budget for its value.
+  [[nodiscard]] bool has_budget() const;
+  void add_from_budget(SlotIndex slot, const Name& name, std::string* changes);
+  void note_diverged(SlotIndex slot, Name name);
+  void correct_diverged();
   [[nodiscard]] std::string bring_to_memory(int db, std::string_view name);
   void push(FeedUnit unit, Batch::Undecided undecided);
   // Of a slot that is locked.
@@ -135,10 +142,14 @@ class Capture {
   size_t scan_at_ = 0;
   std::atomic<size_t> bytes_{0};
   std::atomic<bool> has_failed_{false};
+  std::atomic<bool> has_diverged_{false};   // Those keys get the budget first.
+  std::atomic<int64_t> spent_until_us_{0};  // The budget up to that time is used.
 
   mutable std::mutex mutex_;  // Guards what follows. After the locks of slots.
   Batch batch_;
   std::set<SlotIndex> stale_slots_;
+  std::set<Name> diverged_;
+  Name last_corrected_;  // They take turns.
   std::string failure_;
 };
 

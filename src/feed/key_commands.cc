@@ -12,9 +12,11 @@
 #include "engine/types/hash/hash.h"
 #include "engine/types/list/list.h"
 #include "engine/types/redis_bloom.h"
+#include "engine/types/sketches/entry_form.h"
 #include "engine/types/sparse/cell_key.h"
 #include "engine/types/stream/stream_part.h"
 #include "engine/types/timeseries/entry_form.h"
+#include "engine/types/top_k/heavy_keeper.h"
 #include "protocol/number.h"
 
 namespace dyno {
@@ -35,6 +37,14 @@ std::string deadline_text(const Effect& effect) {
   return std::to_string(released_deadline(effect.position));
 }
 
+bool is_small_top_k(const Key& key) {
+  constexpr uint64_t kBytesMax = uint64_t{4} << 20;
+  constexpr uint64_t kLeaderBytes = 32;
+  const sketches::Extent extent =
+      top_k::extent_of(sketches::sketch_in(key.entry()).shape()).value();
+  return extent.table_bytes + extent.texts * kLeaderBytes <= kBytesMax;
+}
+
 }  // namespace
 
 void KeyCommands::clear() {
@@ -44,7 +54,7 @@ void KeyCommands::clear() {
   }
   open_count_ = 0;
   open_name_ = {};
-  keeps_deadline_ = needs_value_ = is_of_module_ = is_erased_ = is_repeated_ = false;
+  keeps_deadline_ = needs_value_ = is_of_module_ = may_diverge_ = is_erased_ = is_repeated_ = false;
 }
 
 std::string_view KeyCommands::finish() {
@@ -213,6 +223,7 @@ void KeyCommands::add_part(const Effect& effect, Key& key) {
   if (command == "VADD" || command == "VREM" || command == "VSETATTR") needs_value_ = false;
   if (command.starts_with("FT.SUG")) needs_value_ = false;
   if (!needs_value_) repeat(key);
+  if (!needs_value_ && effect.type == top_k::kTopK) may_diverge_ = is_small_top_k(key);
 }
 
 // The other server trims the series, and follows its rules, by itself.

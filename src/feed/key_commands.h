@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Turns the effects on one key into the ordinary commands that have the same result. These name no
-// other key, and depend on no clock and no chance. For one thread.
+// other key, and depend on no clock, and but for those of top-k on no chance. For one thread.
 #pragma once
 
 #include <cstdint>
@@ -21,6 +21,8 @@ class KeyCommands {
 
   // No commands can tell the changes, or they would be longer than the key's value.
   [[nodiscard]] bool needs_value() const { return needs_value_; }
+  // They depend on chance, and the value is small enough to be sent after them.
+  [[nodiscard]] bool may_diverge() const { return may_diverge_; }
   [[nodiscard]] bool is_of_module() const { return is_of_module_; }
   // As a client sends them.
   [[nodiscard]] std::string_view finish();
@@ -50,6 +52,7 @@ class KeyCommands {
   bool keeps_deadline_ = false;  // It is a SET of a key that has one.
   bool needs_value_ = false;
   bool is_of_module_ = false;
+  bool may_diverge_ = false;
   uint64_t command_ = 0;
   bool is_erased_ = false;  // By the command at hand, as is the next.
   bool is_repeated_ = false;

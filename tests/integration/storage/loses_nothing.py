@@ -2,6 +2,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """Ordinary steps and single faults lose no key, no reply and no part of a value."""
 
+import glob
 import os
 import resource
 import struct
@@ -202,6 +203,22 @@ class BackupTest(FolderTest):
             await_writes(redis, node)
             self.assertEqual([redis.must("XPENDING", key, "g")[0] for key in firsts], [1, 1])
             self.assertNotIn("CRITICAL", redis.log())
+
+    def test_a_top_k_is_restored_as_it_was_at_a_bounded_cost(self):
+        def require_restored():
+            with Dyno() as restored:
+                must_restore(self.backups, await_backup(node), restored)
+                self.assertEqual(restored.must("DUMP", "top"), node.must("DUMP", "top"))
+
+        with Dyno(self.setting) as node, node.client() as client:
+            await_backup(node)
+            node.must("TOPK.RESERVE", "top", 10)
+            for count in 200, 20_000:
+                client.pipeline([["TOPK.ADD", "top", number % 97] for number in range(count)])
+                await_backup(node)
+                require_restored()
+            used = sum(map(os.path.getsize, glob.glob(self.backups + "/*/*")))
+            self.assertLess(used, 20_000 * len(node.must("DUMP", "top")) / 3)
 
 
 if __name__ == "__main__":

@@ -129,7 +129,8 @@ class FollowerTest(unittest.TestCase):
 
     def test_edits_of_sketches_are_repeated_and_merges_are_sent_as_values(self):
         with Dyno("--followers-modules", "send") as node:
-            for line in "CF.ADD f a", "CMS.INITBYDIM c 9 2", "TOPK.RESERVE k 3", "TDIGEST.CREATE t":
+            for line in ("CF.ADD f a", "CMS.INITBYDIM c 9 2", "TOPK.RESERVE k 3 200000 3 0.9",
+                         "TDIGEST.CREATE t"):
                 node.must(*line.split())
             follower = RawFollower(node)
             self.addCleanup(follower.close)
