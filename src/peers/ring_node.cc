@@ -116,6 +116,13 @@ MeshOptions mesh_options(const Config::Ring& ring) {
   return {static_cast<size_t>(ring.full_mesh_max.load()), ring.link_idle_ms.load() * kMicrosPerMs};
 }
 
+// A greeting must not wait for a script, which is unlikely to hold both of these slots.
+bool shows_flush(Replica& replica) {
+  auto lock = replica.keyspace().slot(0).lock.guard_soon();
+  if (!lock) lock = replica.keyspace().slot(kSlotCount - 1).lock.guard_soon();
+  return lock && !replica.flushes().flushed().empty();
+}
+
 }  // namespace
 
 RingNode::RingNode(RingContext context, RingMembership membership, int lanes)
@@ -147,12 +154,7 @@ RingNode::RingNode(RingContext context, RingMembership membership, int lanes)
       loading_(monotonic_us(), /*has_peers=*/membership_.topology.nodes().size() > 1),
       was_being_filled_(kNodesMax) {
   identity_.ring = &ring_identity_;
-  ring_identity_.watch_flushes([this] {
-    // A greeting must not wait for a script, which is unlikely to hold both.
-    auto lock = context_.keyspace.slot(0).lock.guard_soon();
-    if (!lock) lock = context_.keyspace.slot(kSlotCount - 1).lock.guard_soon();
-    return lock && !replica_.flushes().flushed().empty();
-  });
+  ring_identity_.watch_flushes([this] { return shows_flush(replica_); });
   identity_.version = &version_;
   const Topology& topology = membership_.topology;
   const Topology::Node& own = topology.node(self());

@@ -120,7 +120,7 @@ class HybridClock {
   }
 
   // For a node without a ring: its stamps have once been far ahead of the machine's time. Commands
-  // go by the machine's time then, so a key may be newer than its deadline, which would not hide it.
+  // go by the machine's time then, so a key may be newer than its deadline, and outlast it.
   // Merges and exports therefore leave expiry alone, and the Origin deletes such a key.
   void set_strayed(bool is_so) { has_strayed_.store(is_so); }
   [[nodiscard]] bool has_strayed() const { return has_strayed_.load(std::memory_order_relaxed); }
