@@ -23,8 +23,9 @@ bool are_same_terms(const Leads& a, const Leads& b) {
 }
 
 // Keeps the pointer if nothing has changed, so that receipts can be joined.
-void renew(SharedTenures* tenures, std::vector<SharedTenure> all) {
-  if ((*tenures)->all != all) *tenures = std::make_shared<const Tenures>(Tenures{std::move(all)});
+void renew(SharedLeaderStates* leader_states, std::vector<SharedLeaderState> all) {
+  if ((*leader_states)->all != all)
+    *leader_states = std::make_shared<const LeaderStates>(LeaderStates{std::move(all)});
 }
 
 }  // namespace
@@ -44,7 +45,7 @@ Consensus::Consensus(const Topology& topology, NodeIndex self, uint64_t draw,
                .draw = draw},
       rollbacks_(std::make_unique<RollbackGuard>(links_, draw)),
       groups_(std::make_shared<const Groups>(topology)),
-      serving_(std::make_shared<const Tenures>()),
+      serving_(std::make_shared<const LeaderStates>()),
       ending_(serving_) {}
 
 Consensus::~Consensus() = default;
@@ -371,7 +372,7 @@ std::vector<SharedDraft> Consensus::take_orphans() {
   if (!has_orphans_) return {};
   std::vector<SharedDraft> orphans = context_.shared.drafts().all();
   std::erase_if(orphans, [this](const SharedDraft& draft) {
-    return find(draft->tenure().group().id) != nullptr;
+    return find(draft->leader_state().group().id) != nullptr;
   });
   has_orphans_ = !orphans.empty();
   std::erase_if(orphans, [](const SharedDraft& draft) {
@@ -426,8 +427,8 @@ std::vector<Consensus::Committed> Consensus::advance(Now now, const Facts& facts
     return committed;
   }
   if (context_.shared.has_written()) {
-    for (const SharedTenure& tenure : context_.shared.take_written()) {
-      if (GroupMember* member = find(tenure->group().id)) member->collect(tenure);
+    for (const SharedLeaderState& leader_state : context_.shared.take_written()) {
+      if (GroupMember* member = find(leader_state->group().id)) member->collect(leader_state);
     }
   }
   GroupMember::Facts own{.is_filled = facts.is_filled, .is_idle = facts.is_idle && !has_news_};
@@ -443,7 +444,9 @@ std::vector<Consensus::Committed> Consensus::advance(Now now, const Facts& facts
   uint64_t progress = 0;
   std::vector<SharedEntry> entries;
   for (const auto& [id, member] : members_) {
-    const auto is_same = [id = id](const SharedTenure& each) { return each->group().id == id; };
+    const auto is_same = [id = id](const SharedLeaderState& each) {
+      return each->group().id == id;
+    };
     own.is_announced = std::ranges::any_of(serving_->all, is_same);
     const bool is_quiet = facts.is_drained && own.is_idle && !own.is_announced;
     own.seal = has_ended(id) && is_quiet ? topology_.document().switched : 0;
@@ -457,8 +460,9 @@ std::vector<Consensus::Committed> Consensus::advance(Now now, const Facts& facts
     entries.clear();
     send(now, member->take_messages());
     has_moved |= member->take_moved();
-    const SharedTenure& tenure = member->serving();
-    has_news_ |= tenure != nullptr ? !contains(serving_->all, tenure) : own.is_announced;
+    const SharedLeaderState& leader_state = member->serving();
+    has_news_ |=
+        leader_state != nullptr ? !contains(serving_->all, leader_state) : own.is_announced;
     const LogStatus status = member->status();
     progress += status.term + status.applied;
   }
@@ -512,8 +516,8 @@ bool Consensus::decide(View* view, uint16_t own_rank) {
   links_.peers[links_.self].rank = own_rank;
   auto leaders = std::make_shared<Leaders>(
       Leaders{groups_, std::vector<Leaders::OfGroup>(groups_->all().size())});
-  std::vector<SharedTenure> serving;
-  std::vector<SharedTenure> ending;
+  std::vector<SharedLeaderState> serving;
+  std::vector<SharedLeaderState> ending;
   for (const auto& [id, member] : members_) {
     const bool serves = member->serving() != nullptr && !has_ended(id);
     if (member->served() != nullptr) (serves ? serving : ending).push_back(member->served());
@@ -525,7 +529,7 @@ bool Consensus::decide(View* view, uint16_t own_rank) {
     leaders->has_heirs |= member->has_heir();
   }
   const bool has_stopped = std::ranges::any_of(
-      serving_->all, [&](const SharedTenure& each) { return !contains(serving, each); });
+      serving_->all, [&](const SharedLeaderState& each) { return !contains(serving, each); });
   const bool has_changed = serving_->all != serving;
   ending.insert(ending.begin(), serving.begin(), serving.end());
   renew(&serving_, std::move(serving));

@@ -38,7 +38,7 @@ class Consensus {
   struct Facts {
     bool is_filled = false;
     bool is_drained = false;  // No request of an earlier epoch runs.
-    bool is_idle = false;     // The lanes have followed the last view that took a tenure away.
+    bool is_idle = false;  // The lanes have followed the last view that took a leader state away.
   };
   struct Committed {
     const Group* group = nullptr;  // Valid until the next epoch.
@@ -77,8 +77,8 @@ class Consensus {
   [[nodiscard]] int64_t next_timeout() const;
   // A new view is due at once.
   [[nodiscard]] bool has_news() const { return has_news_; }
-  // Takes the states of all nodes from a new view, and adds the leaders. Returns whether a tenure
-  // has stopped serving.
+  // Takes the states of all nodes from a new view, and adds the leaders. Returns whether a leader
+  // state has stopped serving.
   [[nodiscard]] bool decide(View* view, uint16_t own_rank);
   // It is whole in all its groups, and those that have ended are sealed.
   [[nodiscard]] bool is_settled() const;
@@ -134,8 +134,8 @@ class Consensus {
   int64_t now_us_ = 0;                                      // Of the last turn.
   std::map<GroupId, std::pair<uint64_t, uint64_t>> terms_;  // The last that was seen, and how many.
   std::map<GroupId, int64_t> served_us_;                    // When each group last had a leader.
-  SharedTenures serving_;
-  SharedTenures ending_;
+  SharedLeaderStates serving_;
+  SharedLeaderStates ending_;
   int64_t expiry_limit_ms_ = INT64_MAX;
   bool has_been_sound_ = false;
   bool may_read_ = false;

@@ -61,7 +61,7 @@ Election::Kept GroupMember::restore(KeptLog* kept, bool is_new) {
   applier_.begin_at(state.applied, state.seal);
   if (!state.is_whole) catch_up_.lack(nullptr, state.applied, state.has_lost);
   if (!state.keeps_suffix) applier_.break_suffix();
-  restore_tenures();
+  restore_leader_states();
   if (!withheld.empty() && !is_planted(PlantedFault::kRestartKeepsDrafts)) {
     applier_.reject(withheld, /*is_stored=*/true);
   }
@@ -70,29 +70,31 @@ Election::Kept GroupMember::restore(KeptLog* kept, bool is_new) {
       records_.erase(*entry);
       continue;
     }
-    const SharedTenure tenure = Tenure::begin(group_, entry->term, entry->index, context_.shared);
-    tenure->restore(entry->index, {});
-    tenure->lose_from(entry->index, /*is_doubtful=*/true);
-    tenures_.push_back(tenure);
+    const SharedLeaderState leader_state =
+        LeaderState::begin(group_, entry->term, entry->index, context_.shared);
+    leader_state->restore(entry->index, {});
+    leader_state->lose_from(entry->index, /*is_doubtful=*/true);
+    leader_states_.push_back(leader_state);
     applier_.reject(std::move(entry));
   }
   return state.election;
 }
 
-void GroupMember::restore_tenures() {
+void GroupMember::restore_leader_states() {
   for (uint64_t index = log_.base() + 1; index <= log_.last(); ++index) {
     const LogEntry& entry = *log_.at(index);
     if (!entry.is_own || entry.frames.empty()) continue;
     owed_.add(entry);
     if (index <= commit_) continue;
-    if (tenures_.empty() || tenures_.back()->term() != entry.term) {
-      tenures_.push_back(Tenure::begin(group_, entry.term, index, context_.shared));
+    if (leader_states_.empty() || leader_states_.back()->term() != entry.term) {
+      leader_states_.push_back(LeaderState::begin(group_, entry.term, index, context_.shared));
     }
     EntryStore& store = context_.store;
-    tenures_.back()->restore(index, store.has_flush(entry.frames) ? std::vector<Token>()
-                                                                  : store.tokens_in(entry.frames));
+    leader_states_.back()->restore(index, store.has_flush(entry.frames)
+                                              ? std::vector<Token>()
+                                              : store.tokens_in(entry.frames));
   }
-  for (const SharedTenure& tenure : tenures_) (void)tenure->end();
+  for (const SharedLeaderState& leader_state : leader_states_) (void)leader_state->end();
 }
 
 // --- Events -------------------------------------------------------------------------------------
@@ -117,7 +119,7 @@ void GroupMember::handle_append(Now now, LinkId link, NodeIndex from, const Appe
   if (election_.leads()) return;
   election_.follow(now, from);
   if (!election_.may_acknowledge()) return;
-  end_tenure();
+  end_term();
   leader_ = from;
   leader_link_ = link;
   const uint64_t applied = applier_.applied();
@@ -135,7 +137,7 @@ void GroupMember::handle_append(Now now, LinkId link, NodeIndex from, const Appe
   }
   const bool is_refounded = changes.reset_at && *changes.reset_at < commit;
   if (is_refounded) dirty_.keep();
-  // Also if nothing is removed: a command may still write in the tenure that has just ended.
+  // Also if nothing is removed: a command may still write in the leader state that has just ended.
   drop(std::move(changes.removed), applied, /*salvages=*/is_refounded || message.is_bereft);
   if (changes.has_all && applier_.applied() >= message.commit) applier_.note_seal(message.seal);
   if (changes.has_all) election_.note_whole_log();
@@ -158,9 +160,9 @@ void GroupMember::drop(std::vector<SharedEntry> removed, uint64_t applied, bool 
     }
   }
   if (!salvages) return;
-  for (const SharedTenure& tenure : tenures_) {
-    tenure->lose_from(tenure->last() + 1, /*is_doubtful=*/true);
-    salvaged_term_ = std::max(salvaged_term_, tenure->term());
+  for (const SharedLeaderState& leader_state : leader_states_) {
+    leader_state->lose_from(leader_state->last() + 1, /*is_doubtful=*/true);
+    salvaged_term_ = std::max(salvaged_term_, leader_state->term());
   }
 }
 
@@ -170,7 +172,7 @@ void GroupMember::handle_appended(Now now, NodeIndex from, const Appended& answe
   if (!followers_ || answer.term != election_.term()) return;
   followers_->handle_appended(now, from, answer);
   const bool has_readers = now.mono_us < followers_->reads_until_us();
-  if (tenure_->has_readers() != has_readers) tenure_->set_readers(has_readers);
+  if (leader_state_->has_readers() != has_readers) leader_state_->set_readers(has_readers);
 }
 
 void GroupMember::handle_ballot(Now now, LinkId link, NodeIndex from, const Ballot& ballot) {
@@ -205,7 +207,7 @@ void GroupMember::handle_status(Now now, NodeIndex from, GroupId group, const Lo
 
 void GroupMember::handle_answer(Now now, const TransactionAnswer& answer) {
   if (!resolver_ || !resolver_->handle_answer(now, answer)) return;
-  append_own(tenure_->take_entries());
+  append_own(leader_state_->take_entries());
   applier_.doubt_own();
 }
 
@@ -221,10 +223,10 @@ void GroupMember::lose_keys() {
   catch_up_.lack(nullptr, applier_.applied(), /*has_lost=*/true);
 }
 
-// --- Tenures ------------------------------------------------------------------------------------
+// --- Leader states ------------------------------------------------------------------------------
 
 void GroupMember::take_part(Now now) {
-  if (followers_ && !(election_.leads() && tenure_->term() == election_.term())) {
+  if (followers_ && !(election_.leads() && leader_state_->term() == election_.term())) {
     // Its own vote was part of the majority behind the read leases.
     election_.promise(followers_->reads_until_us());
     followers_.reset();
@@ -232,20 +234,20 @@ void GroupMember::take_part(Now now) {
     handover_.reset();
     serving_ = nullptr;
     has_heir_ = false;
-    tenure_->step_down(now.mono_us);
-    ended_term_ = tenure_->term();
+    leader_state_->step_down(now.mono_us);
+    ended_term_ = leader_state_->term();
     has_told_whole_ = false;
     has_moved_ = true;
   }
   if (followers_ || !election_.leads()) return;
-  end_tenure();
+  end_term();
   DYNO_CHECK(log_.last_term() < election_.term());
   leader_ = links_.self;
   followers_.emplace(now, group_, links_, log_, election_.term());
-  tenure_ = Tenure::begin(group_, election_.term(), log_.last() + 1, context_.shared);
-  tenures_.push_back(tenure_);
+  leader_state_ = LeaderState::begin(group_, election_.term(), log_.last() + 1, context_.shared);
+  leader_states_.push_back(leader_state_);
   sealed_ = 0;
-  inherited_through_ = tenure_->first();
+  inherited_through_ = leader_state_->first();
   has_inherited_ = false;
   ++elections_;
   // It commits the entries of earlier terms. Its stamp keeps the watermarks of this node back from
@@ -253,10 +255,10 @@ void GroupMember::take_part(Now now) {
   write_empty({.stamp = context_.clock.clock() + 1});
 }
 
-void GroupMember::end_tenure() {
-  if (tenure_ == nullptr) return;
-  if (!context_.shared.drafts().of(group_.id).empty()) torn_term_ = tenure_->term();
-  append_own(std::exchange(tenure_, nullptr)->end());
+void GroupMember::end_term() {
+  if (leader_state_ == nullptr) return;
+  if (!context_.shared.drafts().of(group_.id).empty()) torn_term_ = leader_state_->term();
+  append_own(std::exchange(leader_state_, nullptr)->end());
 }
 
 void GroupMember::append_own(std::vector<SharedEntry> entries) {
@@ -267,49 +269,55 @@ void GroupMember::append_own(std::vector<SharedEntry> entries) {
   }
 }
 
-void GroupMember::write_empty(const Tenure::Written& written) {
-  append_own(tenure_->take_entries());
-  (void)tenure_->write(written, [] {});
-  append_own(tenure_->take_entries());
+void GroupMember::write_empty(const LeaderState::Written& written) {
+  append_own(leader_state_->take_entries());
+  (void)leader_state_->write(written, [] {});
+  append_own(leader_state_->take_entries());
 }
 
-void GroupMember::collect(const SharedTenure& tenure) {
-  if (tenure == tenure_) return append_own(tenure->take_entries());
-  for (SharedEntry& entry : tenure->take_entries()) {
+void GroupMember::collect(const SharedLeaderState& leader_state) {
+  if (leader_state == leader_state_) return append_own(leader_state->take_entries());
+  for (SharedEntry& entry : leader_state->take_entries()) {
     // To undo a late write would drop its key, of which this may be the last copy.
-    tenure->term() <= salvaged_term_ ? applier_.salvage(std::move(entry))
-                                     : applier_.reject(std::move(entry));
-    if (tenure->term() == torn_term_) applier_.break_suffix();
+    leader_state->term() <= salvaged_term_ ? applier_.salvage(std::move(entry))
+                                           : applier_.reject(std::move(entry));
+    if (leader_state->term() == torn_term_) applier_.break_suffix();
   }
-  if (!contains(tenures_, tenure)) tenures_.push_back(tenure);
+  if (!contains(leader_states_, leader_state)) leader_states_.push_back(leader_state);
 }
 
 // An entry that has left this log may still be committed from another. So only the committed log
 // decides.
-void GroupMember::decide_tenures() {
+void GroupMember::decide_leader_states() {
   const uint64_t term = log_.term_at(commit_);
-  for (const SharedTenure& tenure : tenures_) {
-    if (tenure->is_decided() || term < tenure->term()) continue;
+  for (const SharedLeaderState& leader_state : leader_states_) {
+    if (leader_state->is_decided() || term < leader_state->term()) continue;
     const std::vector<TermStart>& history = log_.history();
-    const auto later = std::ranges::upper_bound(history, tenure->term(), {}, &TermStart::term);
-    const bool is_known = later != history.begin() || later->first <= tenure->first();
-    const bool has_entries = later != history.begin() && std::prev(later)->term == tenure->term();
-    const uint64_t through = term == tenure->term() ? commit_ : has_entries ? later->first - 1 : 0;
-    has_moved_ |= !tenure->is_committed(through) || term > tenure->term();
-    tenure->commit(through);
-    if (term == tenure->term()) continue;
-    uint64_t lost = std::max(through + 1, tenure->first());
-    while (tenure->is_committed(lost)) ++lost;
-    tenure->lose_from(lost, !is_known);
+    const auto later =
+        std::ranges::upper_bound(history, leader_state->term(), {}, &TermStart::term);
+    const bool is_known = later != history.begin() || later->first <= leader_state->first();
+    const bool has_entries =
+        later != history.begin() && std::prev(later)->term == leader_state->term();
+    const uint64_t through = term == leader_state->term() ? commit_
+                             : has_entries                ? later->first - 1
+                                                          : 0;
+    has_moved_ |= !leader_state->is_committed(through) || term > leader_state->term();
+    leader_state->commit(through);
+    if (term == leader_state->term()) continue;
+    uint64_t lost = std::max(through + 1, leader_state->first());
+    while (leader_state->is_committed(lost)) ++lost;
+    leader_state->lose_from(lost, !is_known);
   }
   if (applier_.has_rejected()) return;
-  for (const SharedTenure& tenure : tenures_) has_moved_ |= tenure->note_undone();
-  std::erase_if(tenures_, [](const SharedTenure& tenure) { return tenure->is_decided(); });
+  for (const SharedLeaderState& leader_state : leader_states_)
+    has_moved_ |= leader_state->note_undone();
+  std::erase_if(leader_states_,
+                [](const SharedLeaderState& leader_state) { return leader_state->is_decided(); });
 }
 
-void GroupMember::doubt_ended_tenures() {
-  for (const SharedTenure& tenure : tenures_) {
-    if (!tenure->is_leading()) tenure->doubt();
+void GroupMember::doubt_ended_leader_states() {
+  for (const SharedLeaderState& leader_state : leader_states_) {
+    if (!leader_state->is_leading()) leader_state->doubt();
   }
   has_moved_ = true;
 }
@@ -317,9 +325,9 @@ void GroupMember::doubt_ended_tenures() {
 std::vector<SharedEntry> GroupMember::dissolve(Now now) {
   election_.step_down(now);
   take_part(now);
-  end_tenure();
+  end_term();
   // They do not hear what another group makes of their dirty keys.
-  doubt_ended_tenures();
+  doubt_ended_leader_states();
   std::vector<SharedEntry> left = applier_.rejected();
   for (uint64_t index = log_.base() + 1; index <= log_.last(); ++index) {
     const SharedEntry& entry = log_.at(index);
@@ -331,9 +339,11 @@ std::vector<SharedEntry> GroupMember::dissolve(Now now) {
 }
 
 bool GroupMember::is_clean() const {
-  const auto is_settled = [](const SharedTenure& each) { return each->is_committed(each->last()); };
+  const auto is_settled = [](const SharedLeaderState& each) {
+    return each->is_committed(each->last());
+  };
   return served_ == nullptr && !applier_.has_rejected() && !cleanup_.has_deposed() &&
-         std::ranges::all_of(tenures_, is_settled);
+         std::ranges::all_of(leader_states_, is_settled);
 }
 
 // --- Leading ------------------------------------------------------------------------------------
@@ -385,11 +395,11 @@ void GroupMember::hand_over(Now now, const Facts& facts) {
   }
   const auto to = std::ranges::find(followers_->all(), handover_->to, &Followers::Follower::node);
   const bool is_done =
-      served_ == nullptr || (handover_->is_for_cut && !tenure_->has_lease_at(now.mono_us));
+      served_ == nullptr || (handover_->is_for_cut && !leader_state_->has_lease_at(now.mono_us));
   if (now.mono_us >= handover_->until_us || !links_.peers[to->node].is_linked) {
     handover_.reset();
     handed_over_us_ = now.mono_us;
-  } else if (is_done && std::min(to->stored, commit_) == tenure_->last() &&
+  } else if (is_done && std::min(to->stored, commit_) == leader_state_->last() &&
              now.mono_us >= followers_->reads_until_us()) {
     TakeOver order{election_.term()};
     const NodeIndex node = to->node;
@@ -402,19 +412,19 @@ void GroupMember::hand_over(Now now, const Facts& facts) {
 
 void GroupMember::resolve(Now now) {
   if (!followers_ || (!resolver_ && !is_established())) return;
-  if (!resolver_) resolver_.emplace(tenure_, log_, open_, context_.shared, context_.store);
+  if (!resolver_) resolver_.emplace(leader_state_, log_, open_, context_.shared, context_.store);
   resolver_->advance(now, commit_, applier_.applied(), &messages_);
 }
 
 bool GroupMember::has_no_transactions() const {
-  return commit_ == tenure_->last() && open_.all().empty() &&
+  return commit_ == leader_state_->last() && open_.all().empty() &&
          context_.shared.drafts().of(group_.id).empty();
 }
 
 // What the witness lacks is not trimmed, so the log may grow only by so much without it.
 bool GroupMember::has_witness() const {
   const uint64_t witnessed = followers_->witnessed();
-  return witnessed >= tenure_->first() &&
+  return witnessed >= leader_state_->first() &&
          log_.bytes_between(witnessed, commit_) <= context_.kept_bytes_max;
 }
 
@@ -427,27 +437,27 @@ void GroupMember::lead(Now now, const Facts& facts) {
     election_.step_down(now);
     return take_part(now);
   }
-  if (!catch_up_.lacks_committed()) term_with_keys_ = tenure_->term();
-  // Locks that were granted in an earlier tenure have not kept out the other leaders.
+  if (!catch_up_.lacks_committed()) term_with_keys_ = leader_state_->term();
+  // Locks that were granted in an earlier term have not kept out the other leaders.
   const bool is_ready = is_established() && facts.is_filled && !facts.has_ended &&
-                        (served_ == nullptr || served_ == tenure_);
+                        (served_ == nullptr || served_ == leader_state_);
   settled_[group_.place_of(links_.self)] = is_whole() ? applier_.applied() : 0;
   for (const Followers::Follower& each : followers_->all()) {
     settled_[group_.place_of(each.node)] = each.is_whole ? each.applied : 0;
   }
   const bool keeps_lease = !handover_ || !handover_->is_for_cut;
   if (const int64_t lease_us = followers_->lease_us();
-      keeps_lease && !tenure_->has_lease_at(lease_us - 1)) {
+      keeps_lease && !leader_state_->has_lease_at(lease_us - 1)) {
     has_moved_ = true;
-    tenure_->extend_lease(lease_us);
+    leader_state_->extend_lease(lease_us);
   }
-  tenure_->set_uncommitted_bytes(log_.bytes_between(commit_, log_.last()));
+  leader_state_->set_uncommitted_bytes(log_.bytes_between(commit_, log_.last()));
   const int64_t clock_ms = std::max(now.unix_ms, stamp_ms(context_.clock.clock()));
-  const bool is_bereft = catch_up_.lacks_committed() && term_with_keys_ != tenure_->term();
-  if (is_bereft) applier_.doubt_before(tenure_->first());
+  const bool is_bereft = catch_up_.lacks_committed() && term_with_keys_ != leader_state_->term();
+  if (is_bereft) applier_.doubt_before(leader_state_->first());
   followers_->send({now.mono_us, clock_ms}, commit_, settled_, applier_.seal(), is_bereft);
   hand_over(now, facts);
-  serving_ = is_ready && followers_ && !handover_ ? tenure_ : nullptr;
+  serving_ = is_ready && followers_ && !handover_ ? leader_state_ : nullptr;
   if (followers_) followers_->allow_reads(serving_ != nullptr);
   if (serving_ == nullptr) return;
   // Its keys have all that any leader has committed, and nothing that one has lost.
@@ -468,19 +478,19 @@ void GroupMember::advance(Now now, const Facts& facts, std::vector<SharedEntry>*
   }
   // Its drafts are about to be undone, and a late command would build on what is left of their
   // keys.
-  if (!followers_ && !context_.shared.drafts().of(group_.id).empty()) end_tenure();
-  has_moved_ |= cleanup_.advance(now, followers_ ? tenure_.get() : nullptr);
+  if (!followers_ && !context_.shared.drafts().of(group_.id).empty()) end_term();
+  has_moved_ |= cleanup_.advance(now, followers_ ? leader_state_.get() : nullptr);
   save(now);
   if (followers_) {
     const uint64_t stored =
         followers_->stored_by_readers(now, followers_->stored_by_majority(records_.stored()));
-    if (stored >= tenure_->first()) commit_ = std::max(commit_, stored);
+    if (stored >= leader_state_->first()) commit_ = std::max(commit_, stored);
   }
   undo(now, committed);
   open_.read_through(commit_);
   const uint64_t through = facts.awaits_former ? applier_.applied() : commit_;
   std::ranges::move(applier_.apply(now, through), std::back_inserter(*committed));
-  decide_tenures();
+  decide_leader_states();
   const uint64_t was_cleaned = cleaned_term_;
   note_cleaned();
   // The answer to the leader asks whether the disk has it.
@@ -514,26 +524,26 @@ void GroupMember::undo(Now now, std::vector<SharedEntry>* committed) {
     records_.erase(*entry);
     undone_ += entry->frames.empty() ? 0 : 1;
   }
-  if (applier_.take_kept()) doubt_ended_tenures();
+  if (applier_.take_kept()) doubt_ended_leader_states();
   cleanup_.close();
 }
 
 void GroupMember::propose_suffix() {
   // With its first entry committed, no other log can bring the former entries back.
-  if (!followers_ || applier_.applied() < tenure_->first() || served_ != nullptr) return;
+  if (!followers_ || applier_.applied() < leader_state_->first() || served_ != nullptr) return;
   const std::vector<SharedEntry> suffix = applier_.suffix();
   if (suffix.empty()) return;
-  doubt_ended_tenures();
+  doubt_ended_leader_states();
   for (const SharedEntry& entry : suffix) {
     const std::vector<Token> tokens = context_.store.tokens_in(entry->frames);
-    (void)tenure_->write({.tokens = tokens,
-                          .stamp = entry->stamp,
-                          .frames = entry->frames,
-                          .outcomes = entry->outcomes,
-                          .records = entry->records},
-                         [] {});
+    (void)leader_state_->write({.tokens = tokens,
+                                .stamp = entry->stamp,
+                                .frames = entry->frames,
+                                .outcomes = entry->outcomes,
+                                .records = entry->records},
+                               [] {});
   }
-  append_own(tenure_->take_entries());
+  append_own(leader_state_->take_entries());
   inherited_through_ = log_.last();
   applier_.note_proposed();
   ++proposals_;
@@ -541,15 +551,16 @@ void GroupMember::propose_suffix() {
 
 void GroupMember::note_cleaned() {
   if (cleaned_term_ == ended_term_ || applier_.has_rejected() || cleanup_.has_deposed()) return;
-  const auto has_ended = [this](const SharedTenure& each) {
+  const auto has_ended = [this](const SharedLeaderState& each) {
     return each != nullptr && each->term() <= ended_term_;
   };
-  if (!has_ended(served_) && std::ranges::none_of(tenures_, has_ended)) cleaned_term_ = ended_term_;
+  if (!has_ended(served_) && std::ranges::none_of(leader_states_, has_ended))
+    cleaned_term_ = ended_term_;
 }
 
 void GroupMember::keep_read_lease(Now now, const Facts& facts) {
-  const bool has_led =
-      served_ != nullptr || !tenures_.empty() || applier_.has_rejected() || cleanup_.has_deposed();
+  const bool has_led = served_ != nullptr || !leader_states_.empty() || applier_.has_rejected() ||
+                       cleanup_.has_deposed();
   const bool is_sound = facts.may_read && facts.is_filled && !facts.has_ended && !has_led &&
                         catch_up_.is_whole() && log_.last_term() == election_.term() &&
                         links_.peers[links_.self].rank != LogLinks::kNoRank;
@@ -665,7 +676,7 @@ void GroupMember::summarize(SharedLogs::Summary* summary) const {
     owed = std::min(owed, oldest);
   }
   if (!dirty_.empty()) summary->dirty.push_back(dirty_.slots());
-  summary->undecided.insert(summary->undecided.end(), tenures_.begin(), tenures_.end());
+  summary->undecided.insert(summary->undecided.end(), leader_states_.begin(), leader_states_.end());
 }
 
 int64_t GroupMember::expiry_limit_ms(Now now) const {

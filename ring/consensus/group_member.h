@@ -58,7 +58,7 @@ class GroupMember {
   struct Facts {
     bool is_filled = false;
     bool is_announced = false;  // The latest view says that it serves.
-    bool is_idle = false;       // No command runs in a tenure that has stopped serving.
+    bool is_idle = false;       // No command runs in a leader state that has stopped serving.
     bool has_ended = false;     // The group has,
     uint32_t seal = 0;          // and if this is not 0, its commands have.
     bool may_read = false;      // Under a read lease.
@@ -87,8 +87,8 @@ class GroupMember {
     if (resolver_) resolver_->handle_question(from, question);
   }
   void handle_answer(Now now, const TransactionAnswer& answer);
-  // One of its tenures has new entries.
-  void collect(const SharedTenure& tenure);
+  // One of its leader states has new entries.
+  void collect(const SharedLeaderState& leader_state);
   // The node's disk has gone back in time.
   void forget(Now now);
   // The node has dropped its data.
@@ -116,10 +116,10 @@ class GroupMember {
   [[nodiscard]] const DirtyKeys& dirty() const { return dirty_; }
   // Its keys have no write that may yet have to be undone, and get none.
   [[nodiscard]] bool is_clean() const;
-  // The tenure in which it runs commands; null: it does not.
-  [[nodiscard]] const SharedTenure& serving() const { return serving_; }
+  // The leader state in which it runs commands; null: it does not.
+  [[nodiscard]] const SharedLeaderState& serving() const { return serving_; }
   // The last in which it has, until the commands that it has begun there have ended.
-  [[nodiscard]] const SharedTenure& served() const { return served_; }
+  [[nodiscard]] const SharedLeaderState& served() const { return served_; }
   [[nodiscard]] const SharedReadLease& read_lease() const { return reads_.lease(); }
   // REQUIRES: it serves.
   [[nodiscard]] Lead lead() const;
@@ -147,17 +147,17 @@ class GroupMember {
 
   [[nodiscard]] bool is_whole() const { return catch_up_.is_whole() && applier_.is_clean(); }
   [[nodiscard]] Election::Kept restore(KeptLog* kept, bool is_new);
-  void restore_tenures();
+  void restore_leader_states();
   // Follows what the election has decided.
   void take_part(Now now);
-  void end_tenure();
+  void end_term();
   void append_own(std::vector<SharedEntry> entries);
-  void write_empty(const Tenure::Written& written);
+  void write_empty(const LeaderState::Written& written);
   // `salvages`: a majority has lost keys or committed entries, so that this member may have the
   // last copy of any key, and of entries that it does not know to be committed.
   void drop(std::vector<SharedEntry> removed, uint64_t applied, bool salvages);
-  void decide_tenures();
-  void doubt_ended_tenures();
+  void decide_leader_states();
+  void doubt_ended_leader_states();
   [[nodiscard]] bool may_undo() const;
   void undo(Now now, std::vector<SharedEntry>* committed);
   // Appends the writes of its rejected entries to the log again.
@@ -190,7 +190,7 @@ class GroupMember {
   const LogLinks& links_;
   EntryLog log_;
   uint64_t commit_ = 0;
-  uint64_t ended_term_ = 0;    // That of its last tenure that has stepped down.
+  uint64_t ended_term_ = 0;    // That of its last leader state that has stepped down.
   uint64_t cleaned_term_ = 0;  // See KeptState.
   LogRecords records_;
   KeyCatchUp catch_up_;
@@ -202,18 +202,19 @@ class GroupMember {
   DraftCleanup cleanup_;
   std::optional<TransactionResolver> resolver_;
   TransactionResolver::Messages messages_;
-  std::vector<SharedTenure> tenures_;  // Those that are undecided, or have something to undo.
+  std::vector<SharedLeaderState>
+      leader_states_;  // Those that are undecided, or have something to undo.
   Election election_;
   LogReceiver receiver_{log_};
   std::optional<Followers> followers_;
-  SharedTenure tenure_;  // The last one, until the log takes no more of its entries.
-  SharedTenure serving_;
-  SharedTenure served_;
-  uint32_t sealed_ = 0;             // In that tenure.
+  SharedLeaderState leader_state_;  // The last one, until the log takes no more of its entries.
+  SharedLeaderState serving_;
+  SharedLeaderState served_;
+  uint32_t sealed_ = 0;             // In that leader state.
   uint64_t inherited_through_ = 0;  // Its first entry, or the last that it has proposed again.
-  uint64_t torn_term_ = 0;          // The last of a tenure that has ended with drafts.
+  uint64_t torn_term_ = 0;          // The last of a leader state that has ended with drafts.
   bool has_inherited_ = false;
-  uint64_t salvaged_term_ = 0;   // Tenures up to this one have had their entries salvaged.
+  uint64_t salvaged_term_ = 0;   // Leader states up to this one have had their entries salvaged.
   uint64_t term_with_keys_ = 0;  // The last in which it, or one of its voters, has lost none.
   std::optional<Handover> handover_;
   int64_t handed_over_us_ = INT64_MIN;  // When the last one has ended, or failed.

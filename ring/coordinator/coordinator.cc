@@ -24,10 +24,11 @@ constexpr int64_t kFollowerPatienceUs = 50 * kMicrosPerMs;
 
 // A flush cannot be undone where the node holds keys that it does not lead. With so much of its
 // lease left, no later leader's clock is behind it.
-bool may_flush(const Tenures& tenures, Now now) {
-  return !tenures.all.empty() && std::ranges::all_of(tenures.all, [now](const SharedTenure& each) {
-    return each->has_lease_at(now.mono_us + Followers::kLeaseUs / 2);
-  });
+bool may_flush(const LeaderStates& leader_states, Now now) {
+  return !leader_states.all.empty() &&
+         std::ranges::all_of(leader_states.all, [now](const SharedLeaderState& each) {
+           return each->has_lease_at(now.mono_us + Followers::kLeaseUs / 2);
+         });
 }
 
 }  // namespace
@@ -268,7 +269,7 @@ NextStep Coordinator::begin_here(Now now, Operation& op) {
   if (!rule.has_leader() && request.write) logs_.note_unlogged();
   if (!rule.has_leader()) return NextStep::kRun;
   if (request.only_node != kNoNode && !request.is_under_locks && !request.is_inquiry) {
-    const bool leads = request.is_flush() ? may_flush(*replicas_.tenures(), now)
+    const bool leads = request.is_flush() ? may_flush(*replicas_.leader_states(), now)
                                           : replicas_.is_runner(op.tokens, false, request.level);
     if (!leads) return op.conclude(Outcome::kDone, std::string(kMovedError));
   }
@@ -284,21 +285,21 @@ void Coordinator::run(Operation& op) {
   run.run = op.id;
   run.link = op.requester.link;
   run.write = op.request.write;
-  run.tenures = op.receipt.tenures();
+  run.leader_states = op.receipt.leader_states();
   run.lease = op.lease;
   run.ticket = op.request.ticket.id;
   run.has_come_late = op.request.has_come_late;
   if (op.request.can_be_recalled()) pop_replies_.begin(run.link, op.request.ticket);
   // The sender of a repeated write would take a refusal for an unknown outcome.
   run.may_go_back =
-      run.lease != nullptr || (run.tenures != nullptr && !op.request.ticket.is_repeated);
+      run.lease != nullptr || (run.leader_states != nullptr && !op.request.ticket.is_repeated);
   run.runs_all_keys =
       !rule.has_leader() || replicas_.sole_runner(op.request.level) == replicas_.self();
   if (!op.requester.is_client) run.begins_by_us = op.request.deadline_us;
   run.keeps_frames = run.write && rule.awaits_other_dcs;
   run.keys = op.request.keys;
   // Otherwise it may be routed anew.
-  if (run.write && (run.tenures == nullptr || !op.requester.is_client)) {
+  if (run.write && (run.leader_states == nullptr || !op.requester.is_client)) {
     run.context = std::move(op.request.context);
     run.command = std::move(op.request.command);
   } else {
@@ -310,7 +311,7 @@ void Coordinator::run(Operation& op) {
 void Coordinator::blocked(Now now, uint64_t run) {
   Operation& op = *operations_.find(run);
   op.is_blocked = true;
-  if (op.receipt.tenures() != nullptr) op.receipt.note_read(op.tokens, now.mono_us);
+  if (op.receipt.leader_states() != nullptr) op.receipt.note_read(op.tokens, now.mono_us);
 }
 
 void Coordinator::still_runs(Now now, uint64_t run) {
@@ -330,7 +331,7 @@ void Coordinator::hand_back(Now now, uint64_t run) {
 
 void Coordinator::keep_reply(Now now, const Operation& op, bool has_taken) {
   if (!has_taken) return pop_replies_.end(op.request.ticket);
-  const uint64_t index = op.receipt.tenures()->of(op.tokens.front())->last();
+  const uint64_t index = op.receipt.leader_states()->of(op.tokens.front())->last();
   pop_replies_.keep(now, op.requester.link, op.request.ticket, index, op.reply);
 }
 
@@ -347,7 +348,7 @@ void Coordinator::ran(Now now, uint64_t run, Ran result) {
   }
   op.logged = is_planted(PlantedFault::kRepliesBeforeSync) ? 0 : result.logged;
   operations_.charge(op, op.reply.size());
-  const bool is_led = op.receipt.tenures() != nullptr;
+  const bool is_led = op.receipt.leader_states() != nullptr;
   // It was admitted before this node began to drop its data, and may have found only a part.
   const bool is_void = replicas_.view().nodes[replicas_.self()].state == NodeState::kLoading;
   const bool awaits_acks =
@@ -368,7 +369,7 @@ void Coordinator::ran(Now now, uint64_t run, Ran result) {
                        ? op.conclude_unknown()
                        : op.conclude(Outcome::kNotApplied, replicas_.refusal_for(op.tokens)));
   }
-  if (result.receipt.tenures() != nullptr) op.receipt.add(result.receipt);
+  if (result.receipt.leader_states() != nullptr) op.receipt.add(result.receipt);
   Tickets::note_reply(op);
   if (is_led && result.was_served) op.receipt.note_served(op.tokens);
   if (is_led && !has_waited) {

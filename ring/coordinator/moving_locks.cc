@@ -53,20 +53,20 @@ bool MovingLocks::may_extend(const Operation& op) const {
   });
 }
 
-bool MovingLocks::may_lock_in_tenure(const Operation& op) const {
+bool MovingLocks::may_lock_in_term(const Operation& op) const {
   std::string context = op.request.context;
   const std::optional<LockOrder> order = take_lock_order(&context);
   if (!order || order->verb != LockOrder::Verb::kLock) return true;
   return std::ranges::all_of(op.tokens, [this](Token token) {
-    const Tenure* tenure = replicas_.view().leaders->ending->of(token);
-    return tenure != nullptr && tenure->is_leading();
+    const LeaderState* leader_state = replicas_.view().leaders->ending->of(token);
+    return leader_state != nullptr && leader_state->is_leading();
   });
 }
 
 bool MovingLocks::holds_back(const Operation& op) const {
   const Request& request = op.request;
   if (table_ == nullptr || !request.write || !request.is_under_locks) return false;
-  if (replicas_.rule(request.level).has_leader()) return !may_lock_in_tenure(op);
+  if (replicas_.rule(request.level).has_leader()) return !may_lock_in_term(op);
   return replicas_.topology().document().switched != 0 && !is_place_of(op) && !may_extend(op);
 }
 

@@ -33,7 +33,7 @@ class MovingLocks {
 
  private:
   [[nodiscard]] bool is_place_of(const Operation& op) const;
-  [[nodiscard]] bool may_lock_in_tenure(const Operation& op) const;
+  [[nodiscard]] bool may_lock_in_term(const Operation& op) const;
   [[nodiscard]] bool may_extend(const Operation& op) const;
 
   const ReplicaSelector& replicas_;

@@ -197,7 +197,7 @@ struct Operation : OperationHead {
 
   std::vector<Token> tokens;        // Of its keys, in their order.
   std::vector<SharedFrame> frames;  // Those that it has written, and has yet to send.
-  Receipt receipt;                  // Has tenures if it runs at a leader.
+  Receipt receipt;                  // Has leader states if it runs at a leader.
   SharedReadLease lease;            // If it runs at a follower.
   size_t fetches = 0;               // The pulls that it waits for.
   bool has_fetched = false;

@@ -77,10 +77,11 @@ void PrimaryRouter::want_primary(Now now, const Operation& op) {
 
 bool PrimaryRouter::is_displaced(const Operation& op) const {
   if (op.phase() != Operation::Phase::kRunning) return false;
-  if (op.receipt.tenures() != nullptr) {
-    return std::ranges::any_of(op.receipt.tenures()->all, [this](const SharedTenure& tenure) {
-      return !contains(replicas_.tenures()->all, tenure);
-    });
+  if (op.receipt.leader_states() != nullptr) {
+    return std::ranges::any_of(op.receipt.leader_states()->all,
+                               [this](const SharedLeaderState& leader_state) {
+                                 return !contains(replicas_.leader_states()->all, leader_state);
+                               });
   }
   return op.request.only_node == kNoNode && replicas_.rule(op.request.level).has_one_runner() &&
          !replicas_.is_runner(op.tokens, op.request.write, op.request.level);

@@ -203,7 +203,7 @@ bool ReplicaSelector::is_runner(std::span<const Token> tokens, bool write, Level
   if (rule(level).has_leader()) {
     const auto leads = [this](Token token) { return leader_of(token).node == self_; };
     return can_run(self_, write) && (sole_leader_ == self_ || std::ranges::all_of(tokens, leads)) &&
-           !(write && std::ranges::any_of(tenures()->all, &Tenure::is_full));
+           !(write && std::ranges::any_of(leader_states()->all, &LeaderState::is_full));
   }
   if (view_->is_primary_of_own) return owner_of_all(own().rack_number, tokens) == self_;
   return std::ranges::all_of(

@@ -33,8 +33,8 @@ namespace dyno {
 // What to do with a request, before it begins.
 struct Plan {
   enum class Kind : uint8_t {
-    // Run it here, and pass its frames to Lane::publish(). At a leader, run it in tenures(), and
-    // hold its reply for its receipt. A command that may block has to be begun there.
+    // Run it here, and pass its frames to Lane::publish(). At a leader, run it in leader_states(),
+    // and hold its reply for its receipt. A command that may block has to be begun there.
     kLocal,
     kBegin,    // Pass it to Lane::begin().
     kScatter,  // Begin each group as a request of its own, and gather the answers.
@@ -125,7 +125,7 @@ class ReplicaSelector {
     return rule(level).has_leader() ? sole_leader_ : sole_primary_;
   }
   // In which this node runs commands as a leader.
-  [[nodiscard]] const SharedTenures& tenures() const { return view_->leaders->serving; }
+  [[nodiscard]] const SharedLeaderStates& leader_states() const { return view_->leaders->serving; }
   // The lease under which a read of these tokens can probably run here, or null. Valid until the
   // view changes. The node then tries to hold that lease.
   [[nodiscard]] const SharedReadLease* read_lease(std::span<const Token> tokens, Level level) const;

@@ -79,15 +79,16 @@ std::optional<NextStep> Tickets::redeem(Operation& op) const {
   const Ticket& ticket = op.request.ticket;
   if (ticket.id == 0) return std::nullopt;
   const Leaders& leaders = *replicas_.view().leaders;
-  const Tenures& tenures = op.request.is_under_locks ? *leaders.ending : *leaders.serving;
-  const Tenure* tenure = tenures.of(op.tokens.front());
-  if (tenure == nullptr || tenure->group().id != ticket.group || tenure->term() != ticket.term ||
-      !replicas_.rule(op.request.level).has_leader()) {
+  const LeaderStates& leader_states =
+      op.request.is_under_locks ? *leaders.ending : *leaders.serving;
+  const LeaderState* leader_state = leader_states.of(op.tokens.front());
+  if (leader_state == nullptr || leader_state->group().id != ticket.group ||
+      leader_state->term() != ticket.term || !replicas_.rule(op.request.level).has_leader()) {
     return op.conclude(op.requester.is_client ? Outcome::kNotApplied : Outcome::kElsewhere,
                        std::string(kNoLeaderError));
   }
   if (!ticket.is_repeated) return std::nullopt;
-  const Outcomes::Found found = tenure->outcomes().find(ticket.id, ticket.after);
+  const Outcomes::Found found = leader_state->outcomes().find(ticket.id, ticket.after);
   if (found.kind == Outcomes::Found::kNotApplied) return std::nullopt;
   if (found.kind == Outcomes::Found::kUnknown) return op.conclude_unknown();
   return op.conclude(Outcome::kDone, std::string(found.reply));
@@ -104,21 +105,21 @@ NextStep Tickets::recall(Operation& op, const PopReplies& pops) const {
   if (ticket.id == 0 || !replicas_.rule(op.request.level).has_leader()) {
     return tell(kUnknownOutcomeError);
   }
-  const Tenure* tenure = replicas_.view().leaders->serving->of(op.tokens.front());
-  if (tenure == nullptr) return refuse();
-  if (tenure->group().id != ticket.group) return tell(kUnknownOutcomeError);
-  if (tenure->term() < ticket.term) return refuse();
-  if (tenure->term() == ticket.term) {
+  const LeaderState* leader_state = replicas_.view().leaders->serving->of(op.tokens.front());
+  if (leader_state == nullptr) return refuse();
+  if (leader_state->group().id != ticket.group) return tell(kUnknownOutcomeError);
+  if (leader_state->term() < ticket.term) return refuse();
+  if (leader_state->term() == ticket.term) {
     // The pop was withdrawn ahead of this request, or its link has ended. So it begins no more.
     const PopReplies::Found kept = pops.find(op.requester.link, ticket);
     if (kept.kind == PopReplies::Found::kRunning) return refuse();
     if (kept.kind == PopReplies::Found::kForgotten) return tell(kUnknownOutcomeError);
     if (kept.kind == PopReplies::Found::kTaken) {
-      return tenure->is_committed(kept.index) ? tell(kept.reply) : refuse();
+      return leader_state->is_committed(kept.index) ? tell(kept.reply) : refuse();
     }
     if (!ticket.is_repeated) return tell(kWithdrawnError);
   }
-  const Outcomes::Found found = tenure->outcomes().find(ticket.id, ticket.after);
+  const Outcomes::Found found = leader_state->outcomes().find(ticket.id, ticket.after);
   if (found.kind == Outcomes::Found::kDone) return tell(found.reply);
   return tell(found.kind == Outcomes::Found::kNotApplied ? kWithdrawnError : kUnknownOutcomeError);
 }
@@ -126,8 +127,9 @@ NextStep Tickets::recall(Operation& op, const PopReplies& pops) const {
 void Tickets::note_reply(const Operation& op) {
   const uint64_t ticket = op.request.ticket.id;
   if (ticket == 0 || !op.receipt.has_written() || op.reply.size() > kOutcomeReplyBytesMax) return;
-  Tenure* tenure = op.receipt.tenures()->of(op.tokens.front());
-  if (tenure->is_leading()) (void)tenure->write({.ticket = ticket, .reply = op.reply}, [] {});
+  LeaderState* leader_state = op.receipt.leader_states()->of(op.tokens.front());
+  if (leader_state->is_leading())
+    (void)leader_state->write({.ticket = ticket, .reply = op.reply}, [] {});
 }
 
 }  // namespace dyno

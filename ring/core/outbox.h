@@ -28,7 +28,7 @@ namespace dyno {
 using LinkId = uint64_t;
 
 class ReadLease;
-struct Tenures;
+struct LeaderStates;
 
 struct Outbox {
   // Run this command here, then call Lane::ran().
@@ -36,8 +36,8 @@ struct Outbox {
     uint64_t run = 0;
     LinkId link = 0;  // On which it came, and its reply goes; 0: it is of this node's clients.
     bool write = false;
-    // Not null: its writes go into the logs of these (ring/consensus/proposals/tenure.h).
-    std::shared_ptr<const Tenures> tenures;
+    // Not null: its writes go into the logs of these (ring/consensus/proposals/leader_state.h).
+    std::shared_ptr<const LeaderStates> leader_states;
     // Not null: each of its commands needs this lease, or else all go back.
     std::shared_ptr<ReadLease> lease;
     uint64_t ticket = 0;         // For Receipt::begin().

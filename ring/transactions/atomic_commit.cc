@@ -27,7 +27,7 @@ AtomicCommit::Member* AtomicCommit::choose_decider() {
 void AtomicCommit::run(Then then) {
   then_ = std::move(then);
   decider_ = choose_decider();
-  if (decider_ != nullptr) decider_name_ = decider_->standing.groups.front().tenure;
+  if (decider_ != nullptr) decider_name_ = decider_->standing.groups.front().group_term;
   for (Member& member : members_) {
     const bool is_asked = &member == decider_ ? member.standing.groups.size() > 1
                                               : writes(member) || !member.is_leased;
@@ -64,8 +64,8 @@ void AtomicCommit::prepared(Member& member, LockReply reply) {
   if (std::exchange(member.has_commands, false)) member.reply = std::move(reply.bytes);
   member.is_released = &member != decider_;
   const size_t before = participants_.size();
-  for (const auto& [tenure, has_draft] : reply.standing.groups) {
-    if (has_draft && tenure.group != decider_name_.group) participants_.push_back(tenure);
+  for (const auto& [group_term, has_draft] : reply.standing.groups) {
+    if (has_draft && group_term.group != decider_name_.group) participants_.push_back(group_term);
   }
   if (participants_.size() != before) unfinished_.push_back(&member);
   if (--missing_ == 0) decide();

@@ -61,8 +61,8 @@ class AtomicCommit : public std::enable_shared_from_this<AtomicCommit> {
   const uint64_t client_;
   std::vector<Member> members_;
   Member* decider_ = nullptr;  // Null if nothing is written.
-  TenureName decider_name_;
-  std::vector<TenureName> participants_;
+  GroupTerm decider_name_;
+  std::vector<GroupTerm> participants_;
   std::vector<Member*> unfinished_;
   size_t missing_ = 0;  // Answers.
   bool is_deciding_ = false;

@@ -60,9 +60,9 @@ struct LockOrder {
   // The commands of this kLock are all of the transaction, unless they turn out to need more keys.
   // If they do not, the verdict is kCommitted.
   bool may_end = false;
-  int64_t patience_us = 0;                    // Not 0: how long kLock may wait.
-  TenureName decider = {};                    // For kPrepare and kDecide.
-  std::vector<TenureName> participants = {};  // For kDecide.
+  int64_t patience_us = 0;                   // Not 0: how long kLock may wait.
+  GroupTerm decider = {};                    // For kPrepare and kDecide.
+  std::vector<GroupTerm> participants = {};  // For kDecide.
 };
 
 [[nodiscard]] inline bool has_lock_order(std::string_view context) {

@@ -41,17 +41,19 @@ bool OrderRun::take_part(const Place& place, const Outbox::Run& run) {
   using Verb = LockOrder::Verb;
   participant_ = place.table.participant(order_.id, place.logs);
   if (participant_ == nullptr) return false;
-  if (!participant_->is_intact(run.tenures.get()) && !is_planted(PlantedFault::kTrustsOldLocks)) {
+  if (!participant_->is_intact(run.leader_states.get()) &&
+      !is_planted(PlantedFault::kTrustsOldLocks)) {
     return false;
   }
   if (order_.verb == Verb::kRenew) return true;
-  // Only a flush comes with tenures.
-  if (order_.is_whole) return run.tenures == nullptr || participant_->join_all(*run.tenures);
-  if (run.tenures == nullptr) return false;
+  // Only a flush comes with leader states.
+  if (order_.is_whole)
+    return run.leader_states == nullptr || participant_->join_all(*run.leader_states);
+  if (run.leader_states == nullptr) return false;
   if (order_.verb == Verb::kPrepare) return !participant_->is_rival_of(order_.decider);
   // One whose outcome is in doubt goes to the next leader, which may take part in other groups.
   if (order_.verb == Verb::kDecide) return participant_->is_decider(order_.decider);
-  return participant_->join(*run.tenures, run.keys);
+  return participant_->join(*run.leader_states, run.keys);
 }
 
 std::vector<SharedDraft> OrderRun::end(const Place& place, const Outbox::Run& run,
@@ -65,16 +67,18 @@ std::vector<SharedDraft> OrderRun::end(const Place& place, const Outbox::Run& ru
   } else if (order_.verb == LockOrder::Verb::kPrepare) {
     participant_->prepare(order_.decider, place.now_us, receipt);
     releases = std::ranges::none_of(participant_->standing(0, 0).groups, [&](const auto& each) {
-      return each.tenure.group == order_.decider.group;
+      return each.group_term.group == order_.decider.group;
     });
-  } else if (order_.verb == LockOrder::Verb::kFinish && run.tenures != nullptr) {
+  } else if (order_.verb == LockOrder::Verb::kFinish && run.leader_states != nullptr) {
     for (SharedDraft& draft : place.logs.drafts().of(order_.id)) {
-      const auto is_its = [&](const SharedTenure& each) { return each.get() == &draft->tenure(); };
-      if (draft->is_inherited() || std::ranges::none_of(run.tenures->all, is_its) ||
+      const auto is_its = [&](const SharedLeaderState& each) {
+        return each.get() == &draft->leader_state();
+      };
+      if (draft->is_inherited() || std::ranges::none_of(run.leader_states->all, is_its) ||
           !draft->commit({.now_us = place.now_us})) {
         continue;
       }
-      receipt->note_written(draft->tenure(), draft->index());
+      receipt->note_written(draft->leader_state(), draft->index());
       committed.push_back(std::move(draft));
     }
   }

@@ -616,9 +616,9 @@ bool Transaction::is_overtaken() const {
   const bool lacks_leader =
       may_give_way && (std::ranges::any_of(parts_, waits) || std::ranges::any_of(further_, waits));
   for (const auto& [node, asked] : asked_) {
-    for (const auto& [tenure, has_draft] : asked.standing.groups) {
-      const size_t group = leaders.groups->find(tenure.group);
-      if (group != Groups::kNone && leaders.by_group[group].term > tenure.term) return true;
+    for (const auto& [group_term, has_draft] : asked.standing.groups) {
+      const size_t group = leaders.groups->find(group_term.group);
+      if (group != Groups::kNone && leaders.by_group[group].term > group_term.term) return true;
       // The group that it waits for may wait for its locks.
       if (lacks_leader || (is_locking_ && switched_ != host_.topology().document().switched)) {
         return true;

@@ -110,17 +110,17 @@ std::string FeedSource::begin() {
     if (!why.empty()) return why;
   }
   if (share_.leads) {
-    Tenures own;
+    LeaderStates own;
     RangeSet led;
     const SharedView view = parts_.ring->view();
     if (view->leaders == nullptr || view->leaders->serving == nullptr) return kHasOtherSource;
-    for (const SharedTenure& tenure : view->leaders->serving->all) {
-      if (!intersect(tenure->group().ranges, share_.ranges)) continue;
-      own.all.push_back(tenure);
-      led = united(led, tenure->group().ranges);
+    for (const SharedLeaderState& leader_state : view->leaders->serving->all) {
+      if (!intersect(leader_state->group().ranges, share_.ranges)) continue;
+      own.all.push_back(leader_state);
+      led = united(led, leader_state->group().ranges);
     }
     if (!without(share_.ranges, led).empty()) return kHasOtherSource;
-    tenures_ = std::make_shared<const Tenures>(std::move(own));
+    leader_states_ = std::make_shared<const LeaderStates>(std::move(own));
     // Their writes will be merged, and so could not be told together with their other parts.
     if (!await([&] { return std::ranges::none_of(drafts->all(), &Draft::is_inherited); })) {
       return "a transaction of the former leader stays undecided";
@@ -175,7 +175,8 @@ std::string FeedSource::await_decisions(const Capture::Batch& batch) {
   const LockTable& locks = parts_.ring->locks().table();
   const uint64_t last_holder = locks.last_holder();
   const auto is_deposed = [this] {
-    return tenures_ != nullptr && !std::ranges::all_of(tenures_->all, &Tenure::is_leading);
+    return leader_states_ != nullptr &&
+           !std::ranges::all_of(leader_states_->all, &LeaderState::is_leading);
   };
   const auto is_decided = [](const Capture::Batch::Undecided& unit) {
     return std::ranges::all_of(unit.drafts, [](const SharedDraft& draft) {
@@ -189,9 +190,9 @@ std::string FeedSource::await_decisions(const Capture::Batch& batch) {
     return "a transaction over several owners stays open";
   }
   if (is_deposed() || !holds_keys()) return kHasOtherSource;
-  if (tenures_ == nullptr) return "";
+  if (leader_states_ == nullptr) return "";
   Receipt receipt;
-  receipt.begin(tenures_);
+  receipt.begin(leader_states_);
   receipt.note_read({}, monotonic_us());
   static_cast<void>(await([&] { return receipt.fate() != Receipt::Fate::kPending; }));
   return receipt.fate() == Receipt::Fate::kConfirmed ? "" : kHasOtherSource;

@@ -62,7 +62,7 @@ class FeedSource {
   const Parts parts_;
   const FeedPlan::Source share_;
   const std::shared_ptr<Capture> capture_;
-  SharedTenures tenures_;  // For the thread, as is the next.
+  SharedLeaderStates leader_states_;  // For the thread, as is the next.
   std::optional<GentlePace> pace_;
   std::atomic<bool> is_closed_{false};
   std::atomic<bool> has_ended_{false};

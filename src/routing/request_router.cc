@@ -27,9 +27,9 @@ bool has_get_option(Args args) {
 }
 
 // Inline, large writes could fill the log until each of them is committed too late.
-bool has_to_queue(const Tenures& tenures, std::string_view request) {
+bool has_to_queue(const LeaderStates& leader_states, std::string_view request) {
   return request.size() >= WriteWindowLimits().large_bytes &&
-         std::ranges::any_of(tenures.all, &Tenure::has_backlog);
+         std::ranges::any_of(leader_states.all, &LeaderState::has_backlog);
 }
 
 // Cursors, the order of a hash's fields, and the times of accesses are each replica's own.
@@ -164,7 +164,8 @@ Take RequestRouter::dispatch(Client& client, const KeyedCommand& command, bool m
                   ? Plan{}
                   : planner_.plan_of(tokens, write, ScatterGather::may_scatter(spec), level);
   if (plan.kind == Plan::Kind::kLocal && rule.has_leader() &&
-      (may_block(spec, args) || (write && has_to_queue(*planner_.tenures(), command.bytes)))) {
+      (may_block(spec, args) ||
+       (write && has_to_queue(*planner_.leader_states(), command.bytes)))) {
     plan.kind = Plan::Kind::kBegin;
   }
   if (client.pending.size() >= kPendingMax) return park(client, kPendingMax / 2);

@@ -16,7 +16,7 @@ std::string_view refusal_of_part(const RingState& ring, const search::PartOrder&
   RangeSet served = view->epoch->node(ring.self()).ranges;
   if (receipt != nullptr) {
     RangeSet led;
-    for (const SharedTenure& each : receipt->tenures()->all)
+    for (const SharedLeaderState& each : receipt->leader_states()->all)
       led = united(led, each->group().ranges);
     served = intersected(served, led);
   }

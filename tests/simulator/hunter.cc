@@ -62,7 +62,7 @@ void Hunter::look_at(NodeIndex node) {
   const Consensus& consensus = process.steward->consensus();
   const bool is_whole = consensus.is_settled();
   if (std::exchange(process.was_whole, is_whole) && !is_whole) notice(Cue::kCatchUp, node);
-  const SharedTenures& serving = process.steward->view()->leaders->serving;
+  const SharedLeaderStates& serving = process.steward->view()->leaders->serving;
   if (std::exchange(process.served, serving) != serving && serving->of(token_) != nullptr) {
     notice(Cue::kTakeOver, node);
   }
@@ -114,9 +114,10 @@ NodeIndex Hunter::leader_or(NodeIndex node) const {
   uint64_t term = 0;
   for (const NodeIndex member : members()) {
     const World::Process& process = world_.processes_[member];
-    const Tenure* tenure = process.up && process.served ? process.served->of(token_) : nullptr;
-    if (tenure == nullptr || tenure->term() < term) continue;
-    term = tenure->term();
+    const LeaderState* leader_state =
+        process.up && process.served ? process.served->of(token_) : nullptr;
+    if (leader_state == nullptr || leader_state->term() < term) continue;
+    term = leader_state->term();
     node = member;
   }
   return node;

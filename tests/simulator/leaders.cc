@@ -122,13 +122,13 @@ void World::add_to_ledger(WrittenFrame frame) {
 void World::look_at_commits(NodeIndex node) {
   std::vector<std::pair<uint64_t, std::string>> committed;
   std::erase_if(uncommitted_, [&](const auto& each) {
-    const auto& [frame, tenure, index] = each.second;
+    const auto& [frame, leader_state, index] = each.second;
     if (frame.origin != node) return false;
-    if (tenure->is_committed(index)) committed.emplace_back(index, frame.bytes);
+    if (leader_state->is_committed(index)) committed.emplace_back(index, frame.bytes);
     // Its node may still get it from another one, if it is in doubt.
-    if (!tenure->is_lost(index) || tenure->is_doubtful()) return false;
+    if (!leader_state->is_lost(index) || leader_state->is_doubtful()) return false;
     if (hunter_) hunter_->notice(Cue::kUndo, node);
-    if (!tenure->is_undone(index, index)) return false;
+    if (!leader_state->is_undone(index, index)) return false;
     probe<"write undone">();
     return true;
   });

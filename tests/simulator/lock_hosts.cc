@@ -175,7 +175,7 @@ void LockHosts::run(NodeIndex node, uint16_t lane, Outbox::Run wanted,
     });
   }
   Coordinator::Ran ran{order || next == OrderRun::Next::kRun ? "" : "-TRYAGAIN late\r\n"};
-  ran.receipt.begin(wanted.tenures, wanted.ticket);
+  ran.receipt.begin(wanted.leader_states, wanted.ticket);
   if (next == OrderRun::Next::kConclude || (order && order->order().prepares)) {
     wanted.command.clear();
   } else {

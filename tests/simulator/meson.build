@@ -97,7 +97,7 @@ foreach name, args : {
   'late_salvage': ['--seeds', '7266'],
   # Of two pipelined reads of one key, the second showed the older value.
   'reads_in_order': ['--scene', 'routed', '--seeds', '7'],
-  # A deposed leader dropped the last copy of a key, to undo a write that came after its tenure.
+  # A deposed leader dropped the last copy of a key, to undo a write that came after its term.
   'last_copy': ['--seeds', '2453'],
   # A late command built on a key whose draft had just been undone, and was committed.
   'undone_draft': ['--scene', 'routed', '--seeds', '10'],

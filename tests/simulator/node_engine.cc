@@ -17,9 +17,9 @@ namespace {
 // More actors than one process ever becomes (Replica::become_new_actor()).
 constexpr uint32_t kActors = 1000;
 
-// As WrittenFrames::InTenures does.
-void use_tenures(EntryWriter& entries, Receipt* receipt) {
-  draws_logged_stamps = receipt != nullptr && receipt->tenures() != nullptr;
+// As WrittenFrames::AsLeader does.
+void use_leader_states(EntryWriter& entries, Receipt* receipt) {
+  draws_logged_stamps = receipt != nullptr && receipt->leader_states() != nullptr;
   entries.use(draws_logged_stamps ? receipt : nullptr);
 }
 
@@ -74,7 +74,7 @@ std::unique_ptr<ToldStore> NodeEngine::make_store(StoreListener listener) {
 }
 
 std::optional<std::string> NodeEngine::run(std::string_view requests, Receipt* receipt) {
-  use_tenures(entries_, receipt);
+  use_leader_states(entries_, receipt);
   RequestParser parser;
   std::string reply;
   while (!requests.empty()) {
@@ -82,20 +82,20 @@ std::optional<std::string> NodeEngine::run(std::string_view requests, Receipt* r
     reply = node_.run({parser.args().begin(), parser.args().end()});
     if (node_.client.session().awaits_disk) {
       node_.client.executor().end_multi(node_.client.session());
-      use_tenures(entries_, nullptr);
+      use_leader_states(entries_, nullptr);
       return std::nullopt;
     }
     requests.remove_prefix(parser.size());
     parser.next();
   }
-  use_tenures(entries_, nullptr);
+  use_leader_states(entries_, nullptr);
   return reply;
 }
 
 void NodeEngine::run(Session& session, Args args, Reply& reply, Receipt* receipt) {
-  use_tenures(entries_, receipt);
+  use_leader_states(entries_, receipt);
   executor().run(session, args, reply, node_.client.now_ms);
-  use_tenures(entries_, nullptr);
+  use_leader_states(entries_, nullptr);
 }
 
 void NodeEngine::prepare_wait(bool takes_only_local, uint64_t ticket, std::function<void()> wake) {

@@ -50,7 +50,7 @@ class NodeEngine final : private FrameSink {
   [[nodiscard]] std::unique_ptr<ToldStore> make_store(StoreListener listener);
 
   // Runs encoded requests and returns the reply to the last one, or nothing when none ran because
-  // values are on disk. They run in the tenures of the receipt, if it has some.
+  // values are on disk. They run in the leader states of the receipt, if it has some.
   [[nodiscard]] std::optional<std::string> run(std::string_view requests,
                                                Receipt* receipt = nullptr);
   // Runs one command in a session of the caller's. `receipt` may be null.

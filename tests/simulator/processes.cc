@@ -405,9 +405,9 @@ void World::run_command(NodeIndex node, uint16_t lane, const Outbox::Run& run, u
   if (lock_hosts_ && lock_hosts_->take_run(node, lane, run)) return;
   if (routed_ && !parse_uint64(run.context)) return routed_->at(node).run(lane, run);
   const uint64_t id = std::stoull(run.context);
-  if (ledger_.ops.at(id).blocks()) prepare_wait(node, id, run.tenures != nullptr, run.ticket);
+  if (ledger_.ops.at(id).blocks()) prepare_wait(node, id, run.leader_states != nullptr, run.ticket);
   Receipt receipt;
-  receipt.begin(run.tenures, run.ticket);
+  receipt.begin(run.leader_states, run.ticket);
   auto reply = run_op(node, id, run.command, &receipt, &frames);
   if (begin_wait(node, id, {lane, run.run, run.link})) return;
   if (reply) {
@@ -436,7 +436,7 @@ std::optional<std::string> World::run_op(NodeIndex node, uint64_t id, const std:
   }
   op.had_replicas = process.topology->dcs()[op.dc].racks.size() > 1;
   // A deposed leader may run a command, whose reply is never sent.
-  if (has_operators() && receipt->tenures() == nullptr) check_runner(node, op);
+  if (has_operators() && receipt->leader_states() == nullptr) check_runner(node, op);
   if (!op.write || !op.must_see.empty()) op.unseen[node] = unseen(node, op);
   const HeldKey before = op.amount != 0 ? process.engine->held(op.keys.front()) : HeldKey();
   const int64_t run = running_ = ++runs_;
@@ -456,13 +456,14 @@ std::optional<std::string> World::run_op(NodeIndex node, uint64_t id, const std:
   if (op.write && ++op.runs > 1 && !op.may_run_again) {
     fail("request " + std::to_string(id) + " has run twice", op.keys.front());
   }
-  op.may_run_again = receipt->tenures() != nullptr;
-  record(node, op, before, *frames, receipt->tenures(), run);
+  op.may_run_again = receipt->leader_states() != nullptr;
+  record(node, op, before, *frames, receipt->leader_states(), run);
   return reply;
 }
 
 void World::record(NodeIndex node, const Op& op, const HeldKey& before,
-                   std::span<const Frame> frames, const SharedTenures& tenures, int64_t run) {
+                   std::span<const Frame> frames, const SharedLeaderStates& leader_states,
+                   int64_t run) {
   Process& process = processes_[node];
   for (const Frame& frame : frames) {
     note_frame(node, "wrote", frame.bytes);
@@ -477,9 +478,9 @@ void World::record(NodeIndex node, const Op& op, const HeldKey& before,
         add_to_ledger(std::move(written));
         continue;
       }
-      const SharedTenure& tenure =
-          *std::ranges::find(tenures->all, tenures->of(frame.tokens[i]), &SharedTenure::get);
-      uncommitted_[part] = {std::move(written), tenure, tenure->last()};
+      const SharedLeaderState& leader_state = *std::ranges::find(
+          leader_states->all, leader_states->of(frame.tokens[i]), &SharedLeaderState::get);
+      uncommitted_[part] = {std::move(written), leader_state, leader_state->last()};
       if (hunter_) hunter_->notice(Cue::kCommit, node);
     }
   }

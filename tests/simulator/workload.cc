@@ -486,7 +486,7 @@ void World::route(uint64_t id, uint16_t lane_number) {
   } else if (plan.kind == Plan::Kind::kLocal && !(has_leader && op.blocks())) {
     std::vector<Frame> frames;
     Receipt receipt;
-    if (has_leader) receipt.begin(lane.replicas().tenures());
+    if (has_leader) receipt.begin(lane.replicas().leader_states());
     if (op.blocks()) prepare_wait(node, id, /*is_quorum=*/false);
     std::optional<std::string> reply = run_op(node, id, op.command, &receipt, &frames);
     if (!reply) {

@@ -125,7 +125,7 @@ class World {
   // A write that a leader has made. It counts as made once it is committed.
   struct Uncommitted {
     WrittenFrame frame;
-    SharedTenure tenure;
+    SharedLeaderState leader_state;
     uint64_t index = 0;
   };
   // The reply of a command that a leader has run inline.
@@ -150,7 +150,7 @@ class World {
     // As the hunter has last seen it.
     bool was_whole = true;
     uint64_t proposals = 0;
-    SharedTenures served;
+    SharedLeaderStates served;
     uint64_t life = 0;  // Counts starts and crashes; events meant for another life are dropped.
     uint32_t incarnation = 0;
     bool has_published = false;          // With the data that it has now.
@@ -250,7 +250,7 @@ class World {
                                                   std::vector<Frame>* frames);
   // Enters what a request wrote into the ledger. `before`: its key, if it counts.
   void record(NodeIndex node, const Op& op, const HeldKey& before, std::span<const Frame> frames,
-              const SharedTenures& tenures = nullptr, int64_t run = 0);
+              const SharedLeaderStates& leader_states = nullptr, int64_t run = 0);
   void add_to_ledger(WrittenFrame frame);
   // Values go to disk, and come back.
   void cool(NodeIndex node);

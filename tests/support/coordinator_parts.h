@@ -51,7 +51,7 @@ struct CoordinatorParts : SentMessages {
   void set_leader(const Leaders::OfGroup& of) {
     Leaders leaders{std::make_shared<const Groups>(topology), {of}};
     leaders.by_group.resize(leaders.groups->all().size());
-    leaders.serving = leaders.ending = std::make_shared<const Tenures>();
+    leaders.serving = leaders.ending = std::make_shared<const LeaderStates>();
     view.leaders = std::make_shared<const Leaders>(std::move(leaders));
     replicas.set_view(std::make_shared<View>(view));
   }

@@ -138,7 +138,7 @@ unit_names = [
   'ring/consensus/raft/log_records',
   'ring/consensus/raft/read_lease',
   'ring/consensus/raft/rollback_guard',
-  'ring/consensus/proposals/tenure',
+  'ring/consensus/proposals/leader_state',
   'ring/coordinator/ack_tracker',
   'ring/coordinator/compare_responder',
   'ring/coordinator/coordinator',

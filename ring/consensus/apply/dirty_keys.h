@@ -18,7 +18,7 @@
 // log: the committed one, followed by its rejected entries, its *suffix*. That member takes the
 // lead, and proposes the suffix again. Only if no member can are the dirty keys *kept* as they are.
 // So no client hears that a write has had no effect before its keys are replaced
-// (Tenure::is_undone).
+// (LeaderState::is_undone).
 #pragma once
 
 #include <cstdint>

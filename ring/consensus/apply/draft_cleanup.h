@@ -21,26 +21,26 @@ class DraftCleanup {
   DraftCleanup(GroupId group, Drafts& drafts, EntryStore& store, LogApplier& applier)
       : group_(group), drafts_(drafts), store_(store), applier_(applier) {}
 
-  // Does a turn's share. `tenure` is null unless the member leads. True: the fate of a receipt may
-  // have changed.
-  [[nodiscard]] bool advance(Now now, const Tenure* tenure);
+  // Does a turn's share. `leader_state` is null unless the member leads. True: the fate of a
+  // receipt may have changed.
+  [[nodiscard]] bool advance(Now now, const LeaderState* leader_state);
   // Call it after LogApplier::undo().
   void close();
   [[nodiscard]] int64_t next_timeout() const { return aborted_.empty() ? kNever : due_us_; }
 
-  // Some draft of an earlier tenure is left.
+  // Some draft of an earlier term is left.
   [[nodiscard]] bool has_deposed() const { return deposed_ != 0; }
   // Some images have yet to be restored, and may have writes that are to be undone themselves.
   [[nodiscard]] bool may_roll_back() const { return !aborted_.empty() || has_open_deposed_; }
 
  private:
-  [[nodiscard]] bool look(const Tenure* tenure);
+  [[nodiscard]] bool look(const LeaderState* leader_state);
 
   const GroupId group_;
   Drafts& drafts_;
   EntryStore& store_;
   LogApplier& applier_;
-  const Tenure* tenure_ = nullptr;
+  const LeaderState* leader_state_ = nullptr;
   uint64_t aborts_ = 0;
   size_t deposed_ = 0;
   bool has_open_deposed_ = false;

@@ -17,14 +17,14 @@ constexpr uint64_t kPinnedBytesMax = uint64_t{8} << 20;
 
 }  // namespace
 
-TransactionResolver::TransactionResolver(SharedTenure tenure, const EntryLog& log,
+TransactionResolver::TransactionResolver(SharedLeaderState leader_state, const EntryLog& log,
                                          const OpenTransactions& open, SharedLogs& logs,
                                          EntryStore& store)
-    : tenure_(std::move(tenure)),
+    : leader_state_(std::move(leader_state)),
       log_(log),
       open_(open),
       logs_(logs),
-      old_through_(tenure_->first()) {
+      old_through_(leader_state_->first()) {
   for (const auto& [id, each] : open_.all()) {
     if (each.kind == TransactionRecord::Kind::kWrote) write({TransactionRecord::Kind::kEnded, id});
     if (each.kind != TransactionRecord::Kind::kPrepared) continue;
@@ -32,7 +32,7 @@ TransactionResolver::TransactionResolver(SharedTenure tenure, const EntryLog& lo
     std::vector<Token> tokens = has_flush ? std::vector<Token>() : store.tokens_in(each.frames);
     const bool locks = logs_.locks() != nullptr && !is_planted(PlantedFault::kInheritsNoLocks);
     LockPin pin = locks ? logs_.locks()->seize(id, tokens, has_flush) : nullptr;
-    Draft::inherit(id, tenure_, logs_, std::move(pin), each, std::move(tokens));
+    Draft::inherit(id, leader_state_, logs_, std::move(pin), each, std::move(tokens));
   }
 }
 
@@ -43,7 +43,7 @@ TransactionResolver::~TransactionResolver() {
 void TransactionResolver::write(TransactionRecord record) {
   std::string records;
   record.append_to(&records);
-  (void)tenure_->write({.records = records}, [] {});
+  (void)leader_state_->write({.records = records}, [] {});
 }
 
 void TransactionResolver::handle_question(NodeIndex from, const TransactionQuestion& question) {
@@ -51,15 +51,16 @@ void TransactionResolver::handle_question(NodeIndex from, const TransactionQuest
   Asked asked{from, question};
   std::erase_if(asked.question.transactions, [this](const AskedTransaction& each) {
     const bool is_held = logs_.locks() != nullptr && logs_.locks()->may_decide(each.id);
-    return each.term > tenure_->term() || (is_held && !is_planted(PlantedFault::kAbsentWhileHeld));
+    return each.term > leader_state_->term() ||
+           (is_held && !is_planted(PlantedFault::kAbsentWhileHeld));
   });
   // A participant that has ended by now has written all that it will.
-  asked.index = tenure_->last();
+  asked.index = leader_state_->last();
   if (!asked.question.transactions.empty()) asked_.push_back(std::move(asked));
 }
 
 void TransactionResolver::answer(const Asked& asked, Messages* messages) const {
-  TransactionAnswer body{.answerer = tenure_->group().id};
+  TransactionAnswer body{.answerer = leader_state_->group().id};
   for (const AskedTransaction& each : asked.question.transactions) {
     const OpenTransactions::Open* open = open_.find(each.id);
     if (open == nullptr || open->kind == TransactionRecord::Kind::kWrote) {
@@ -74,13 +75,14 @@ void TransactionResolver::answer(const Asked& asked, Messages* messages) const {
 bool TransactionResolver::handle_answer(Now now, const TransactionAnswer& answer) {
   const auto find = [&](TransactionId id) {
     const OpenTransactions::Open* open = open_.find(id);
-    const bool concerns = open != nullptr && std::ranges::count(open->others, answer.answerer,
-                                                                &TenureName::group) != 0;
+    const bool concerns = open != nullptr &&
+                          std::ranges::count(open->others, answer.answerer, &GroupTerm::group) != 0;
     return concerns ? open : nullptr;
   };
   const size_t merging = merging_.size();
   for (const TransactionId id : answer.decided) {
-    const SharedDraft draft = find(id) == nullptr ? nullptr : logs_.drafts().find(*tenure_, id);
+    const SharedDraft draft =
+        find(id) == nullptr ? nullptr : logs_.drafts().find(*leader_state_, id);
     if (draft != nullptr && draft->commit({.now_us = now.mono_us}) && draft->is_inherited()) {
       merging_.push_back(draft);
     }
@@ -93,7 +95,7 @@ bool TransactionResolver::handle_answer(Now now, const TransactionAnswer& answer
       if (finished.insert(answer.answerer).second && finished.size() == open->others.size()) {
         write({TransactionRecord::Kind::kEnded, id});
       }
-    } else if (const SharedDraft draft = logs_.drafts().find(*tenure_, id)) {
+    } else if (const SharedDraft draft = logs_.drafts().find(*leader_state_, id)) {
       draft->abort(Draft::State::kPrepared);
     }
   }
@@ -110,11 +112,11 @@ void TransactionResolver::ask(Messages* messages) {
     }
     if (!is_decided && open.index > old_through_) continue;
     const auto finished = finished_.find(id);
-    for (const TenureName& other : open.others) {
+    for (const GroupTerm& other : open.others) {
       if (finished != finished_.end() && finished->second.contains(other.group)) continue;
       Question& question = questions[other.group];
       if (other.epoch >= question.to.epoch) question.to = other;
-      question.body.asker = tenure_->group().id;
+      question.body.asker = leader_state_->group().id;
       question.body.transactions.push_back({id, other.term});
     }
   }
@@ -132,12 +134,12 @@ void TransactionResolver::restate(uint64_t commit) {
     if (log_.bytes_between(open.index, commit) < most) continue;
     const auto finished = finished_.find(id);
     if (open.kind != TransactionRecord::Kind::kDecided) {
-      if (const SharedDraft draft = logs_.drafts().find(*tenure_, id)) draft->restate();
+      if (const SharedDraft draft = logs_.drafts().find(*leader_state_, id)) draft->restate();
     } else if (finished == finished_.end() || finished->second.size() < open.others.size()) {
       write({.kind = TransactionRecord::Kind::kDecided, .id = id, .others = open.others});
     }
   }
-  restated_ = tenure_->last();
+  restated_ = leader_state_->last();
 }
 
 void TransactionResolver::advance(Now now, uint64_t commit, uint64_t applied, Messages* messages) {

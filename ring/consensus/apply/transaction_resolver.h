@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Ends the transactions that a group's log has open, if their coordinators do not. One for each
-// tenure, from when the leader is whole, has a witness, and has applied its first entry.
+// leader state, from when the leader is whole, has a witness, and has applied its first entry.
 //
-//   written, of an earlier tenure   ends at once: nobody can prepare it any more
+//   written, of an earlier term   ends at once: nobody can prepare it any more
 //   prepared                        keeps its keys locked, and asks the decider
 //   decided                         asks the participants, and ends when none has it open
 //
@@ -25,7 +25,7 @@ namespace dyno {
 class TransactionResolver {
  public:
   struct Question {
-    TenureName to;
+    GroupTerm to;
     TransactionQuestion body;
   };
   struct Answer {
@@ -38,9 +38,9 @@ class TransactionResolver {
     std::vector<Answer> answers;
   };
 
-  // REQUIRES: `open` has read the tenure's first entry.
-  TransactionResolver(SharedTenure tenure, const EntryLog& log, const OpenTransactions& open,
-                      SharedLogs& logs, EntryStore& store);
+  // REQUIRES: `open` has read the leader state's first entry.
+  TransactionResolver(SharedLeaderState leader_state, const EntryLog& log,
+                      const OpenTransactions& open, SharedLogs& logs, EntryStore& store);
   ~TransactionResolver();
   TransactionResolver(const TransactionResolver&) = delete;
   TransactionResolver& operator=(const TransactionResolver&) = delete;
@@ -65,7 +65,7 @@ class TransactionResolver {
   void ask(Messages* messages);
   void restate(uint64_t commit);
 
-  const SharedTenure tenure_;
+  const SharedLeaderState leader_state_;
   const EntryLog& log_;
   const OpenTransactions& open_;
   SharedLogs& logs_;

@@ -25,8 +25,8 @@
 
 namespace dyno {
 
-// Tells other groups of a Tenure.
-struct TenureName {
+// Tells other groups of a LeaderState.
+struct GroupTerm {
   GroupId group = 0;
   uint64_t term = 0;
   uint32_t epoch = 0;  // A node that has this one knows the group, unless that has ended.
@@ -47,7 +47,7 @@ struct TransactionRecord {
   // For kWrote: the oldest of its frames. For kEnded, not 0: the leader's keys are rid of them.
   Stamp stamp = 0;
   std::string_view frames = {};
-  std::vector<TenureName> others = {};  // The decider for kPrepared, the participants for kDecided.
+  std::vector<GroupTerm> others = {};  // The decider for kPrepared, the participants for kDecided.
 };
 
 // Of LogEntry::records. Ends at one that cannot be read.
@@ -66,7 +66,7 @@ class OpenTransactions {
     TransactionRecord::Kind kind = TransactionRecord::Kind::kWrote;  // Of its last.
     Stamp stamp = 0;
     std::string frames;
-    std::vector<TenureName> others;
+    std::vector<GroupTerm> others;
   };
 
   explicit OpenTransactions(const EntryLog& log) : log_(log) {}

@@ -11,18 +11,19 @@
 
 namespace dyno {
 
-Draft::Draft(TransactionId id, SharedTenure tenure, SharedLogs& logs, LockPin pin)
-    : id_(id), tenure_(std::move(tenure)), logs_(logs), pin_(std::move(pin)) {}
+Draft::Draft(TransactionId id, SharedLeaderState leader_state, SharedLogs& logs, LockPin pin)
+    : id_(id), leader_state_(std::move(leader_state)), logs_(logs), pin_(std::move(pin)) {}
 
-SharedDraft Draft::open(TransactionId id, SharedTenure tenure, SharedLogs& logs, LockPin pin) {
-  SharedDraft draft(new Draft(id, std::move(tenure), logs, std::move(pin)));
+SharedDraft Draft::open(TransactionId id, SharedLeaderState leader_state, SharedLogs& logs,
+                        LockPin pin) {
+  SharedDraft draft(new Draft(id, std::move(leader_state), logs, std::move(pin)));
   logs.drafts().add(draft);
   return draft;
 }
 
-void Draft::inherit(TransactionId id, SharedTenure tenure, SharedLogs& logs, LockPin pin,
+void Draft::inherit(TransactionId id, SharedLeaderState leader_state, SharedLogs& logs, LockPin pin,
                     const OpenTransactions::Open& open, std::vector<Token> tokens) {
-  SharedDraft draft(new Draft(id, std::move(tenure), logs, std::move(pin)));
+  SharedDraft draft(new Draft(id, std::move(leader_state), logs, std::move(pin)));
   draft->is_inherited_ = true;
   draft->state_ = State::kPrepared;
   draft->stamp_ = open.stamp;
@@ -41,7 +42,7 @@ bool Draft::touches(std::span<const TokenRange> ranges) const {
   });
 }
 
-void Draft::write(const Tenure::Written& written, std::shared_ptr<BeforeImages> images,
+void Draft::write(const LeaderState::Written& written, std::shared_ptr<BeforeImages> images,
                   const std::function<void()>& store) {
   std::string records;
   TransactionRecord{TransactionRecord::Kind::kWrote, id_, written.stamp, written.frames}.append_to(
@@ -54,7 +55,7 @@ void Draft::write(const Tenure::Written& written, std::shared_ptr<BeforeImages> 
   frames_ += written.frames;
   tokens_.insert(tokens_.end(), written.tokens.begin(), written.tokens.end());
   if (has_flush) tokens_.clear();
-  (void)tenure_->write({.stamp = written.stamp, .records = records}, store);
+  (void)leader_state_->write({.stamp = written.stamp, .records = records}, store);
 }
 
 void Draft::hold(std::vector<std::function<void()>> sends) {
@@ -62,14 +63,14 @@ void Draft::hold(std::vector<std::function<void()>> sends) {
   std::ranges::move(sends, std::back_inserter(sends_));
 }
 
-void Draft::prepare(const TenureName& decider) {
+void Draft::prepare(const GroupTerm& decider) {
   const std::lock_guard lock(mutex_);
   DYNO_CHECK(state() == State::kOpen);
   decider_ = {decider};
   std::string records;
   TransactionRecord{.kind = TransactionRecord::Kind::kPrepared, .id = id_, .others = decider_}
       .append_to(&records);
-  index_ = tenure_->write({.records = records}, [] {});
+  index_ = leader_state_->write({.records = records}, [] {});
   state_ = State::kPrepared;
 }
 
@@ -81,21 +82,21 @@ bool Draft::commit(Commit commit) {
   const Kind kind = commit.participants.empty() ? Kind::kCommitted : Kind::kDecided;
   TransactionRecord{.kind = kind, .id = id_, .others = std::move(commit.participants)}.append_to(
       &records);
-  index_ = tenure_->write({.tokens = tokens_,
-                           .stamp = stamp_,
-                           .frames = frames_,
-                           .ticket = commit.ticket,
-                           .records = records,
-                           .is_apart = is_inherited_},
-                          [this] {
-                            if (images_ != nullptr) images_->store(frames_);
-                          });
+  index_ = leader_state_->write({.tokens = tokens_,
+                                 .stamp = stamp_,
+                                 .frames = frames_,
+                                 .ticket = commit.ticket,
+                                 .records = records,
+                                 .is_apart = is_inherited_},
+                                [this] {
+                                  if (images_ != nullptr) images_->store(frames_);
+                                });
   state_ = State::kCommitted;
   lock.unlock();
   if (!sends_.empty()) {
     Receipt receipt;
-    receipt.begin(std::make_shared<const Tenures>(Tenures{{tenure_}}));
-    receipt.note_written(*tenure_, index());
+    receipt.begin(std::make_shared<const LeaderStates>(LeaderStates{{leader_state_}}));
+    receipt.note_written(*leader_state_, index());
     logs_.messages().hold(std::move(receipt), commit.now_us, std::move(sends_));
   }
   if (!is_inherited_) close();
@@ -120,7 +121,7 @@ void Draft::restate() {
   if (!decider_.empty()) {
     TransactionRecord{.kind = Kind::kPrepared, .id = id_, .others = decider_}.append_to(&records);
   }
-  (void)tenure_->write({.stamp = stamp_, .records = records}, [] {});
+  (void)leader_state_->write({.stamp = stamp_, .records = records}, [] {});
 }
 
 EntryStore::Rollback Draft::roll_back(EntryStore& store) {
@@ -128,20 +129,20 @@ EntryStore::Rollback Draft::roll_back(EntryStore& store) {
   if (images_ == nullptr || is_planted(PlantedFault::kKeepsAborted)) {
     return EntryStore::Rollback::kDone;
   }
-  return store.roll_back(*images_, tenure_->group().ranges);
+  return store.roll_back(*images_, leader_state_->group().ranges);
 }
 
 void Draft::close() {
   std::unique_lock lock(mutex_);
   // A later leader may commit what this one has prepared, but has none of its messages.
   if (state() == State::kAborted && !sends_.empty() && !decider_.empty() &&
-      !tenure_->is_leading()) {
+      !leader_state_->is_leading()) {
     logs_.messages().note_loss();
   }
   const LockPin pin = std::move(pin_);
   const std::shared_ptr<BeforeImages> images = std::move(images_);
   lock.unlock();
-  if (images != nullptr) images->release(tenure_->group().ranges);
+  if (images != nullptr) images->release(leader_state_->group().ranges);
   logs_.drafts().erase(*this);
 }
 
@@ -149,7 +150,7 @@ void Draft::close() {
 
 void Drafts::add(SharedDraft draft) {
   const std::lock_guard lock(mutex_);
-  auto& of_group = by_group_[draft->tenure().group().id];
+  auto& of_group = by_group_[draft->leader_state().group().id];
   const TransactionId id = draft->id();
   of_group.emplace(id, std::move(draft));
   ++count_;
@@ -157,7 +158,7 @@ void Drafts::add(SharedDraft draft) {
 
 void Drafts::erase(const Draft& draft) {
   const std::lock_guard lock(mutex_);
-  const auto group = by_group_.find(draft.tenure().group().id);
+  const auto group = by_group_.find(draft.leader_state().group().id);
   DYNO_CHECK(group != by_group_.end());
   auto at = group->second.lower_bound(draft.id());
   while (at->second.get() != &draft) ++at;
@@ -166,9 +167,9 @@ void Drafts::erase(const Draft& draft) {
   --count_;
 }
 
-SharedDraft Drafts::find(const Tenure& tenure, TransactionId id) const {
+SharedDraft Drafts::find(const LeaderState& leader_state, TransactionId id) const {
   for (SharedDraft& draft : of(id)) {
-    if (&draft->tenure() == &tenure) return std::move(draft);
+    if (&draft->leader_state() == &leader_state) return std::move(draft);
   }
   return nullptr;
 }

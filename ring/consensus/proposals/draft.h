@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// What a transaction over several groups has written in one tenure, while it is undecided. The
-// leader's keys have it in memory, under locks and with before-images; the log has it as records
-// that nobody merges. Thread-safe.
+// What a transaction over several groups has written in one leader state, while it is undecided.
+// The leader's keys have it in memory, under locks and with before-images; the log has it as
+// records that nobody merges. Thread-safe.
 //
 //   open -> prepared -> committed      a participant
 //   open ------------> committed       the decider
@@ -22,7 +22,7 @@
 #include <vector>
 
 #include "ring/consensus/log/transaction_records.h"
-#include "ring/consensus/proposals/tenure.h"
+#include "ring/consensus/proposals/leader_state.h"
 #include "ring/core/entry_store.h"
 
 namespace dyno {
@@ -50,19 +50,19 @@ class Draft {
   enum class State : uint8_t { kOpen, kPrepared, kCommitted, kAborted };
   struct Commit {
     State from = State::kPrepared;
-    std::vector<TenureName> participants = {};  // If it decides for others.
-    uint64_t ticket = 0;                        // See Tenure::Written.
+    std::vector<GroupTerm> participants = {};  // If it decides for others.
+    uint64_t ticket = 0;                       // See LeaderState::Written.
     int64_t now_us = 0;
   };
 
   // Both are listed in the Drafts of `logs` until they are closed.
-  [[nodiscard]] static std::shared_ptr<Draft> open(TransactionId id, SharedTenure tenure,
+  [[nodiscard]] static std::shared_ptr<Draft> open(TransactionId id, SharedLeaderState leader_state,
                                                    SharedLogs& logs, LockPin pin);
-  static void inherit(TransactionId id, SharedTenure tenure, SharedLogs& logs, LockPin pin,
-                      const OpenTransactions::Open& open, std::vector<Token> tokens);
+  static void inherit(TransactionId id, SharedLeaderState leader_state, SharedLogs& logs,
+                      LockPin pin, const OpenTransactions::Open& open, std::vector<Token> tokens);
 
   [[nodiscard]] TransactionId id() const { return id_; }
-  [[nodiscard]] Tenure& tenure() const { return *tenure_; }
+  [[nodiscard]] LeaderState& leader_state() const { return *leader_state_; }
   [[nodiscard]] bool is_inherited() const { return is_inherited_; }
   [[nodiscard]] State state() const { return state_.load(); }
   // Of the entry that has prepared or committed it.
@@ -73,13 +73,13 @@ class Draft {
   [[nodiscard]] const std::string& frames() const { return frames_; }
   [[nodiscard]] Stamp stamp() const { return stamp_; }
 
-  // As Tenure::write(), but the disk gets the frames only with the commit, unless `store` sees to
-  // that. These three REQUIRE that it is open.
-  void write(const Tenure::Written& written, std::shared_ptr<BeforeImages> images,
+  // As LeaderState::write(), but the disk gets the frames only with the commit, unless `store` sees
+  // to that. These three REQUIRE that it is open.
+  void write(const LeaderState::Written& written, std::shared_ptr<BeforeImages> images,
              const std::function<void()>& store);
   // They are sent once it is committed: see HeldPublications.
   void hold(std::vector<std::function<void()>> sends);
-  void prepare(const TenureName& decider);
+  void prepare(const GroupTerm& decider);
   // False if it is in another state. It is closed then, unless it is inherited.
   bool commit(Commit commit);
   void abort(State from);
@@ -91,21 +91,21 @@ class Draft {
   void close();
 
  private:
-  Draft(TransactionId id, SharedTenure tenure, SharedLogs& logs, LockPin pin);
+  Draft(TransactionId id, SharedLeaderState leader_state, SharedLogs& logs, LockPin pin);
 
   const TransactionId id_;
-  const SharedTenure tenure_;
+  const SharedLeaderState leader_state_;
   SharedLogs& logs_;
   bool is_inherited_ = false;
   std::atomic<State> state_{State::kOpen};
   std::atomic<uint64_t> index_{0};
-  mutable std::mutex mutex_;  // Guards changes of those two, and the rest. Before a tenure's.
+  mutable std::mutex mutex_;  // Guards changes of those two, and the rest. Before a leader state's.
   LockPin pin_;
   std::shared_ptr<BeforeImages> images_;  // Null unless it has written, and is not closed.
   Stamp stamp_ = 0;
   std::string frames_;
-  std::vector<Token> tokens_;        // None beside frames: it has a flush.
-  std::vector<TenureName> decider_;  // One, once it is prepared.
+  std::vector<Token> tokens_;       // None beside frames: it has a flush.
+  std::vector<GroupTerm> decider_;  // One, once it is prepared.
   std::vector<std::function<void()>> sends_;
 };
 using SharedDraft = std::shared_ptr<Draft>;
@@ -117,7 +117,7 @@ class Drafts {
   void erase(const Draft& draft);
   [[nodiscard]] bool empty() const { return count_.load() == 0; }
   // Null if there is none.
-  [[nodiscard]] SharedDraft find(const Tenure& tenure, TransactionId id) const;
+  [[nodiscard]] SharedDraft find(const LeaderState& leader_state, TransactionId id) const;
   [[nodiscard]] std::vector<SharedDraft> all() const;
   [[nodiscard]] std::vector<SharedDraft> of(GroupId group) const;
   [[nodiscard]] std::vector<SharedDraft> of(TransactionId id) const;

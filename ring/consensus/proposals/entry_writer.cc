@@ -16,50 +16,52 @@ void EntryWriter::keep_images_of(const Receipt* receipt) {
   if (images_ != nullptr) images_->listen(true);
 }
 
-EntryWriter::Part& EntryWriter::add_to(Tenure& tenure, Stamp stamp, std::string_view frame) {
+EntryWriter::Part& EntryWriter::add_to(LeaderState& leader_state, Stamp stamp,
+                                       std::string_view frame) {
   const std::span used = std::span(parts_).first(count_);
-  const auto at =
-      static_cast<size_t>(std::ranges::find(used, &tenure, &Part::tenure) - used.begin());
+  const auto at = static_cast<size_t>(std::ranges::find(used, &leader_state, &Part::leader_state) -
+                                      used.begin());
   if (at == count_ && count_++ == parts_.size()) parts_.emplace_back();
   Part& part = parts_[at];
   part.stamp = part.frames.empty() ? stamp : std::min(part.stamp, stamp);
-  part.tenure = &tenure;
+  part.leader_state = &leader_state;
   part.frames += frame;
   return part;
 }
 
 bool EntryWriter::add(Token token, Stamp stamp, std::string_view frame) {
   if (receipt_ == nullptr) return false;
-  Tenure* tenure = receipt_->tenures()->of(token);
-  if (tenure == nullptr) {
+  LeaderState* leader_state = receipt_->leader_states()->of(token);
+  if (leader_state == nullptr) {
     receipt_->note_lasting_effect();
     return false;
   }
-  add_to(*tenure, stamp, frame).tokens.push_back(token);
+  add_to(*leader_state, stamp, frame).tokens.push_back(token);
   return true;
 }
 
 void EntryWriter::add_outcome(Token token, uint64_t ticket, std::string_view reply) {
   if (receipt_ == nullptr) return;
   if (reply.size() > kOutcomeReplyBytesMax) reply = {};
-  append_outcome(ticket, reply, &outcomes_.emplace_back(receipt_->tenures()->of(token), "").second);
+  append_outcome(ticket, reply,
+                 &outcomes_.emplace_back(receipt_->leader_states()->of(token), "").second);
 }
 
 void EntryWriter::write_from(size_t first, const std::function<void()>& store) {
   Part& part = parts_[first];
   std::string outcomes;
-  for (const auto& [tenure, outcome] : outcomes_) {
-    if (tenure == part.tenure) outcomes += outcome;
+  for (const auto& [leader_state, outcome] : outcomes_) {
+    if (leader_state == part.leader_state) outcomes += outcome;
   }
-  Tenure::Written written{.tokens = part.has_flush ? std::span<const Token>() : part.tokens,
-                          .stamp = part.stamp,
-                          .frames = part.frames,
-                          .outcomes = outcomes,
-                          .spare_frames = &part.frames};
+  LeaderState::Written written{.tokens = part.has_flush ? std::span<const Token>() : part.tokens,
+                               .stamp = part.stamp,
+                               .frames = part.frames,
+                               .outcomes = outcomes,
+                               .spare_frames = &part.frames};
   const auto write = [&](const std::function<void()>& then) {
     if (part.draft != nullptr) return part.draft->write(written, images_, then);
     written.ticket = receipt_->take_ticket();
-    receipt_->note_written(*part.tenure, part.tenure->write(written, then));
+    receipt_->note_written(*part.leader_state, part.leader_state->write(written, then));
   };
   first + 1 == count_ ? write(store) : write([&] { write_from(first + 1, store); });
 }
@@ -68,10 +70,10 @@ void EntryWriter::commit(const std::function<void()>& store) {
   constexpr size_t kKeptBytes = size_t{64} << 10;
   if (empty()) return store();
   const std::span used = std::span(parts_).first(count_);
-  // All threads lock tenures in this order.
-  if (count_ > 1) std::ranges::sort(used, std::less(), &Part::tenure);
+  // All threads lock leader states in this order.
+  if (count_ > 1) std::ranges::sort(used, std::less(), &Part::leader_state);
   if (Participant* participant = receipt_->participant()) [[unlikely]] {
-    for (Part& part : used) part.draft = participant->draft_in(*part.tenure);
+    for (Part& part : used) part.draft = participant->draft_in(*part.leader_state);
   }
   if (images_ == nullptr) [[likely]] {
     write_from(0, store);

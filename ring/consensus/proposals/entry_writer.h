@@ -17,8 +17,8 @@ namespace dyno {
 
 class EntryWriter {
  public:
-  // The following commands run in the tenures of this receipt, which learns what they write. Null:
-  // in none.
+  // The following commands run in the leader states of this receipt, which learns what they write.
+  // Null: in none.
   void use(Receipt* receipt) {
     if (images_ != nullptr || (receipt != nullptr && receipt->images() != nullptr)) [[unlikely]]
       keep_images_of(receipt);
@@ -28,24 +28,24 @@ class EntryWriter {
   [[nodiscard]] Receipt* receipt() const { return receipt_; }
 
   [[nodiscard]] bool has_log_for(Token token) const {
-    return receipt_ != nullptr && receipt_->tenures()->of(token) != nullptr;
+    return receipt_ != nullptr && receipt_->leader_states()->of(token) != nullptr;
   }
   // False: the frame is for no log, and has to go through the streams.
   [[nodiscard]] bool add(Token token, Stamp stamp, std::string_view frame);
-  // It concerns all keys of the tenure's group.
-  void add_flush(Tenure& tenure, Stamp stamp, std::string_view frame) {
-    add_to(tenure, stamp, frame).has_flush = true;
+  // It concerns all keys of the leader state's group.
+  void add_flush(LeaderState& leader_state, Stamp stamp, std::string_view frame) {
+    add_to(leader_state, stamp, frame).has_flush = true;
   }
   // The command serves a pop that has waited with this ticket. The entry that has what the pop
   // takes then has its reply.
   void add_outcome(Token token, uint64_t ticket, std::string_view reply);
   [[nodiscard]] bool empty() const { return count_ == 0; }
-  // The command has ended, and still has its slots. See Tenure::write() for `store`.
+  // The command has ended, and still has its slots. See LeaderState::write() for `store`.
   void commit(const std::function<void()>& store);
 
  private:
   struct Part {
-    Tenure* tenure = nullptr;
+    LeaderState* leader_state = nullptr;
     std::shared_ptr<Draft> draft;  // If it is withheld.
     Stamp stamp = 0;
     bool has_flush = false;
@@ -54,14 +54,14 @@ class EntryWriter {
   };
 
   void keep_images_of(const Receipt* receipt);
-  Part& add_to(Tenure& tenure, Stamp stamp, std::string_view frame);
+  Part& add_to(LeaderState& leader_state, Stamp stamp, std::string_view frame);
   void write_from(size_t first, const std::function<void()>& store);
 
   Receipt* receipt_ = nullptr;
   std::shared_ptr<BeforeImages> images_;  // They listen to this thread.
   std::vector<Part> parts_;  // The first `count_` are in use; the others keep their memory.
   size_t count_ = 0;
-  std::vector<std::pair<const Tenure*, std::string>> outcomes_;
+  std::vector<std::pair<const LeaderState*, std::string>> outcomes_;
 };
 
 }  // namespace dyno

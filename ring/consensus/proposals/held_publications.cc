@@ -22,12 +22,14 @@ void HeldPublications::hold(Receipt receipt, int64_t now_us, std::vector<Send> s
 
 void HeldPublications::release_some() {
   const std::lock_guard lock(mutex_);
-  const auto is_leading = [](const SharedTenure& tenure) { return tenure->is_leading(); };
+  const auto is_leading = [](const SharedLeaderState& leader_state) {
+    return leader_state->is_leading();
+  };
   for (auto held = held_.begin(); held != held_.end();) {
     const Receipt::Fate fate = held->receipt.fate();
     if (fate == Receipt::Fate::kPending) {
-      // The fate of a tenure that has ended may stay open for long, while others go on.
-      if (std::ranges::all_of(held->receipt.tenures()->all, is_leading)) break;
+      // The fate of a leader state that has ended may stay open for long, while others go on.
+      if (std::ranges::all_of(held->receipt.leader_states()->all, is_leading)) break;
       ++held;
       continue;
     }

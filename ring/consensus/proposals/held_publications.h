@@ -48,7 +48,7 @@ class HeldPublications {
   // It is, and until the commit other nodes may answer reads without the command's writes.
   [[nodiscard]] static bool has_readers() {
     return is_holding() &&
-           std::ranges::any_of(current->receipt_->tenures()->all, &Tenure::has_readers);
+           std::ranges::any_of(current->receipt_->leader_states()->all, &LeaderState::has_readers);
   }
   // At once, unless is_holding(). `send` must not publish anything else.
   static void send(Send send) {

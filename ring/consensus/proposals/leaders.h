@@ -8,7 +8,7 @@
 #include <vector>
 
 #include "ring/consensus/log/groups.h"
-#include "ring/consensus/proposals/tenure.h"
+#include "ring/consensus/proposals/leader_state.h"
 #include "ring/consensus/raft/read_lease.h"
 
 namespace dyno {
@@ -35,10 +35,10 @@ struct Leaders {
 
   SharedGroups groups;
   std::vector<OfGroup> by_group;
-  SharedTenures serving;  // This node's, in those groups.
+  SharedLeaderStates serving;  // This node's, in those groups.
   // Those, and then the ones in which transactions that hold locks here go on, although others may
   // not begin. What is written in one that has ended is undone.
-  SharedTenures ending;
+  SharedLeaderStates ending;
   uint64_t elections = 0;  // That this process has won.
   uint64_t undone = 0;     // Its entries that were not committed.
   uint64_t proposals = 0;  // How often it has proposed such entries again.

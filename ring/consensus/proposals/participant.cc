@@ -22,43 +22,48 @@ std::vector<Participant::Joined> Participant::joined() const {
   return joined_;
 }
 
-bool Participant::join(const Tenures& tenures, std::span<const RequestKey> keys) {
+bool Participant::join(const LeaderStates& leader_states, std::span<const RequestKey> keys) {
   const std::lock_guard lock(mutex_);
   for (const RequestKey& key : keys) {
-    const auto covers = [&](const SharedTenure& each) { return each->group().covers(key.token); };
-    const auto tenure = std::ranges::find_if(tenures.all, covers);
-    if (tenure == tenures.all.end()) return false;
-    const auto known = std::ranges::find_if(joined_, covers, &Joined::tenure);
+    const auto covers = [&](const SharedLeaderState& each) {
+      return each->group().covers(key.token);
+    };
+    const auto leader_state = std::ranges::find_if(leader_states.all, covers);
+    if (leader_state == leader_states.all.end()) return false;
+    const auto known = std::ranges::find_if(joined_, covers, &Joined::leader_state);
     if (known == joined_.end()) {
-      joined_.push_back({*tenure});
-    } else if (known->tenure != *tenure) {
+      joined_.push_back({*leader_state});
+    } else if (known->leader_state != *leader_state) {
       return false;
     }
   }
   return true;
 }
 
-bool Participant::join_all(const Tenures& tenures) {
+bool Participant::join_all(const LeaderStates& leader_states) {
   std::vector<RequestKey> keys;
-  for (const SharedTenure& each : tenures.all) {
+  for (const SharedLeaderState& each : leader_states.all) {
     keys.push_back({.token = each->group().ranges.front().first});
   }
-  return join(tenures, keys);
+  return join(leader_states, keys);
 }
 
-bool Participant::is_intact(const Tenures* tenures) const {
+bool Participant::is_intact(const LeaderStates* leader_states) const {
   const std::lock_guard lock(mutex_);
-  return std::ranges::all_of(joined_, [tenures](const Joined& each) {
-    return each.tenure->is_leading() && (tenures == nullptr || contains(tenures->all, each.tenure));
+  return std::ranges::all_of(joined_, [leader_states](const Joined& each) {
+    return each.leader_state->is_leading() &&
+           (leader_states == nullptr || contains(leader_states->all, each.leader_state));
   });
 }
 
 LockStanding Participant::standing(int64_t now_us, uint32_t epoch) const {
   LockStanding standing{.lease_us = INT32_MAX};
   const std::lock_guard lock(mutex_);
-  for (const auto& [tenure, draft] : joined_) {
-    standing.lease_us = std::min(standing.lease_us, std::max(tenure->lease_us(), now_us) - now_us);
-    standing.groups.push_back({{tenure->group().id, tenure->term(), epoch}, draft != nullptr});
+  for (const auto& [leader_state, draft] : joined_) {
+    standing.lease_us =
+        std::min(standing.lease_us, std::max(leader_state->lease_us(), now_us) - now_us);
+    standing.groups.push_back(
+        {{leader_state->group().id, leader_state->term(), epoch}, draft != nullptr});
   }
   return standing;
 }
@@ -69,18 +74,18 @@ std::shared_ptr<BeforeImages> Participant::images(EntryStore& store) {
   return images_;
 }
 
-SharedDraft Participant::draft_in(const Tenure& tenure) {
+SharedDraft Participant::draft_in(const LeaderState& leader_state) {
   const std::lock_guard lock(mutex_);
-  const auto is_it = [&](const Joined& each) { return each.tenure.get() == &tenure; };
+  const auto is_it = [&](const Joined& each) { return each.leader_state.get() == &leader_state; };
   const auto found = std::ranges::find_if(joined_, is_it);
   DYNO_CHECK(found != joined_.end());
-  if (found->draft == nullptr) found->draft = Draft::open(id_, found->tenure, logs_, pin_);
+  if (found->draft == nullptr) found->draft = Draft::open(id_, found->leader_state, logs_, pin_);
   return found->draft;
 }
 
 void Participant::hold(std::vector<std::function<void()>> sends) {
   const std::vector<Joined> all = joined();
-  if (!all.empty()) draft_in(*all.front().tenure)->hold(std::move(sends));
+  if (!all.empty()) draft_in(*all.front().leader_state)->hold(std::move(sends));
 }
 
 int64_t Participant::exchange_expiry(const RequestKey& key, Expiry expiry) {
@@ -94,37 +99,39 @@ int64_t Participant::exchange_expiry(const RequestKey& key, Expiry expiry) {
   return std::min(former.of_key_ms, former.of_field_ms);
 }
 
-void Participant::prepare(const TenureName& decider, int64_t now_us, Receipt* receipt) {
-  for (const auto& [tenure, draft] : joined()) {
-    if (tenure->group().id == decider.group) continue;
-    receipt->note_read(*tenure, 0, now_us);
+void Participant::prepare(const GroupTerm& decider, int64_t now_us, Receipt* receipt) {
+  for (const auto& [leader_state, draft] : joined()) {
+    if (leader_state->group().id == decider.group) continue;
+    receipt->note_read(*leader_state, 0, now_us);
     if (draft == nullptr || draft->state() != Draft::State::kOpen) continue;
     draft->prepare(decider);
-    if (!is_planted(PlantedFault::kDecidesUnprepared)) receipt->note_seen(*tenure, draft->index());
+    if (!is_planted(PlantedFault::kDecidesUnprepared))
+      receipt->note_seen(*leader_state, draft->index());
   }
 }
 
-bool Participant::is_decider(const TenureName& decider) const {
+bool Participant::is_decider(const GroupTerm& decider) const {
   const std::lock_guard lock(mutex_);
-  return !joined_.empty() && joined_.front().tenure->group().id == decider.group &&
-         joined_.front().tenure->term() == decider.term;
+  return !joined_.empty() && joined_.front().leader_state->group().id == decider.group &&
+         joined_.front().leader_state->term() == decider.term;
 }
 
-bool Participant::is_rival_of(const TenureName& decider) const {
+bool Participant::is_rival_of(const GroupTerm& decider) const {
   const std::lock_guard lock(mutex_);
   return std::ranges::any_of(joined_, [&](const Joined& each) {
-    return each.tenure->group().id == decider.group && each.tenure->term() != decider.term;
+    return each.leader_state->group().id == decider.group &&
+           each.leader_state->term() != decider.term;
   });
 }
 
 SharedDraft Participant::decide(Draft::Commit commit, Receipt* receipt) {
   const Joined first = joined().front();
-  receipt->note_read(*first.tenure, 0, commit.now_us);
+  receipt->note_read(*first.leader_state, 0, commit.now_us);
   if (first.draft == nullptr && commit.participants.empty()) return nullptr;
-  SharedDraft draft = draft_in(*first.tenure);
+  SharedDraft draft = draft_in(*first.leader_state);
   commit.from = Draft::State::kOpen;
   if (!draft->commit(std::move(commit))) return nullptr;
-  receipt->note_written(*first.tenure, draft->index());
+  receipt->note_written(*first.leader_state, draft->index());
   return draft;
 }
 

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// This node's part in one attempt of a transaction over several groups: the tenures in which it has
-// granted locks, and its draft in each. The lock table keeps it while the coordinator is heard of,
-// and so does each order while it runs. When it ends, the drafts that are still open are aborted.
-// Thread-safe.
+// This node's part in one attempt of a transaction over several groups: the leader states in which
+// it has granted locks, and its draft in each. The lock table keeps it while the coordinator is
+// heard of, and so does each order while it runs. When it ends, the drafts that are still open are
+// aborted. Thread-safe.
 #pragma once
 
 #include <cstdint>
@@ -23,10 +23,10 @@ namespace dyno {
 // What a participant tells the coordinator with each answer.
 struct LockStanding {
   struct InGroup {
-    TenureName tenure;
+    GroupTerm group_term;
     bool has_draft = false;
 
-    void visit(auto& codec) { codec(tenure, has_draft); }
+    void visit(auto& codec) { codec(group_term, has_draft); }
   };
 
   int64_t lease_us = 0;         // For so long, no other node can lead one of its groups.
@@ -43,18 +43,20 @@ class Participant {
   Participant(const Participant&) = delete;
   Participant& operator=(const Participant&) = delete;
 
-  // The keys are locked, in these tenures. False if one has none, or not that of earlier locks.
-  [[nodiscard]] bool join(const Tenures& tenures, std::span<const RequestKey> keys);
+  // The keys are locked, in these leader states. False if one has none, or not that of earlier
+  // locks.
+  [[nodiscard]] bool join(const LeaderStates& leader_states, std::span<const RequestKey> keys);
   // The same for all their keys.
-  [[nodiscard]] bool join_all(const Tenures& tenures);
-  // Whether its locks still keep out all others. Its tenures must be among those that are given.
-  [[nodiscard]] bool is_intact(const Tenures* tenures) const;
+  [[nodiscard]] bool join_all(const LeaderStates& leader_states);
+  // Whether its locks still keep out all others. Its leader states must be among those that are
+  // given.
+  [[nodiscard]] bool is_intact(const LeaderStates* leader_states) const;
   [[nodiscard]] LockStanding standing(int64_t now_us, uint32_t epoch) const;
 
   // Of what its commands overwrite. The first call makes them.
   [[nodiscard]] std::shared_ptr<BeforeImages> images(EntryStore& store);
-  // Opens one if there is none. REQUIRES: it has joined the tenure.
-  [[nodiscard]] SharedDraft draft_in(const Tenure& tenure);
+  // Opens one if there is none. REQUIRES: it has joined the leader state.
+  [[nodiscard]] SharedDraft draft_in(const LeaderState& leader_state);
   // What its commands have published waits for its commit.
   void hold(std::vector<std::function<void()>> sends);
 
@@ -68,18 +70,18 @@ class Participant {
 
   // Prepares its drafts in all groups but the decider's. `receipt` is confirmed when those are
   // safe, and all its locks have lasted until now.
-  void prepare(const TenureName& decider, int64_t now_us, Receipt* receipt);
-  // Whether that is the first tenure that it has joined.
-  [[nodiscard]] bool is_decider(const TenureName& decider) const;
+  void prepare(const GroupTerm& decider, int64_t now_us, Receipt* receipt);
+  // Whether that is the first leader state that it has joined.
+  [[nodiscard]] bool is_decider(const GroupTerm& decider) const;
   // Whether it has joined that group in another term: the locks of one of the two are lost.
-  [[nodiscard]] bool is_rival_of(const TenureName& decider) const;
+  [[nodiscard]] bool is_rival_of(const GroupTerm& decider) const;
   // Commits the draft of its first group, and with it the transaction. Null if there was nothing to
   // commit. REQUIRES: it is the decider.
   SharedDraft decide(Draft::Commit commit, Receipt* receipt);
 
  private:
   struct Joined {
-    SharedTenure tenure;
+    SharedLeaderState leader_state;
     SharedDraft draft = {};
   };
 

@@ -10,7 +10,7 @@
 #include <utility>
 #include <vector>
 
-#include "ring/consensus/proposals/tenure.h"
+#include "ring/consensus/proposals/leader_state.h"
 
 namespace dyno {
 
@@ -27,18 +27,18 @@ class Receipt {
     kUnknown,  // They may have had one.
   };
 
-  // Forgets all claims. The commands are about to run in these tenures.
+  // Forgets all claims. The commands are about to run in these leader states.
   // `ticket`: see Ticket::id.
-  void begin(const SharedTenures& tenures, uint64_t ticket = 0) {
+  void begin(const SharedLeaderStates& leader_states, uint64_t ticket = 0) {
     ticket_ = ticket;
-    if (tenures_ != tenures) tenures_ = tenures;
+    if (leader_states_ != leader_states) leader_states_ = leader_states;
     claims_.clear();
     drafts_.clear();
     participant_ = nullptr;
     images_ = nullptr;
     has_lasting_effect_ = has_seen_dirty_ = false;
   }
-  [[nodiscard]] const SharedTenures& tenures() const { return tenures_; }
+  [[nodiscard]] const SharedLeaderStates& leader_states() const { return leader_states_; }
   // Not 0: the next write is the first of a request with this ticket.
   [[nodiscard]] uint64_t take_ticket() { return std::exchange(ticket_, 0); }
   // Not null: what the commands write and publish is withheld, in the drafts of this one.
@@ -53,36 +53,36 @@ class Receipt {
   }
   [[nodiscard]] bool has_written() const;
 
-  void note_written(Tenure& tenure, uint64_t index);
+  void note_written(LeaderState& leader_state, uint64_t index);
   // They have done something that cannot be undone, since it is in no log.
   void note_lasting_effect() { has_lasting_effect_ = true; }
   [[nodiscard]] bool has_lasting_effect() const { return has_lasting_effect_; }
   // The commands have used keys with these tokens, or any if there are none. `now_us` is later.
   void note_read(std::span<const Token> tokens, int64_t now_us);
-  void note_read(Tenure& tenure, uint64_t index, int64_t now_us);
+  void note_read(LeaderState& leader_state, uint64_t index, int64_t now_us);
   // The same without a lease: for state that is passed on.
-  void note_seen(Tenure& tenure, uint64_t index);
+  void note_seen(LeaderState& leader_state, uint64_t index);
   void note_seen(std::shared_ptr<const Draft> draft) { drafts_.push_back(std::move(draft)); }
   // Keys with writes that were not committed (dirty_keys.h).
   void note_seen_dirty() { has_seen_dirty_ = true; }
   // Some entry so far may have written for them, as for a pop that has waited.
   void note_served(std::span<const Token> tokens);
-  // REQUIRES: the same tenures.
+  // REQUIRES: the same leader states.
   void add(const Receipt& other);
 
   [[nodiscard]] Fate fate() const;
 
  private:
   struct Claim {
-    Tenure* tenure = nullptr;
-    uint64_t first_written = Tenure::kNoIndex;
+    LeaderState* leader_state = nullptr;
+    uint64_t first_written = LeaderState::kNoIndex;
     uint64_t index = 0;
     int64_t read_us = INT64_MIN;
   };
 
-  [[nodiscard]] Claim& claim_on(Tenure& tenure);
+  [[nodiscard]] Claim& claim_on(LeaderState& leader_state);
 
-  SharedTenures tenures_;
+  SharedLeaderStates leader_states_;
   std::vector<Claim> claims_;
   std::vector<std::shared_ptr<const Draft>> drafts_;
   Participant* participant_ = nullptr;

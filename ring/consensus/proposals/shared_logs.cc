@@ -8,16 +8,16 @@
 
 namespace dyno {
 
-void SharedLogs::add_undecided(const SharedTenure& tenure) {
-  if (!contains(summary_.undecided, tenure)) summary_.undecided.push_back(tenure);
+void SharedLogs::add_undecided(const SharedLeaderState& leader_state) {
+  if (!contains(summary_.undecided, leader_state)) summary_.undecided.push_back(leader_state);
 }
 
-void SharedLogs::note_opened(SharedTenure tenure, Stamp stamp) {
+void SharedLogs::note_opened(SharedLeaderState leader_state, Stamp stamp) {
   const std::lock_guard lock(mutex_);
   if (stamp != 0) oldest_written_ = std::min(oldest_written_, stamp);
-  if (contains(written_, tenure)) return;
-  add_undecided(tenure);
-  written_.push_back(std::move(tenure));
+  if (contains(written_, leader_state)) return;
+  add_undecided(leader_state);
+  written_.push_back(std::move(leader_state));
   has_written_.store(true);
   is_due_.store(true);
 }
@@ -30,9 +30,9 @@ void SharedLogs::note_closed(GroupId group, const SharedEntry& entry) {
 
 std::vector<GroupEntry> SharedLogs::take_entries() {
   std::unique_lock lock(mutex_);
-  const std::vector<SharedTenure> tenures = summary_.undecided;
+  const std::vector<SharedLeaderState> leader_states = summary_.undecided;
   lock.unlock();
-  for (const SharedTenure& tenure : tenures) tenure->close_entry();
+  for (const SharedLeaderState& leader_state : leader_states) leader_state->close_entry();
   lock.lock();
   return std::exchange(unstored_, {});
 }
@@ -52,7 +52,7 @@ Receipt SharedLogs::receipt_for(std::span<const TokenRange> ranges) const {
   // First, since a draft that is committed leaves marks.
   const std::vector<SharedDraft> drafts = drafts_.all();
   std::unique_lock lock(mutex_);
-  receipt.begin(std::make_shared<const Tenures>(Tenures{summary_.undecided}));
+  receipt.begin(std::make_shared<const LeaderStates>(LeaderStates{summary_.undecided}));
   for (const std::shared_ptr<const SlotSet>& dirty : summary_.dirty) {
     for (const TokenRange& range : ranges) {
       for (uint32_t slot = slot_of(range.first); slot <= slot_of(range.last); ++slot) {
@@ -65,16 +65,17 @@ Receipt SharedLogs::receipt_for(std::span<const TokenRange> ranges) const {
     if (draft->touches(ranges) && !is_planted(PlantedFault::kExportsDrafts))
       receipt.note_seen(draft);
   }
-  for (const SharedTenure& tenure : receipt.tenures()->all) {
-    for (const TokenRange& range : intersected(ranges, tenure->group().ranges)) {
+  for (const SharedLeaderState& leader_state : receipt.leader_states()->all) {
+    for (const TokenRange& range : intersected(ranges, leader_state->group().ranges)) {
       const bool is_one_slot = slot_of(range.first) == slot_of(range.last);
-      receipt.note_seen(*tenure, is_one_slot ? tenure->mark_of(range.first) : tenure->last());
+      receipt.note_seen(*leader_state,
+                        is_one_slot ? leader_state->mark_of(range.first) : leader_state->last());
     }
   }
   return receipt;
 }
 
-std::vector<SharedTenure> SharedLogs::take_written() {
+std::vector<SharedLeaderState> SharedLogs::take_written() {
   const std::lock_guard lock(mutex_);
   oldest_taken_ = std::min(oldest_taken_, std::exchange(oldest_written_, kNoLimit));
   has_written_.store(false);
@@ -85,7 +86,7 @@ std::vector<SharedTenure> SharedLogs::take_written() {
 void SharedLogs::publish(Summary summary) {
   const std::lock_guard lock(mutex_);
   std::swap(summary_, summary);
-  for (const SharedTenure& tenure : written_) add_undecided(tenure);
+  for (const SharedLeaderState& leader_state : written_) add_undecided(leader_state);
   oldest_taken_ = kNoLimit;
 }
 

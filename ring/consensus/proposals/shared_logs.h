@@ -14,13 +14,13 @@
 
 #include "ring/consensus/proposals/draft.h"
 #include "ring/consensus/proposals/held_publications.h"
+#include "ring/consensus/proposals/leader_state.h"
 #include "ring/consensus/proposals/receipt.h"
-#include "ring/consensus/proposals/tenure.h"
 #include "ring/consensus/raft/log_records.h"
 
 namespace dyno {
 
-class SharedLogs final : public Tenure::Keeper {
+class SharedLogs final : public LeaderState::Keeper {
  public:
   static constexpr Stamp kNoLimit = UINT64_MAX;
 
@@ -29,14 +29,15 @@ class SharedLogs final : public Tenure::Keeper {
     // The oldest write of this node's entries that a member may lack, and that other holders do.
     std::map<NodeIndex, Stamp> owed;
     Stamp unshipped = kNoLimit;
-    std::vector<SharedTenure> undecided;  // Those of which the keys may have uncommitted writes.
+    std::vector<SharedLeaderState>
+        undecided;  // Those of which the keys may have uncommitted writes.
     std::vector<std::shared_ptr<const SlotSet>> dirty;  // See dirty_keys.h.
   };
 
   // `is_durable`: somebody calls take_entries().
   SharedLogs(uint16_t lanes, bool is_durable) : is_durable_(is_durable), waits_(lanes) {}
 
-  void note_opened(SharedTenure tenure, Stamp stamp) override;
+  void note_opened(SharedLeaderState leader_state, Stamp stamp) override;
   void note_closed(GroupId group, const SharedEntry& entry) override;
 
   // For the thread that writes the disk, after it has taken some changes of keys: the entries that
@@ -69,15 +70,15 @@ class SharedLogs final : public Tenure::Keeper {
 
   // For lane 0.
   [[nodiscard]] bool has_written() const { return has_written_.load(); }
-  // The tenures that have new entries. They count as owed to all until publish().
-  [[nodiscard]] std::vector<SharedTenure> take_written();
+  // The leader states that have new entries. They count as owed to all until publish().
+  [[nodiscard]] std::vector<SharedLeaderState> take_written();
   void publish(Summary summary);
   // The fate of some receipt may have changed. Returns the lanes that wait, but for lane 0.
   [[nodiscard]] std::vector<uint16_t> note_move();
 
  private:
   // REQUIRES: mutex_ is locked.
-  void add_undecided(const SharedTenure& tenure);
+  void add_undecided(const SharedLeaderState& leader_state);
 
   const bool is_durable_;
   std::vector<std::atomic<bool>> waits_;  // By lane.
@@ -88,8 +89,8 @@ class SharedLogs final : public Tenure::Keeper {
   HeldPublications messages_;
   Drafts drafts_;
   DraftLocks* locks_ = nullptr;
-  mutable std::mutex mutex_;  // Guards the rest, and is locked after that of a tenure.
-  std::vector<SharedTenure> written_;
+  mutable std::mutex mutex_;  // Guards the rest, and is locked after that of a leader state.
+  std::vector<SharedLeaderState> written_;
   Stamp oldest_written_ = kNoLimit;
   Stamp oldest_taken_ = kNoLimit;
   Summary summary_;

@@ -21,7 +21,7 @@ void LeaseHolder::handle_append(const Append& message, uint64_t commit) {
   if (std::exchange(term_, message.term) != term_) drop();
   serial_ = message.serial;
   // The leader may have committed those entries without this member, or have run the others before
-  // it knew of a reader (Tenure::has_readers()).
+  // it knew of a reader (LeaderState::has_readers()).
   const bool lacks_entries =
       commit < message.commit || (!lease_->is_held() && log_.last() < message.last);
   if (message.reads_until_us == 0 || lacks_entries) return drop();

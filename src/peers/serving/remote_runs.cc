@@ -323,11 +323,11 @@ void RemoteRuns::try_current(bool is_late) {
   } else {
     // A part of a transaction has its keys locked.
     session.given_up_us = job.order ? kNever : job.run.begins_by_us;
-    made.receipt.begin(job.run.tenures, job.run.ticket);
+    made.receipt.begin(job.run.leader_states, job.run.ticket);
     if (job.order) job.order->begin(&made.receipt);
     const RunningPart part(job.order ? &job.order->order().id : nullptr, made.receipt);
-    const WrittenFrames::InTenures scope(
-        &node_.logs.messages(), job.run.tenures ? &made.receipt : nullptr,
+    const WrittenFrames::AsLeader scope(
+        &node_.logs.messages(), job.run.leader_states ? &made.receipt : nullptr,
         job.run.keeps_frames && made.receipt.participant() == nullptr);
     const bool is_step = job.order && job.order->order().verb == LockOrder::Verb::kStep;
     const int64_t began_ms = is_step ? unix_time_ms() : 0;
@@ -379,7 +379,7 @@ Quiet RemoteRuns::quiet_of(const Job& job, AtomicWrite own) {
   const Outbox::Run& run = job.run;
   // All that a transaction sees was written before its locks.
   if (job.order && job.order->order().verb != LockOrder::Verb::kLock) return {};
-  if (run.tenures == nullptr || lane_.replicas().view().leaders == nullptr) return {};
+  if (run.leader_states == nullptr || lane_.replicas().view().leaders == nullptr) return {};
   note_elections();
   return {node_.locks.atomic_writes().quiet_us(monotonic_us(), run.keys, own)};
 }
@@ -398,8 +398,8 @@ bool RemoteRuns::conclude(Job& job, Attempt attempt, std::unique_ptr<Client>& se
     made.is_logged |= earlier.is_logged;
     if (earlier.before != 0) made.before = earlier.before;
   }
-  if (made.receipt.tenures() == nullptr) made.receipt.begin(job.run.tenures);
-  if (earlier.receipt.tenures() != nullptr) made.receipt.add(earlier.receipt);
+  if (made.receipt.leader_states() == nullptr) made.receipt.begin(job.run.leader_states);
+  if (earlier.receipt.leader_states() != nullptr) made.receipt.add(earlier.receipt);
   made.uses_any_key |= earlier.uses_any_key;
   std::ranges::move(earlier.due_compactions, std::back_inserter(made.due_compactions));
   if (attempt.ran == Ran::kDone) {
@@ -495,7 +495,7 @@ void RemoteRuns::prepare(Client& session, const SessionFacts& facts, const Outbo
   session.is_forwarded = session.is_routed = true;
   session.is_reported_elsewhere = facts.is_reported;
   session.read_permit = session.led.permit_for(run);
-  session.takes_only_local = run.tenures != nullptr;
+  session.takes_only_local = run.leader_states != nullptr;
   // The rack may have been divided since the request began.
   const RangeSet& held = lane_.topology().node(node_.ring.self()).held;
   const bool holds_all = held.size() == 1 && held.front() == kAllTokens && run.runs_all_keys;
@@ -561,7 +561,7 @@ void RemoteRuns::run_requests(Client& session, const SessionFacts& facts, const 
     if (attempt->is_late || earlier_bytes + replied > kRunReplyBytesMax) {
       session.reply.error(attempt->is_late ? kTooLate : kTooManyReplies);
     } else if (!parser.args().empty()) {
-      if (run.tenures != nullptr && !attempt->progress.uses_any_key) {
+      if (run.leader_states != nullptr && !attempt->progress.uses_any_key) {
         attempt->progress.uses_any_key = may_use_any_key(executor.commands(), parser.args());
       }
       run_command(session, parser.args(), now_ms, attempt);

@@ -46,7 +46,7 @@ bool RemoteRuns::passes_locks(bool* is_late) {
   };
   if (!job.order) {
     // If it stopped halfway, the transaction's writes would wait for those that it has made.
-    if (*is_late || job.run.tenures == nullptr || job.run.keys.size() < 2) return true;
+    if (*is_late || job.run.leader_states == nullptr || job.run.keys.size() < 2) return true;
     std::vector<Token> tokens;
     for (const RequestKey& key : job.run.keys) tokens.push_back(key.token);
     return !table.holds_up(tokens, job.run.write) || wait();
@@ -65,7 +65,7 @@ bool RemoteRuns::passes_locks(bool* is_late) {
   }
   job.progress = {};
   Coordinator::Ran ran;
-  ran.receipt.begin(job.run.tenures);
+  ran.receipt.begin(job.run.leader_states);
   ran.reply = job.order->conclude(order_place(), job.run, {}, &ran.receipt, &ran.frames);
   ran.quiet = quiet_of(job);
   job.order.reset();

@@ -17,12 +17,12 @@ bool log_flush(EntryWriter& entries, std::span<const TokenRange> held, Stamp sta
   const bool is_read = read_frame(frame, &deltas).empty();
   DYNO_CHECK(is_read && !deltas.empty());
   RangeSet unlogged = intersected(flush_of(deltas.front()).ranges, held);
-  for (const SharedTenure& tenure : receipt->tenures()->all) {
-    const RangeSet part = intersected(unlogged, tenure->group().ranges);
+  for (const SharedLeaderState& leader_state : receipt->leader_states()->all) {
+    const RangeSet part = intersected(unlogged, leader_state->group().ranges);
     if (part.empty()) continue;
     FrameWriter clipped;
     for (const Delta& delta : deltas) write_flush({delta.db, delta.stamp, part}, &clipped);
-    entries.add_flush(*tenure, stamp, clipped.finish());
+    entries.add_flush(*leader_state, stamp, clipped.finish());
     unlogged = without(unlogged, part);
   }
   if (!unlogged.empty()) receipt->note_lasting_effect();

@@ -70,7 +70,7 @@ const Receipt* WrittenFrames::receipt() {
   return written().receipt;
 }
 
-void WrittenFrames::InTenures::use(Receipt* receipt, bool keeps_frames) {
+void WrittenFrames::AsLeader::use(Receipt* receipt, bool keeps_frames) {
   written().receipt = receipt;
   Written& mine = written();
   mine.entries.use(receipt);

@@ -20,19 +20,20 @@ namespace dyno {
 
 class WrittenFrames final : public FrameSink {
  public:
-  // While it lasts, this thread's commands run in the tenures of the receipt, unless that is null.
-  // What they publish waits in `messages`. `keeps_frames`: take() has their frames all the same.
-  class InTenures {
+  // While it lasts, this thread's commands run in the leader states of the receipt, unless that is
+  // null. What they publish waits in `messages`. `keeps_frames`: take() has their frames all the
+  // same.
+  class AsLeader {
    public:
-    InTenures(HeldPublications* messages, Receipt* receipt, bool keeps_frames = false)
+    AsLeader(HeldPublications* messages, Receipt* receipt, bool keeps_frames = false)
         : is_on_(receipt != nullptr), messages_(messages, receipt, monotonic_us) {
       if (is_on_) use(receipt, keeps_frames);
     }
-    ~InTenures() {
+    ~AsLeader() {
       if (is_on_) use(nullptr, false);
     }
-    InTenures(const InTenures&) = delete;
-    InTenures& operator=(const InTenures&) = delete;
+    AsLeader(const AsLeader&) = delete;
+    AsLeader& operator=(const AsLeader&) = delete;
 
    private:
     static void use(Receipt* receipt, bool keeps_frames);
@@ -51,7 +52,7 @@ class WrittenFrames final : public FrameSink {
   [[nodiscard]] bool is_sole_writer(Token token) const override;
   void commit(const std::function<void()>& store) override;
 
-  // That of the innermost InTenures of this thread; null if there is none.
+  // That of the innermost AsLeader of this thread; null if there is none.
   [[nodiscard]] static const Receipt* receipt();
   // See EntryWriter::add_outcome().
   static void add_outcome(Token token, uint64_t ticket, std::string_view reply);

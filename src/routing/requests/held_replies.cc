@@ -14,7 +14,7 @@ HeldReplies::Held* HeldReplies::open_for(const Client& client) {
   Held& last = held_.back();
   const bool is_open = last.client == client.id && last.pending == client.pending.size() &&
                        last.place.get() == &client.pending.last() &&
-                       last.receipt.tenures() == client.led.receipt.tenures();
+                       last.receipt.leader_states() == client.led.receipt.leader_states();
   return is_open ? &last : nullptr;
 }
 

@@ -56,7 +56,9 @@ class RoutePlanner {
   // See Leaders.
   [[nodiscard]] uint64_t elections() const { return elections_of(replicas_.view().leaders); }
   [[nodiscard]] SharedLogs& logs() const { return lane_.logs(); }
-  [[nodiscard]] const SharedTenures& tenures() const { return replicas_.tenures(); }
+  [[nodiscard]] const SharedLeaderStates& leader_states() const {
+    return replicas_.leader_states();
+  }
   // Whether the request must not run beside another one of its client on the same key. Reads may
   // end in any order, which a level with leaders must not show.
   [[nodiscard]] bool is_exclusive(const Client& client, bool write) const {

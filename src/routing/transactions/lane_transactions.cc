@@ -24,8 +24,8 @@ void LaneTransactions::look(int64_t now_us) {
   // The pops of a leader belong into its logs. Their replies wait for the marks.
   Receipt receipt;
   if (leaders() != nullptr) receipt.begin(leaders()->ending);
-  const bool leads = receipt.tenures() != nullptr && !receipt.tenures()->all.empty();
-  const WrittenFrames::InTenures scope(&lane_.logs().messages(), leads ? &receipt : nullptr);
+  const bool leads = receipt.leader_states() != nullptr && !receipt.leader_states()->all.empty();
+  const WrittenFrames::AsLeader scope(&lane_.logs().messages(), leads ? &receipt : nullptr);
   executor_.serve_deferred_waiters(unix_time_ms());
 }
 

@@ -84,7 +84,7 @@ TEST_CASE_FIXTURE(Story, "a leader that nobody hears answers no read with what h
     hold(0, node);
     hold(node, 0);
   }
-  REQUIRE(pass_until([&] { return !lanes[1]->replicas().tenures()->all.empty(); }));
+  REQUIRE(pass_until([&] { return !lanes[1]->replicas().leader_states()->all.empty(); }));
   CHECK(ask(1, "a=new", Level::kDcQuorum) == "0 OK");
   REQUIRE(stores[0]->registers["a"].value == "old");
   CHECK(ask(0, "a?", Level::kDcQuorum) != "0 old");

@@ -164,18 +164,22 @@ struct LastCopy : Restarted {
   LastCopy() {
     win();
     acknowledge(3);
-    const SharedTenure tenure = member->serving();
+    const SharedLeaderState leader_state = member->serving();
     const std::vector tokens{token_of("a", 0)};
-    receipt.begin(std::make_shared<Tenures>(Tenures{{tenure}}));
-    receipt.note_written(*tenure,
-                         tenure->write({tokens, 512, "a=2@512;", 0, kTicket, "+OK"}, [] {}));
-    append = {.term = tenure->term() + 1, .before = 3, .before_term = tenure->term(), .commit = 4};
+    receipt.begin(std::make_shared<LeaderStates>(LeaderStates{{leader_state}}));
+    receipt.note_written(*leader_state,
+                         leader_state->write({tokens, 512, "a=2@512;", 0, kTicket, "+OK"}, [] {}));
+    append = {.term = leader_state->term() + 1,
+              .before = 3,
+              .before_term = leader_state->term(),
+              .commit = 4};
     append.last = 4;
     append.pieces.emplace_back(EntryPiece{append.term}).is_last = true;
   }
 
   void depose() {
-    for (const SharedTenure& tenure : shared.take_written()) member->collect(tenure);
+    for (const SharedLeaderState& leader_state : shared.take_written())
+      member->collect(leader_state);
     member->handle_append(now, kLink, 1, append);
     advance();
     for (int round = 0; round < 2; ++round) {
@@ -287,11 +291,11 @@ TEST_CASE_FIXTURE(Restarted, "a leader of an earlier term is told of the later o
 TEST_CASE_FIXTURE(Restarted, "a leader that hears from no majority steps down") {
   win();
   acknowledge(3);
-  const SharedTenure tenure = member->serving();
-  REQUIRE((tenure != nullptr && tenure->has_lease_at(now.mono_us)));
+  const SharedLeaderState leader_state = member->serving();
+  REQUIRE((leader_state != nullptr && leader_state->has_lease_at(now.mono_us)));
   pass(4 * Election::kPromiseUs);
   advance();
-  CHECK((member->serving() == nullptr && !tenure->is_leading()));
+  CHECK((member->serving() == nullptr && !leader_state->is_leading()));
 }
 
 TEST_CASE_FIXTURE(Restarted, "keys do not expire past an entry that is not merged") {

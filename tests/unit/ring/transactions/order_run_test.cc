@@ -11,7 +11,7 @@ namespace {
 
 using Verb = LockOrder::Verb;
 
-LockOrder order_of(Verb verb, TenureName decider = {}) {
+LockOrder order_of(Verb verb, GroupTerm decider = {}) {
   return {.verb = verb,
           .id = {1, 1},
           .is_exclusive = true,
@@ -27,10 +27,10 @@ struct Locked {
   LockVerdict ask(const LockOrder& order) {
     const OrderRun::Place place{table, logs, store};
     Outbox::Run run;
-    run.tenures = tenures;
+    run.leader_states = leader_states;
     run.keys = keys;
     Receipt receipt;
-    receipt.begin(tenures);
+    receipt.begin(leader_states);
     std::vector<Frame> frames;
     OrderRun running(order);
     REQUIRE(running.admit(place, /*is_late=*/false, &run) == OrderRun::Next::kConclude);
@@ -39,13 +39,13 @@ struct Locked {
 
   SharedLogs logs{1, /*is_durable=*/false};
   RegisterStore store{1};
-  const SharedTenures tenures = std::make_shared<const Tenures>(
-      Tenures{{Tenure::begin({.id = 7, .ranges = {kAllTokens}}, 3, 1, logs)}});
+  const SharedLeaderStates leader_states = std::make_shared<const LeaderStates>(
+      LeaderStates{{LeaderState::begin({.id = 7, .ranges = {kAllTokens}}, 3, 1, logs)}});
   const std::vector<RequestKey> keys{{0, "key", 5}};
   LockTable table;
 };
 
-TEST_CASE("a node decides only in the tenure that the order names") {
+TEST_CASE("a node decides only in the term that the order names") {
   CHECK(Locked().ask(order_of(Verb::kDecide, {7, 3})) == LockVerdict::kDone);
   CHECK(Locked().ask(order_of(Verb::kDecide, {7, 2})) == LockVerdict::kGone);
   CHECK(Locked().ask(order_of(Verb::kDecide, {8, 3})) == LockVerdict::kGone);
@@ -87,7 +87,7 @@ TEST_CASE("locks end with the leadership in which they were granted" *
           Finds{PlantedFault::kTrustsOldLocks}) {
   Locked node;
   CHECK(node.ask(order_of(Verb::kRenew)) == LockVerdict::kDone);
-  node.tenures->all.front()->step_down(0);
+  node.leader_states->all.front()->step_down(0);
   CHECK(node.ask(order_of(Verb::kRenew)) == LockVerdict::kGone);
 }
 

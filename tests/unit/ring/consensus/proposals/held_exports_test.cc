@@ -15,7 +15,7 @@ constexpr Token kElsewhere = Token{1} << 20;
 
 struct Exporting {
   uint64_t write(Stamp stamp = 100) {
-    return tenure->write({.tokens = {&kKey, 1}, .stamp = stamp, .frames = "x"}, [] {});
+    return leader_state->write({.tokens = {&kKey, 1}, .stamp = stamp, .frames = "x"}, [] {});
   }
   void send(LinkId link, Token token, const std::string& message) {
     exports.send(link, exports.begin({{token, token}}), message);
@@ -26,7 +26,8 @@ struct Exporting {
   }
 
   SharedLogs logs{2, /*is_durable=*/true};
-  const SharedTenure tenure = Tenure::begin({.id = 1, .ranges = {kAllTokens}}, 7, 1, logs);
+  const SharedLeaderState leader_state =
+      LeaderState::begin({.id = 1, .ranges = {kAllTokens}}, 7, 1, logs);
   Outbox outbox;
   HeldExports exports{logs, 1, outbox};
 };
@@ -40,11 +41,11 @@ TEST_CASE_FIXTURE(Exporting, "the state of a written slot waits, and holds up it
   CHECK((sent(1).empty() && sent(2) == "c" && sent(3).empty()));
   CHECK(logs.note_move() == std::vector<uint16_t>{1});
   SUBCASE("the write is committed") {
-    tenure->commit(index);
+    leader_state->commit(index);
     CHECK((sent(1) == "ab" && sent(3) == "d"));
   }
   SUBCASE("it is lost") {
-    tenure->lose_from(index, /*is_doubtful=*/false);
+    leader_state->lose_from(index, /*is_doubtful=*/false);
     CHECK((sent(1) == "b" && sent(3).empty()));
   }
 }
@@ -54,7 +55,7 @@ TEST_CASE_FIXTURE(Exporting, "so does one that was written, or undone, while it 
   const uint64_t index = write();
   exports.send(1, before_write, "a");
   const HeldExports::Reading before_undoing = exports.begin({{kKey, kKey}});
-  tenure->lose_from(index, /*is_doubtful=*/false);
+  leader_state->lose_from(index, /*is_doubtful=*/false);
   (void)logs.take_written();
   logs.publish({});
   exports.send(1, before_undoing, "b");

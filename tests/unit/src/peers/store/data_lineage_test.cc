@@ -44,7 +44,7 @@ TEST_CASE("a node keeps the keys that it has written past the logs, and no other
   {
     Receipt receipt;
     HeldPublications messages;
-    const WrittenFrames::InTenures scope(&messages, &receipt);
+    const WrittenFrames::AsLeader scope(&messages, &receipt);
     f.node("RPUSH" + tag + "queue a b");
     f.node("INCR" + tag + "count");
     f.node("SADD" + tag + "mixed logged");

@@ -14,18 +14,18 @@ constexpr Token kKey = 1;
 constexpr Token kElsewhere = Token{1} << 20;
 
 struct Rig : RoutingRig {
-  Rig() { tenure->extend_lease(kNever); }
+  Rig() { leader_state->extend_lease(kNever); }
 
   // As the network thread runs a command. True: its reply is held.
   bool run(Client& sender, Token token, bool writes, std::string_view reply) {
     LedCommand& led = sender.led;
     led.only_reads = !writes;
     led.tokens = {token};
-    led.receipt.begin(tenures);
+    led.receipt.begin(leader_states);
     sender.reply_begun = sender.out.view().size();
     sender.out.append(reply);
     if (writes) {
-      led.receipt.note_written(*tenure, tenure->write({led.tokens, 100, "x"}, [] {}));
+      led.receipt.note_written(*leader_state, leader_state->write({led.tokens, 100, "x"}, [] {}));
     }
     return held.hold(sender);
   }
@@ -37,8 +37,9 @@ struct Rig : RoutingRig {
   }
 
   SharedLogs keeper{1, /*is_durable=*/false};
-  const SharedTenure tenure = Tenure::begin({.ranges = {kAllTokens}}, 1, 1, keeper);
-  const SharedTenures tenures = std::make_shared<const Tenures>(Tenures{{tenure}});
+  const SharedLeaderState leader_state = LeaderState::begin({.ranges = {kAllTokens}}, 1, 1, keeper);
+  const SharedLeaderStates leader_states =
+      std::make_shared<const LeaderStates>(LeaderStates{{leader_state}});
   HeldReplies held{lane, config, replies, in_flight};
 };
 
@@ -51,7 +52,7 @@ TEST_CASE_FIXTURE(Rig, "replies wait for what they have written or seen, and kee
   CHECK(run(reader, kKey, false, ":4\r\n"));
   CHECK(end_turn() == ":0\r\n");
   CHECK(received(reader) == ":3\r\n");
-  tenure->commit(1);
+  leader_state->commit(1);
   CHECK(end_turn() == ":1\r\n:2\r\n");
   CHECK(received(reader) == ":4\r\n");
   CHECK((held.empty() && replies.bytes() == 0));
@@ -60,18 +61,18 @@ TEST_CASE_FIXTURE(Rig, "replies wait for what they have written or seen, and kee
 TEST_CASE_FIXTURE(Rig, "a reply does not wait for the writes of a later turn") {
   CHECK(run(client, kKey, true, ":1\r\n"));
   CHECK(end_turn().empty());
-  tenure->close_entry();
+  leader_state->close_entry();
   CHECK(run(client, kKey, true, ":2\r\n"));
-  tenure->commit(1);
+  leader_state->commit(1);
   CHECK(end_turn() == ":1\r\n");
 }
 
 TEST_CASE_FIXTURE(Rig, "each reply of a lost entry says that its command has not run") {
   CHECK((run(client, kKey, true, "+OK\r\n") && run(client, kKey, false, ":1\r\n")));
-  tenure->lose_from(1, /*is_doubtful=*/false);
+  leader_state->lose_from(1, /*is_doubtful=*/false);
   CHECK(end_turn().empty());
-  (void)tenure->take_entries();
-  REQUIRE(tenure->note_undone());
+  (void)leader_state->take_entries();
+  REQUIRE(leader_state->note_undone());
   CHECK(end_turn() == std::string(kNoLeaderError) + std::string(kNoLeaderError));
 }
 
@@ -83,7 +84,7 @@ TEST_CASE_FIXTURE(Rig, "when the time is up, the outcome of a write is unknown")
 }
 
 TEST_CASE_FIXTURE(Rig, "a read after the end of the lease is not answered") {
-  tenure->step_down(0);
+  leader_state->step_down(0);
   CHECK(run(client, kKey, false, ":1\r\n"));
   CHECK(end_turn() == kNoLeaderError);
 }
@@ -92,7 +93,7 @@ TEST_CASE_FIXTURE(Rig, "the replies of a client that has gone are dropped") {
   Client& other = home.connect();
   CHECK(run(other, kKey, true, "+OK\r\n"));
   home.disconnect(other);
-  tenure->commit(1);
+  leader_state->commit(1);
   CHECK(end_turn().empty());
   CHECK((held.empty() && replies.bytes() == 0));
 }

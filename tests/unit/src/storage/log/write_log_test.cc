@@ -143,7 +143,7 @@ TEST_CASE_FIXTURE(Logged,
   const Group group{.id = 7, .ranges = {kAllTokens}};
   SharedLogs logs(1, /*is_durable=*/true);
   writes.put_ahead(logs);
-  const SharedTenure tenure = Tenure::begin(group, 1, 1, logs);
+  const SharedLeaderState leader_state = LeaderState::begin(group, 1, 1, logs);
   size_t bytes = 0;
   for (const size_t size : {size_t{10'000}, size_t{20'000}, SharedBytes::kWorthBytes}) {
     node.replica.set_log(nullptr);
@@ -151,7 +151,7 @@ TEST_CASE_FIXTURE(Logged,
     node.run({"SET", "followed" + std::to_string(size), std::string(size, 'v')});
     const std::vector<ReplicaNode::Written> frames = std::exchange(node.written, {});
     const std::string_view led = frames.at(0).frame;
-    (void)tenure->write({.frames = led}, [&] { writes.append({&led, 1}); });
+    (void)leader_state->write({.frames = led}, [&] { writes.append({&led, 1}); });
     const GroupEntry entry{8, std::make_shared<LogEntry>(LogEntry{1, size, 0, 0, frames[1].frame})};
     const std::string_view followed = entry.entry->frames;
     writes.put_entry(entry);

@@ -1,14 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // How commands write a leader's entries, and when their replies may be given.
-#include "ring/consensus/proposals/tenure.h"
+#include "ring/consensus/proposals/leader_state.h"
 
 #include <doctest/doctest.h>
 
 #include "ring/consensus/proposals/entry_writer.h"
 #include "ring/consensus/proposals/shared_logs.h"
 
-namespace dyno::tenure_test {
+namespace dyno::leader_state_test {
 namespace {
 
 using enum Receipt::Fate;
@@ -21,11 +21,11 @@ constexpr Token kNotLed = kOther + 1;
 constexpr int64_t kLeaseUs = 1000;
 
 struct Leading {
-  Leading() { tenure->extend_lease(kLeaseUs); }
+  Leading() { leader_state->extend_lease(kLeaseUs); }
 
   [[nodiscard]] Receipt receipt() const {
     Receipt made;
-    made.begin(tenures);
+    made.begin(leader_states);
     return made;
   }
   Receipt write(const std::vector<Token>& tokens, Stamp stamp = 100,
@@ -44,28 +44,31 @@ struct Leading {
     made.note_read(tokens, now_us);
     return made;
   }
-  static void undo(Tenure& of) {
+  static void undo(LeaderState& of) {
     (void)of.take_entries();
     CHECK((of.note_undone() && !of.note_undone()));
   }
 
   SharedLogs logs{1, /*is_durable=*/false};
-  const SharedTenure tenure = Tenure::begin({.id = 1, .ranges = {{0, kOther - 1}}}, 7, 10, logs);
-  const SharedTenure other = Tenure::begin({.id = 2, .ranges = {{kOther, kOther}}}, 8, 1, logs);
-  const SharedTenures tenures = std::make_shared<const Tenures>(Tenures{{tenure, other}});
+  const SharedLeaderState leader_state =
+      LeaderState::begin({.id = 1, .ranges = {{0, kOther - 1}}}, 7, 10, logs);
+  const SharedLeaderState other =
+      LeaderState::begin({.id = 2, .ranges = {{kOther, kOther}}}, 8, 1, logs);
+  const SharedLeaderStates leader_states =
+      std::make_shared<const LeaderStates>(LeaderStates{{leader_state, other}});
   EntryWriter writer;
 };
 
 TEST_CASE_FIXTURE(Leading, "commands share an entry until it is taken or full, and none is split") {
   write({kKey}, 200, "a");
   write({kKey, kNeighbour}, 100, "b");
-  const std::vector<SharedEntry> first = tenure->take_entries();
+  const std::vector<SharedEntry> first = leader_state->take_entries();
   REQUIRE(first.size() == 1);
   CHECK((first[0]->term == 7 && first[0]->index == 10 && first[0]->is_own));
   CHECK((first[0]->frames == "abb" && first[0]->stamp == 100));
   write({kKey, kKey}, 300, std::string(100'000, 'c'));
   write({kKey}, 400, "d");
-  const std::vector<SharedEntry> next = tenure->take_entries();
+  const std::vector<SharedEntry> next = leader_state->take_entries();
   REQUIRE(next.size() == 2);
   CHECK((next[0]->frames.size() == 200'000 && next[1]->frames == "d" && next[1]->index == 12));
 }
@@ -77,27 +80,27 @@ TEST_CASE_FIXTURE(Leading, "a write, and all that have seen it, wait for its com
   Receipt::Fate of_reads = kConfirmed;
   SUBCASE("it is outstanding") {
     of_write = of_reads = kPending;
-    tenure->step_down(0);
+    leader_state->step_down(0);
   }
   SUBCASE("it comes") {
-    tenure->commit(10);
+    leader_state->commit(10);
     other->extend_lease(kLeaseUs);
     CHECK(read({kKey}).empty());
   }
   SUBCASE("it never will, but the keys still have the write") {
     of_write = kPending;
     of_reads = kVoid;
-    tenure->lose_from(10, /*is_doubtful=*/false);
+    leader_state->lose_from(10, /*is_doubtful=*/false);
   }
   SUBCASE("it never will, and the write is undone") {
     of_write = of_reads = kVoid;
-    tenure->lose_from(10, /*is_doubtful=*/false);
-    undo(*tenure);
+    leader_state->lose_from(10, /*is_doubtful=*/false);
+    undo(*leader_state);
   }
   SUBCASE("this node will never know") {
     of_write = kUnknown;
     of_reads = kVoid;
-    tenure->lose_from(10, /*is_doubtful=*/true);
+    leader_state->lose_from(10, /*is_doubtful=*/true);
   }
   CHECK(receipts[0].fate() == of_write);
   CHECK((receipts[1].fate() == of_reads && receipts[2].fate() == of_reads));
@@ -108,34 +111,34 @@ TEST_CASE_FIXTURE(Leading, "a read without a lease waits for one that covers it"
   const Receipt covered = read({kKey}, kLeaseUs);
   const Receipt late = read({kKey}, 2 * kLeaseUs);
   CHECK(covered.fate() == kPending);
-  tenure->extend_lease(2 * kLeaseUs);
+  leader_state->extend_lease(2 * kLeaseUs);
   CHECK((covered.fate() == kConfirmed && late.fate() == kPending));
-  tenure->step_down(3 * kLeaseUs);
+  leader_state->step_down(3 * kLeaseUs);
   CHECK((covered.fate() == kConfirmed && late.fate() == kVoid));
 }
 
 TEST_CASE_FIXTURE(Leading, "a leader that steps down returns the rest of its lease") {
-  tenure->step_down(10);
+  leader_state->step_down(10);
   CHECK(read({kKey}, 10).fate() == kVoid);
 }
 
 TEST_CASE_FIXTURE(Leading, "the commit of a write stands for a lease") {
   Receipt made = write({kKey});
   made.note_read(std::vector{kKey}, 2 * kLeaseUs);
-  tenure->commit(10);
+  leader_state->commit(10);
   CHECK(made.fate() == kConfirmed);
 }
 
-TEST_CASE_FIXTURE(Leading, "what is written after the end of a tenure is lost at once") {
+TEST_CASE_FIXTURE(Leading, "what is written after the end of a term is lost at once") {
   const Receipt before = write({kKey});
-  CHECK(tenure->end().size() == 1);
+  CHECK(leader_state->end().size() == 1);
   const Receipt late = write({kNeighbour});
-  CHECK((tenure->is_lost(11) && !tenure->note_undone() && late.fate() == kPending));
-  undo(*tenure);
+  CHECK((leader_state->is_lost(11) && !leader_state->note_undone() && late.fate() == kPending));
+  undo(*leader_state);
   CHECK(late.fate() == kVoid);
-  CHECK((before.fate() == kPending && !tenure->is_decided()));
-  tenure->commit(10);
-  CHECK((before.fate() == kConfirmed && tenure->is_decided()));
+  CHECK((before.fate() == kPending && !leader_state->is_decided()));
+  leader_state->commit(10);
+  CHECK((before.fate() == kConfirmed && leader_state->is_decided()));
 }
 
 TEST_CASE_FIXTURE(Leading, "commands of which a part may last have an unknown outcome") {
@@ -150,25 +153,25 @@ TEST_CASE_FIXTURE(Leading, "commands of which a part may last have an unknown ou
   }
   SUBCASE("in an earlier entry") {
     made = write({kKey});
-    tenure->close_entry();
+    leader_state->close_entry();
     made.add(write({kKey}));
-    tenure->commit(10);
+    leader_state->commit(10);
   }
-  tenure->lose_from(tenure->last(), /*is_doubtful=*/false);
+  leader_state->lose_from(leader_state->last(), /*is_doubtful=*/false);
   CHECK(made.fate() == kUnknown);
 }
 
 TEST_CASE_FIXTURE(Leading, "a flush marks all slots of its logs, and is void if they lose it") {
   Receipt made = receipt();
   writer.use(&made);
-  writer.add_flush(*tenure, 100, "flush");
+  writer.add_flush(*leader_state, 100, "flush");
   writer.add_flush(*other, 100, "flush");
   writer.commit([] {});
-  CHECK((tenure->mark_of(kNeighbour) == 10 && other->mark_of(kOther) == 1));
-  tenure->lose_from(10, /*is_doubtful=*/false);
+  CHECK((leader_state->mark_of(kNeighbour) == 10 && other->mark_of(kOther) == 1));
+  leader_state->lose_from(10, /*is_doubtful=*/false);
   CHECK(made.fate() == kUnknown);
   other->lose_from(1, /*is_doubtful=*/false);
-  undo(*tenure);
+  undo(*leader_state);
   CHECK(made.fate() == kPending);
   undo(*other);
   CHECK(made.fate() == kVoid);
@@ -176,13 +179,13 @@ TEST_CASE_FIXTURE(Leading, "a flush marks all slots of its logs, and is void if 
 
 TEST_CASE_FIXTURE(Leading, "a pop that was served waits for the last write of its slot") {
   write({kKey});
-  tenure->commit(10);
-  tenure->close_entry();
+  leader_state->commit(10);
+  leader_state->close_entry();
   write({kKey});
   Receipt served = receipt();
   served.note_served(std::vector{kKey});
   CHECK(served.fate() == kPending);
-  tenure->lose_from(11, /*is_doubtful=*/false);
+  leader_state->lose_from(11, /*is_doubtful=*/false);
   CHECK(served.fate() == kUnknown);
 }
 
@@ -191,4 +194,4 @@ TEST_CASE_FIXTURE(Leading, "without a receipt, frames are for the streams") {
 }
 
 }  // namespace
-}  // namespace dyno::tenure_test
+}  // namespace dyno::leader_state_test

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "ring/consensus/proposals/tenure.h"
+#include "ring/consensus/proposals/leader_state.h"
 
 #include "protocol/check.h"
 
@@ -11,7 +11,7 @@ constexpr size_t kFullEntryBytes = size_t{64} << 10;
 
 }  // namespace
 
-Tenure::Tenure(Group group, uint64_t term, uint64_t first, Keeper& keeper)
+LeaderState::LeaderState(Group group, uint64_t term, uint64_t first, Keeper& keeper)
     : group_(std::move(group)),
       term_(term),
       first_(first),
@@ -19,14 +19,14 @@ Tenure::Tenure(Group group, uint64_t term, uint64_t first, Keeper& keeper)
       commit_(first - 1),
       last_(first - 1) {}
 
-SharedTenure Tenure::begin(Group group, uint64_t term, uint64_t first, Keeper& keeper) {
+SharedLeaderState LeaderState::begin(Group group, uint64_t term, uint64_t first, Keeper& keeper) {
   DYNO_CHECK(first != 0);
-  SharedTenure tenure(new Tenure(std::move(group), term, first, keeper));
-  tenure->self_ = tenure;
-  return tenure;
+  SharedLeaderState leader_state(new LeaderState(std::move(group), term, first, keeper));
+  leader_state->self_ = leader_state;
+  return leader_state;
 }
 
-void Tenure::mark(uint64_t index, std::span<const Token> tokens) {
+void LeaderState::mark(uint64_t index, std::span<const Token> tokens) {
   // Readers hold the slot's lock after the writer.
   for (const Token token : tokens) {
     marks_[slot_of(token) % kMarks].store(index, std::memory_order_release);
@@ -34,7 +34,7 @@ void Tenure::mark(uint64_t index, std::span<const Token> tokens) {
   if (tokens.empty()) mark_of_all_.store(index);
 }
 
-uint64_t Tenure::write(const Written& written, const std::function<void()>& store) {
+uint64_t LeaderState::write(const Written& written, const std::function<void()>& store) {
   const std::lock_guard lock(mutex_);
   const size_t bytes =
       open_ == nullptr ? 0 : open_->frames.size() + open_->outcomes.size() + open_->records.size();
@@ -69,25 +69,25 @@ uint64_t Tenure::write(const Written& written, const std::function<void()>& stor
   return last();
 }
 
-void Tenure::close_locked() {
+void LeaderState::close_locked() {
   if (open_ == nullptr) return;
   closed_.push_back(std::exchange(open_, nullptr));
   keeper_.note_closed(group_.id, closed_.back());
 }
 
-void Tenure::close_entry() {
+void LeaderState::close_entry() {
   const std::lock_guard lock(mutex_);
   close_locked();
 }
 
-std::vector<SharedEntry> Tenure::take_entries() {
+std::vector<SharedEntry> LeaderState::take_entries() {
   const std::lock_guard lock(mutex_);
   close_locked();
   taken_ = last();
   return std::exchange(closed_, {});
 }
 
-std::vector<SharedEntry> Tenure::end() {
+std::vector<SharedEntry> LeaderState::end() {
   const std::lock_guard lock(mutex_);
   close_locked();
   lost_from_.store(std::min(lost_from_.load(), last() + 1));
@@ -95,18 +95,18 @@ std::vector<SharedEntry> Tenure::end() {
   return std::exchange(closed_, {});
 }
 
-void Tenure::restore(uint64_t index, std::span<const Token> tokens) {
+void LeaderState::restore(uint64_t index, std::span<const Token> tokens) {
   last_.store(index);
   mark(index, tokens);
 }
 
-void Tenure::lose_from(uint64_t index, bool is_doubtful) {
+void LeaderState::lose_from(uint64_t index, bool is_doubtful) {
   DYNO_CHECK(!is_committed(index));
   if (is_doubtful) doubt();
   lost_from_.store(std::min(lost_from_.load(), index));
 }
 
-bool Tenure::note_undone() {
+bool LeaderState::note_undone() {
   const uint64_t from = lost_from_.load();
   if (from > taken_ || is_undone(from, taken_)) return false;
   undone_from_.store(from);
@@ -114,7 +114,7 @@ bool Tenure::note_undone() {
   return true;
 }
 
-void Tenure::step_down(int64_t now_us) {
+void LeaderState::step_down(int64_t now_us) {
   lease_us_.store(std::min(lease_us_.load(), now_us));
   is_leading_.store(false);
 }

@@ -4,8 +4,8 @@
 // the group's log, which belongs to the thread of lane 0. Thread-safe.
 //
 // A command runs at once, and adds its writes to the open entry while its slots are locked. That
-// marks them. Its reply is held until its Receipt says that all it has seen is committed. A tenure
-// outlives its leadership, until the fate of its entries is known.
+// marks them. Its reply is held until its Receipt says that all it has seen is committed. A leader
+// state outlives its leadership, until the fate of its entries is known.
 #pragma once
 
 #include <algorithm>
@@ -27,7 +27,7 @@
 
 namespace dyno {
 
-class Tenure {
+class LeaderState {
  public:
   static constexpr uint64_t kNoIndex = UINT64_MAX;
   // While more is uncommitted, writes wait.
@@ -35,12 +35,12 @@ class Tenure {
   // While more is, large writes queue for the followers (ring/coordinator/write_throttle.h).
   static constexpr uint64_t kBacklogBytes = uint64_t{512} << 10;
 
-  // Hears of all tenures of a node, under their locks.
+  // Hears of all leader states of a node, under their locks.
   class Keeper {
    public:
     virtual ~Keeper() = default;
-    // The tenure has opened an entry.
-    virtual void note_opened(std::shared_ptr<Tenure> tenure, Stamp stamp) = 0;
+    // The leader state has opened an entry.
+    virtual void note_opened(std::shared_ptr<LeaderState> leader_state, Stamp stamp) = 0;
     virtual void note_closed(GroupId group, const SharedEntry& entry) = 0;
   };
   struct Written {
@@ -58,8 +58,8 @@ class Tenure {
   };
 
   // Its first entry gets the index `first`.
-  [[nodiscard]] static std::shared_ptr<Tenure> begin(Group group, uint64_t term, uint64_t first,
-                                                     Keeper& keeper);
+  [[nodiscard]] static std::shared_ptr<LeaderState> begin(Group group, uint64_t term,
+                                                          uint64_t first, Keeper& keeper);
 
   [[nodiscard]] const Group& group() const { return group_; }
   [[nodiscard]] uint64_t term() const { return term_; }
@@ -119,7 +119,7 @@ class Tenure {
  private:
   static constexpr size_t kMarks = 4096;
 
-  Tenure(Group group, uint64_t term, uint64_t first, Keeper& keeper);
+  LeaderState(Group group, uint64_t term, uint64_t first, Keeper& keeper);
   void mark(uint64_t index, std::span<const Token> tokens);
   void close_locked();
 
@@ -127,7 +127,7 @@ class Tenure {
   const uint64_t term_;
   const uint64_t first_;
   Keeper& keeper_;
-  std::weak_ptr<Tenure> self_;
+  std::weak_ptr<LeaderState> self_;
   std::shared_ptr<const Outcomes> outcomes_;
   std::atomic<uint64_t> commit_;
   std::atomic<uint64_t> lost_from_{kNoIndex};
@@ -146,19 +146,21 @@ class Tenure {
   std::shared_ptr<LogEntry> open_;
   std::vector<SharedEntry> closed_;
 };
-using SharedTenure = std::shared_ptr<Tenure>;
+using SharedLeaderState = std::shared_ptr<LeaderState>;
 
-// The tenures in which a node runs commands at one moment.
-struct Tenures {
+// The leader states in which a node runs commands at one moment.
+struct LeaderStates {
   // Null if there is none.
-  [[nodiscard]] Tenure* of(Token token) const {
-    const auto covers = [token](const SharedTenure& each) { return each->group().covers(token); };
+  [[nodiscard]] LeaderState* of(Token token) const {
+    const auto covers = [token](const SharedLeaderState& each) {
+      return each->group().covers(token);
+    };
     const auto found = std::ranges::find_if(all, covers);
     return found == all.end() ? nullptr : found->get();
   }
 
-  std::vector<SharedTenure> all;
+  std::vector<SharedLeaderState> all;
 };
-using SharedTenures = std::shared_ptr<const Tenures>;
+using SharedLeaderStates = std::shared_ptr<const LeaderStates>;
 
 }  // namespace dyno
