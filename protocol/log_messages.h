@@ -85,31 +85,31 @@ struct Appended {
 };
 
 // Raft's RequestVote.
-struct Ballot {
+struct RequestVote {
   uint64_t term = 0;
-  bool is_trial = false;  // A pre-vote, which changes nothing.
+  bool is_pre_vote = false;  // A pre-vote, which changes nothing.
   uint64_t last = 0;
   uint64_t last_term = 0;
   uint64_t returned_term = 0;  // Its leader has returned the lease; 0: none has.
 
-  void visit(auto& codec) { codec(term, is_trial, last, last_term, returned_term); }
+  void visit(auto& codec) { codec(term, is_pre_vote, last, last_term, returned_term); }
 };
 
 struct Vote {
-  uint64_t ballot_term = 0;
-  bool is_trial = false;
+  uint64_t request_term = 0;
+  bool is_pre_vote = false;
   uint64_t term = 0;  // The voter's.
   bool is_granted = false;
   bool has_forgotten = false;
   bool has_lost = false;  // As in LogStatus, or its keys lack entries that it has skipped.
 
   void visit(auto& codec) {
-    codec(ballot_term, is_trial, term, is_granted, has_forgotten, has_lost);
+    codec(request_term, is_pre_vote, term, is_granted, has_forgotten, has_lost);
   }
 };
 
 // The leader of this term has stepped down, and wants the receiver to stand at once.
-struct TakeOver {
+struct TimeoutNow {
   uint64_t term = 0;
 
   void visit(auto& codec) { codec(term); }

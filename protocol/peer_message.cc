@@ -96,9 +96,9 @@ std::string_view kind_name(MessageKind kind) {
   if (kind >= MessageKind::kAppend && kind <= MessageKind::kTransactionAnswer) {
     static constexpr std::string_view kOfLogs[] = {"append",
                                                    "appended",
-                                                   "ballot",
+                                                   "request-vote",
                                                    "vote",
-                                                   "take-over",
+                                                   "timeout-now",
                                                    "log-question",
                                                    "log-status",
                                                    "leads",

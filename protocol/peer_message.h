@@ -100,9 +100,9 @@ enum class MessageKind : uint8_t {
   // See log_messages.h.
   kAppend = 100,
   kAppended = 101,
-  kBallot = 102,
+  kRequestVote = 102,
   kVote = 103,
-  kTakeOver = 104,
+  kTimeoutNow = 104,
   kLogQuestion = 105,
   kLogStatus = 106,
   kLeads = 107,

@@ -352,13 +352,14 @@ Handled Consensus::handle_in(GroupMember& member, Now now, LinkId link, NodeInde
     case MessageKind::kAppended:
       return with_body<Appended>(message,
                                  [&](auto& body) { member.handle_appended(now, from, body); });
-    case MessageKind::kBallot:
-      return with_body<Ballot>(message,
-                               [&](auto& body) { member.handle_ballot(now, link, from, body); });
+    case MessageKind::kRequestVote:
+      return with_body<RequestVote>(
+          message, [&](auto& body) { member.handle_request_vote(now, link, from, body); });
     case MessageKind::kVote:
       return with_body<Vote>(message, [&](auto& body) { member.handle_vote(now, from, body); });
     default:
-      return with_body<TakeOver>(message, [&](auto& body) { member.handle_take_over(now, body); });
+      return with_body<TimeoutNow>(message,
+                                   [&](auto& body) { member.handle_timeout_now(now, body); });
   }
 }
 
@@ -526,7 +527,7 @@ bool Consensus::decide(View* view, uint16_t own_rank) {
     leaders->proposals += member->proposals();
     leaders->log_bytes += member->bytes();
     leaders->open_transactions += member->open_transactions();
-    leaders->has_heirs |= member->has_heir();
+    leaders->has_transferees |= member->has_transferee();
   }
   const bool has_stopped = std::ranges::any_of(
       serving_->all, [&](const SharedLeaderState& each) { return !contains(serving, each); });

@@ -13,9 +13,9 @@ namespace {
 
 // A leader that hears from no majority for so long steps down: the others may still hear it.
 constexpr int64_t kUnheardUs = 1000 * kMicrosPerMs;
-// An heir has answered so lately, and lacks no more than this.
-constexpr int64_t kHeirSilenceUs = 250 * kMicrosPerMs;
-constexpr uint64_t kHeirLagBytes = uint64_t{1} << 20;
+// A transferee has answered so lately, and lacks no more than this.
+constexpr int64_t kTransfereeSilenceUs = 250 * kMicrosPerMs;
+constexpr uint64_t kTransfereeLagBytes = uint64_t{1} << 20;
 constexpr int64_t kHandoverUs = 1000 * kMicrosPerMs;
 // Between two handovers of a leader that can serve: all nodes, or only some.
 constexpr int64_t kStaysUs = 5000 * kMicrosPerMs;
@@ -175,11 +175,12 @@ void GroupMember::handle_appended(Now now, NodeIndex from, const Appended& answe
   if (leader_state_->has_readers() != has_readers) leader_state_->set_readers(has_readers);
 }
 
-void GroupMember::handle_ballot(Now now, LinkId link, NodeIndex from, const Ballot& ballot) {
+void GroupMember::handle_request_vote(Now now, LinkId link, NodeIndex from,
+                                      const RequestVote& request) {
   constexpr size_t kHeldVotesMax = 64;
-  Vote vote = election_.handle_ballot(now, from, ballot);
+  Vote vote = election_.handle_request_vote(now, from, request);
   vote.has_lost = catch_up_.lacks_committed();
-  if (vote.is_trial || !vote.is_granted) {
+  if (vote.is_pre_vote || !vote.is_granted) {
     links_.answer(link, MessageKind::kVote, group_.id, vote);
   } else if (votes_.size() < kHeldVotesMax) {
     votes_.push_back({link, vote});
@@ -187,8 +188,8 @@ void GroupMember::handle_ballot(Now now, LinkId link, NodeIndex from, const Ball
 }
 
 void GroupMember::handle_vote(Now now, NodeIndex from, const Vote& vote) {
-  if (vote.is_granted && !vote.is_trial && !vote.has_lost) {
-    term_with_keys_ = std::max(term_with_keys_, vote.ballot_term);
+  if (vote.is_granted && !vote.is_pre_vote && !vote.has_lost) {
+    term_with_keys_ = std::max(term_with_keys_, vote.request_term);
   }
   election_.handle_vote(now, from, vote);
   take_part(now);
@@ -233,7 +234,7 @@ void GroupMember::take_part(Now now) {
     resolver_.reset();
     handover_.reset();
     serving_ = nullptr;
-    has_heir_ = false;
+    has_transferee_ = false;
     leader_state_->step_down(now.mono_us);
     ended_term_ = leader_state_->term();
     has_told_whole_ = false;
@@ -348,16 +349,17 @@ bool GroupMember::is_clean() const {
 
 // --- Leading ------------------------------------------------------------------------------------
 
-const Followers::Follower* GroupMember::find_heir(Now now) const {
-  const Followers::Follower* heir = nullptr;
+const Followers::Follower* GroupMember::find_transferee(Now now) const {
+  const Followers::Follower* transferee = nullptr;
   for (const Followers::Follower& each : followers_->all()) {
-    const bool is_fit =
-        each.is_whole && each.rank != LogLinks::kNoRank && links_.peers[each.node].is_linked &&
-        !links_.topology.is_gone(each.node) && now.mono_us - each.heard_us < kHeirSilenceUs &&
-        each.applied >= log_.base() && log_.bytes_between(each.applied, commit_) < kHeirLagBytes;
-    if (is_fit && (heir == nullptr || each.rank < heir->rank)) heir = &each;
+    const bool is_fit = each.is_whole && each.rank != LogLinks::kNoRank &&
+                        links_.peers[each.node].is_linked && !links_.topology.is_gone(each.node) &&
+                        now.mono_us - each.heard_us < kTransfereeSilenceUs &&
+                        each.applied >= log_.base() &&
+                        log_.bytes_between(each.applied, commit_) < kTransfereeLagBytes;
+    if (is_fit && (transferee == nullptr || each.rank < transferee->rank)) transferee = &each;
   }
-  return heir;
+  return transferee;
 }
 
 const Followers::Follower* GroupMember::find_proposer() const {
@@ -367,7 +369,7 @@ const Followers::Follower* GroupMember::find_proposer() const {
   return found == followers_->all().end() || is_whole() ? nullptr : &*found;
 }
 
-uint16_t GroupMember::rank_as_heir() const {
+uint16_t GroupMember::rank_as_transferee() const {
   const auto is_up = [this](NodeIndex node) {
     return node == links_.self || links_.peers[node].is_up;
   };
@@ -378,18 +380,18 @@ uint16_t GroupMember::rank_as_heir() const {
 }
 
 void GroupMember::hand_over(Now now, const Facts& facts) {
-  const Followers::Follower* heir = find_heir(now);
-  has_heir_ = heir != nullptr;
+  const Followers::Follower* transferee = find_transferee(now);
+  has_transferee_ = transferee != nullptr;
   const uint16_t rank = is_whole() ? links_.peers[links_.self].rank : LogLinks::kNoRank;
   if (const Followers::Follower* proposer = find_proposer(); proposer != nullptr && !handover_) {
     handover_ = {proposer->node, now.mono_us + kHandoverUs};
   }
   if (!handover_) {
-    if (heir == nullptr || heir->rank >= rank || facts.has_ended) return;
-    const bool is_for_cut = LogLinks::is_better_connected(heir->rank, rank);
+    if (transferee == nullptr || transferee->rank >= rank || facts.has_ended) return;
+    const bool is_for_cut = LogLinks::is_better_connected(transferee->rank, rank);
     const bool stays = now.mono_us - (is_for_cut ? kStaysInCutUs : kStaysUs) < handed_over_us_;
     if (stays && rank != LogLinks::kNoRank) return;
-    handover_ = {heir->node, now.mono_us + kHandoverUs, is_for_cut};
+    handover_ = {transferee->node, now.mono_us + kHandoverUs, is_for_cut};
     // The lanes have yet to learn that it has stopped serving.
     if (serving_ != nullptr) return;
   }
@@ -401,12 +403,12 @@ void GroupMember::hand_over(Now now, const Facts& facts) {
     handed_over_us_ = now.mono_us;
   } else if (is_done && std::min(to->stored, commit_) == leader_state_->last() &&
              now.mono_us >= followers_->reads_until_us()) {
-    TakeOver order{election_.term()};
+    TimeoutNow order{election_.term()};
     const NodeIndex node = to->node;
     election_.step_down(now);
     take_part(now);
     handed_over_us_ = now.mono_us;
-    (void)links_.send(node, MessageKind::kTakeOver, group_.id, order);
+    (void)links_.send(node, MessageKind::kTimeoutNow, group_.id, order);
   }
 }
 
@@ -589,9 +591,9 @@ void GroupMember::send_votes() {
   for (HeldVote& held : std::exchange(votes_, {})) {
     links_.answer(held.link, MessageKind::kVote, group_.id, held.vote);
   }
-  std::optional<Ballot> ballot = election_.take_ballot();
-  for (size_t i = 0; ballot && i < group_.members.size(); ++i) {
-    (void)links_.send(group_.members[i], MessageKind::kBallot, group_.id, *ballot);
+  std::optional<RequestVote> request = election_.take_vote_request();
+  for (size_t i = 0; request && i < group_.members.size(); ++i) {
+    (void)links_.send(group_.members[i], MessageKind::kRequestVote, group_.id, *request);
   }
 }
 
@@ -610,7 +612,7 @@ void GroupMember::answer_leader(Now now) {
   // It has promised nothing to a leader since it has voted for another.
   if (!answer || answer->term != election_.term()) return;
   answer->is_whole = is_whole;
-  answer->rank = rank_as_heir();
+  answer->rank = rank_as_transferee();
   answer->reads_asked_us = reads_.ask(now);
   answered_us_ = now.mono_us;
   links_.answer(leader_link_, MessageKind::kAppended, group_.id, *answer);

@@ -78,9 +78,11 @@ class GroupMember {
   void note_busy(Now now, NodeIndex node);
   void handle_append(Now now, LinkId link, NodeIndex from, const Append& message);
   void handle_appended(Now now, NodeIndex from, const Appended& answer);
-  void handle_ballot(Now now, LinkId link, NodeIndex from, const Ballot& ballot);
+  void handle_request_vote(Now now, LinkId link, NodeIndex from, const RequestVote& request);
   void handle_vote(Now now, NodeIndex from, const Vote& vote);
-  void handle_take_over(Now now, const TakeOver& order) { election_.handle_take_over(now, order); }
+  void handle_timeout_now(Now now, const TimeoutNow& order) {
+    election_.handle_timeout_now(now, order);
+  }
   // Of this group, or of a former one.
   void handle_status(Now now, NodeIndex from, GroupId group, const LogStatus& status);
   void handle_question(NodeIndex from, const TransactionQuestion& question) {
@@ -124,7 +126,7 @@ class GroupMember {
   // REQUIRES: it serves.
   [[nodiscard]] Lead lead() const;
   // It leads, and another member could.
-  [[nodiscard]] bool has_heir() const { return has_heir_; }
+  [[nodiscard]] bool has_transferee() const { return has_transferee_; }
   [[nodiscard]] uint64_t elections() const { return elections_; }
   [[nodiscard]] uint64_t undone() const { return undone_; }
   [[nodiscard]] uint64_t proposals() const { return proposals_; }  // Of a suffix.
@@ -171,9 +173,9 @@ class GroupMember {
   // REQUIRES: it leads.
   [[nodiscard]] bool is_established() const;
   void lead(Now now, const Facts& facts);
-  [[nodiscard]] const Followers::Follower* find_heir(Now now) const;
+  [[nodiscard]] const Followers::Follower* find_transferee(Now now) const;
   // What it tells the leader. It has none while it could not get a majority of votes.
-  [[nodiscard]] uint16_t rank_as_heir() const;
+  [[nodiscard]] uint16_t rank_as_transferee() const;
   [[nodiscard]] const Followers::Follower* find_proposer() const;
   void hand_over(Now now, const Facts& facts);
   void keep_read_lease(Now now, const Facts& facts);
@@ -225,7 +227,7 @@ class GroupMember {
   int64_t answered_us_ = 0;
   int64_t leader_ms_ = INT64_MIN;  // The log has all that the leader had at this time.
   std::vector<HeldVote> votes_;
-  bool has_heir_ = false;
+  bool has_transferee_ = false;
   bool has_moved_ = false;
   uint64_t elections_ = 0;
   uint64_t undone_ = 0;

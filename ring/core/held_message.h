@@ -63,9 +63,9 @@ class HeldMessages {
       case MessageKind::kDocument:
       case MessageKind::kAppend:
       case MessageKind::kAppended:
-      case MessageKind::kBallot:
+      case MessageKind::kRequestVote:
       case MessageKind::kVote:
-      case MessageKind::kTakeOver:
+      case MessageKind::kTimeoutNow:
       case MessageKind::kLogStatus:
       case MessageKind::kLeads:
       case MessageKind::kTransactionQuestion:

@@ -558,7 +558,8 @@ void RingNode::hand_over_writes(bool hurries) {
     std::this_thread::sleep_for(kLook);
     sum = figures();
   }
-  for (int i = 0; i < kLooks && view()->leaders->has_heirs; ++i) std::this_thread::sleep_for(kLook);
+  for (int i = 0; i < kLooks && view()->leaders->has_transferees; ++i)
+    std::this_thread::sleep_for(kLook);
   const auto has_all = [&](NodeIndex node) {
     const LaneFigures::Peer& peer = sum.peers[node];
     // A peer acknowledges nothing in dirty slots until it has pulled them from here.

@@ -117,9 +117,9 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   dyno::read_and_write<dyno::JoinAnswer>(bytes);
   dyno::read_and_write<dyno::Append>(bytes);
   dyno::read_and_write<dyno::Appended>(bytes);
-  dyno::read_and_write<dyno::Ballot>(bytes);
+  dyno::read_and_write<dyno::RequestVote>(bytes);
   dyno::read_and_write<dyno::Vote>(bytes);
-  dyno::read_and_write<dyno::TakeOver>(bytes);
+  dyno::read_and_write<dyno::TimeoutNow>(bytes);
   dyno::read_and_write<dyno::LogQuestion>(bytes);
   dyno::read_and_write<dyno::LogStatus>(bytes);
   dyno::read_and_write<dyno::Leads>(bytes);

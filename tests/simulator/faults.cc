@@ -292,7 +292,7 @@ void World::end_drained(NodeIndex node) {
   if (calm_ || process.steward->own_state() != NodeState::kLeaving || !blocked_.empty()) return;
   if (lock_hosts_ && lock_hosts_->is_busy(node)) return;
   if (routed_ && routed_->at(node).is_busy()) return;
-  if (process.steward->view()->leaders->has_heirs || !are_logs_sound()) return;
+  if (process.steward->view()->leaders->has_transferees || !are_logs_sound()) return;
   for (NodeIndex peer : process.topology->node(node).sharers) {
     if (process.lanes.back()->topology().epoch() != topology_.epoch()) return;
     const bool is_well = processes_[peer].up && !processes_[peer].paused &&

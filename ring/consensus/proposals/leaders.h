@@ -46,7 +46,7 @@ struct Leaders {
   uint64_t open_transactions = 0;  // In its logs.
   bool has_read_leases = false;    // Its followers may get them.
   bool has_been_sound = false;     // See Consensus::is_sound().
-  bool has_heirs = false;          // Some group that this node leads could be led by another.
+  bool has_transferees = false;    // Some group that this node leads could be led by another.
 };
 
 [[nodiscard]] inline uint64_t elections_of(const std::shared_ptr<const Leaders>& leaders) {

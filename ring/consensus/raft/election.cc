@@ -12,8 +12,8 @@ namespace {
 
 constexpr int64_t kTurnToStandUs = 40 * kMicrosPerMs;
 // Between the pre-votes of one member: a share of the time for which it has tried.
-constexpr int64_t kTrialLeastUs = 5 * kMicrosPerMs;
-constexpr int64_t kTrialMostUs = 100 * kMicrosPerMs;
+constexpr int64_t kPreVoteLeastUs = 5 * kMicrosPerMs;
+constexpr int64_t kPreVoteMostUs = 100 * kMicrosPerMs;
 // Doubled with each failure.
 constexpr int64_t kCandidacyUs = 150 * kMicrosPerMs;
 constexpr int kDoublingsMax = 4;
@@ -49,7 +49,7 @@ void Election::observe(Now now, uint64_t term) {
 
 void Election::step_down(Now now) {
   part_ = Part::kFollower;
-  ballot_.reset();
+  request_.reset();
   due_us_ = std::max(promised_us_, now.mono_us + (kCandidacyUs << failures_));
   has_waited_ = false;
 }
@@ -92,29 +92,29 @@ void Election::note_busy(Now now, NodeIndex node) {
   due_us_ = std::max(due_us_, now.mono_us + kPromiseUs);
 }
 
-Vote Election::handle_ballot(Now now, NodeIndex from, const Ballot& ballot) {
-  const bool is_returned = ballot.returned_term != 0 && leader_term_ <= ballot.returned_term;
+Vote Election::handle_request_vote(Now now, NodeIndex from, const RequestVote& request) {
+  const bool is_returned = request.returned_term != 0 && leader_term_ <= request.returned_term;
   const bool is_bound = leads() || (now.mono_us < promised_us_ && !is_returned &&
                                     !is_planted(PlantedFault::kVotesDespiteLease));
-  if (!is_bound && !ballot.is_trial) observe(now, ballot.term);
-  const bool is_free =
-      ballot.is_trial ? ballot.term > kept_.term
-                      : ballot.term == kept_.term && (kept_.vote == kNoNode || kept_.vote == from);
+  if (!is_bound && !request.is_pre_vote) observe(now, request.term);
+  const bool is_free = request.is_pre_vote ? request.term > kept_.term
+                                           : request.term == kept_.term &&
+                                                 (kept_.vote == kNoNode || kept_.vote == from);
   const bool has_all =
-      std::pair(ballot.last_term, ballot.last) >= std::pair(log_.last_term(), log_.last());
+      std::pair(request.last_term, request.last) >= std::pair(log_.last_term(), log_.last());
   const bool grants = !is_bound && is_free && has_all;
-  if (grants && !ballot.is_trial) {
+  if (grants && !request.is_pre_vote) {
     kept_.vote = from;
     step_down(now);
   }
-  return {ballot.term, ballot.is_trial, kept_.term, grants, kept_.has_forgotten};
+  return {request.term, request.is_pre_vote, kept_.term, grants, kept_.has_forgotten};
 }
 
 void Election::handle_vote(Now now, NodeIndex from, const Vote& vote) {
   observe(now, vote.term);
-  const bool is_awaited = vote.is_trial
-                              ? part_ == Part::kTrying && vote.ballot_term == kept_.term + 1
-                              : part_ == Part::kCandidate && vote.ballot_term == kept_.term;
+  const bool is_awaited = vote.is_pre_vote
+                              ? part_ == Part::kPreCandidate && vote.request_term == kept_.term + 1
+                              : part_ == Part::kCandidate && vote.request_term == kept_.term;
   if (!is_awaited || !vote.is_granted) return;
   votes_[from] = vote.has_forgotten;
   count_votes(now);
@@ -123,17 +123,17 @@ void Election::handle_vote(Now now, NodeIndex from, const Vote& vote) {
 void Election::count_votes(Now now) {
   const size_t quorum = group_.quorum(links_.topology);
   if (votes_.size() < quorum || !suffice(votes_, quorum)) return;
-  if (part_ == Part::kTrying) return stand(now, 0);
+  if (part_ == Part::kPreCandidate) return stand(now, 0);
   part_ = Part::kLeader;
   leader_ = links_.self;
   leader_term_ = kept_.term;
   knows_term_ = true;
   failures_ = 0;
-  ballot_.reset();
+  request_.reset();
   note_whole_log();
 }
 
-void Election::handle_take_over(Now now, const TakeOver& order) {
+void Election::handle_timeout_now(Now now, const TimeoutNow& order) {
   if (order.term == kept_.term && !leads()) stand(now, order.term);
 }
 
@@ -142,7 +142,7 @@ void Election::stand(Now now, uint64_t returned_term) {
   kept_.term = std::max(kept_.term + 1, static_cast<uint64_t>(std::max<int64_t>(now.unix_ms, 0)));
   kept_.vote = links_.self;
   votes_ = {{links_.self, kept_.has_forgotten}};
-  ballot_ = {kept_.term, false, log_.last(), log_.last_term(), returned_term};
+  request_ = {kept_.term, false, log_.last(), log_.last_term(), returned_term};
   due_us_ = now.mono_us + (kCandidacyUs << failures_);
   failures_ = std::min(failures_ + 1, kDoublingsMax);
   has_waited_ = false;
@@ -165,19 +165,19 @@ void Election::handle_timeout(Now now, bool is_ready) {
     due_us_ = now.mono_us + delay_us(is_ready);
     if (due_us_ > now.mono_us) return;
   }
-  if (part_ != Part::kTrying) {
-    part_ = Part::kTrying;
-    trying_since_us_ = now.mono_us;
+  if (part_ != Part::kPreCandidate) {
+    part_ = Part::kPreCandidate;
+    pre_vote_since_us_ = now.mono_us;
     votes_ = {{links_.self, kept_.has_forgotten}};
   }
-  ballot_ = {kept_.term + 1, true, log_.last(), log_.last_term()};
-  due_us_ =
-      now.mono_us + std::clamp((now.mono_us - trying_since_us_) / 2, kTrialLeastUs, kTrialMostUs);
+  request_ = {kept_.term + 1, true, log_.last(), log_.last_term()};
+  due_us_ = now.mono_us +
+            std::clamp((now.mono_us - pre_vote_since_us_) / 2, kPreVoteLeastUs, kPreVoteMostUs);
   count_votes(now);
 }
 
-std::optional<Ballot> Election::take_ballot() {
-  return std::exchange(ballot_, std::nullopt);
+std::optional<RequestVote> Election::take_vote_request() {
+  return std::exchange(request_, std::nullopt);
 }
 
 }  // namespace dyno

@@ -27,8 +27,8 @@ class Election {
  public:
   static constexpr int64_t kPromiseUs = 500 * kMicrosPerMs;
 
-  enum class Part : uint8_t { kFollower, kTrying, kCandidate, kLeader };
-  // What must be on disk before take_ballot() or a vote is sent.
+  enum class Part : uint8_t { kFollower, kPreCandidate, kCandidate, kLeader };
+  // What must be on disk before take_vote_request() or a vote is sent.
   struct Kept {
     uint64_t term = 0;
     NodeIndex vote = kNoNode;
@@ -59,9 +59,9 @@ class Election {
   void note_whole_log() { kept_.has_forgotten = false; }
   // What it has started with has turned out to be outdated.
   void forget(Now now);
-  [[nodiscard]] Vote handle_ballot(Now now, NodeIndex from, const Ballot& ballot);
+  [[nodiscard]] Vote handle_request_vote(Now now, NodeIndex from, const RequestVote& request);
   void handle_vote(Now now, NodeIndex from, const Vote& vote);
-  void handle_take_over(Now now, const TakeOver& order);
+  void handle_timeout_now(Now now, const TimeoutNow& order);
   void step_down(Now now);
   // It neither votes nor stands before then. REQUIRES: it does not lead.
   void promise(int64_t until_us);
@@ -70,7 +70,7 @@ class Election {
   void handle_timeout(Now now, bool is_ready);
   [[nodiscard]] int64_t next_timeout() const { return leads() ? kNever : due_us_; }
   // For all other members.
-  [[nodiscard]] std::optional<Ballot> take_ballot();
+  [[nodiscard]] std::optional<RequestVote> take_vote_request();
 
  private:
   // By member: whether it has forgotten.
@@ -95,9 +95,9 @@ class Election {
   int64_t promised_us_;
   int64_t due_us_;
   bool has_waited_ = false;  // For the members that are to stand first.
-  int64_t trying_since_us_ = 0;
+  int64_t pre_vote_since_us_ = 0;
   int failures_ = 0;  // Of candidacies in a row.
-  std::optional<Ballot> ballot_;
+  std::optional<RequestVote> request_;
 };
 
 }  // namespace dyno

@@ -7,7 +7,7 @@
 // the position that its disk has, and they store it. A node whose list lacks a position that a peer
 // remembers has been rolled back. Two rules make sure that it learns so in time:
 //
-// - On every link, a peer tells what it remembers before any ballot, vote or entry.
+// - On every link, a peer tells what it remembers before any vote request, vote or entry.
 // - A peer keeps a position until it sees a list that covers it. The node writes off its earlier
 //   starts only behind the records which say that its members have forgotten.
 #pragma once

@@ -342,13 +342,13 @@ TEST_CASE("the messages of the groups' logs are frozen") {
        {4, 1}, {1, 'x'}, {4, 1},  {1, 'y'}, {4, 1}, {1, 'z'}, {8, 17}, {1, 1},  {8, 18}});
   check_frozen(Appended{1, 2, 3, true, 4, {}, 5, false, 6, 7},
                {{8, 1}, {8, 2}, {8, 3}, {1, 1}, {8, 4}, {4, 0}, {8, 5}, {1, 0}, {2, 6}, {8, 7}});
-  check_frozen(Ballot{2, true, 3, 4, 5}, {{8, 2}, {1, 1}, {8, 3}, {8, 4}, {8, 5}});
+  check_frozen(RequestVote{2, true, 3, 4, 5}, {{8, 2}, {1, 1}, {8, 3}, {8, 4}, {8, 5}});
   check_frozen(Vote{2, false, 3, true, false, true},
                {{8, 2}, {1, 0}, {8, 3}, {1, 1}, {1, 0}, {1, 1}});
   check_frozen(TransactionQuestion{2, {{{3, 4}, 5}}}, {{8, 2}, {4, 1}, {8, 3}, {8, 4}, {8, 5}});
   check_frozen(TransactionAnswer{2, {{3, 4}}, {{5, 6}}},
                {{8, 2}, {4, 1}, {8, 3}, {8, 4}, {4, 1}, {8, 5}, {8, 6}});
-  check_frozen(TakeOver{2}, {{8, 2}});
+  check_frozen(TimeoutNow{2}, {{8, 2}});
   check_frozen(LogQuestion{2}, {{8, 2}});
   check_frozen(LogStatus{2, 3, true, false, true, 4, 5, 6},
                {{8, 2}, {8, 3}, {1, 1}, {1, 0}, {1, 1}, {8, 4}, {4, 5}, {8, 6}});

@@ -48,8 +48,8 @@ struct Restarted : LogParts {
     return messages.back();
   }
   void grant() {
-    const auto ballot = take_last(MessageKind::kBallot).as<Ballot>();
-    member->handle_vote(now, 1, {ballot.term, ballot.is_trial, 2, true, false});
+    const auto request = take_last(MessageKind::kRequestVote).as<RequestVote>();
+    member->handle_vote(now, 1, {request.term, request.is_pre_vote, 2, true, false});
     advance();
   }
   // Node 1 answers the last message.
@@ -212,7 +212,7 @@ TEST_CASE_FIXTURE(LastCopy, "the last copy of a key goes through the log, with i
   member->handle_append(now, kLink, 1, append);
   advance();
   REQUIRE(take(outbox.to_links[kLink]).back().as<Appended>().rank == LogLinks::kMustLead);
-  member->handle_take_over(now, {append.term});
+  member->handle_timeout_now(now, {append.term});
   outbox.to_nodes.clear();
   advance();
   grant();
@@ -233,7 +233,7 @@ TEST_CASE_FIXTURE(Restarted,
   win();
   member->lose_keys();
   acknowledge(3, /*is_whole=*/false, LogLinks::kMustLead);
-  CHECK(take_last(MessageKind::kTakeOver).as<TakeOver>().term != 0);
+  CHECK(take_last(MessageKind::kTimeoutNow).as<TimeoutNow>().term != 0);
 }
 
 TEST_CASE_FIXTURE(Restarted, "no transaction is called absent while a suffix may yet decide it") {
@@ -269,12 +269,12 @@ TEST_CASE_FIXTURE(Restarted, "a leader serves only beside a whole follower") {
 TEST_CASE_FIXTURE(
     Restarted,
     "it votes when the promise of its former process has ended, and the disk has the vote") {
-  const Ballot ballot{.term = 3, .last = 2, .last_term = 2};
-  member->handle_ballot(now, kLink, 1, ballot);
+  const RequestVote request{.term = 3, .last = 2, .last_term = 2};
+  member->handle_request_vote(now, kLink, 1, request);
   CHECK(!take_one(outbox.to_links[kLink], MessageKind::kVote).as<Vote>().is_granted);
   pass(Election::kPromiseUs);
   disk.synced = disk.end();
-  member->handle_ballot(now, kLink, 1, ballot);
+  member->handle_request_vote(now, kLink, 1, request);
   advance();
   CHECK(outbox.to_links[kLink].empty());
   disk.synced = disk.end();

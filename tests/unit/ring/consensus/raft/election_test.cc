@@ -21,22 +21,23 @@ struct Voter : LogParts {
     append_entries(log, {4, 4});
   }
 
-  bool grants(NodeIndex from, const Ballot& ballot) {
-    return election.handle_ballot(now, from, ballot).is_granted;
+  bool grants(NodeIndex from, const RequestVote& request) {
+    return election.handle_request_vote(now, from, request).is_granted;
   }
-  static Ballot ballot_of(uint64_t term) { return {.term = term, .last = 2, .last_term = 4}; }
+  static RequestVote request_of(uint64_t term) { return {.term = term, .last = 2, .last_term = 4}; }
   // Lets time pass until it asks the others.
-  Ballot next_ballot(bool is_ready = true) {
+  RequestVote next_request(bool is_ready = true) {
     for (int i = 0; i < 10; ++i) {
-      if (const std::optional<Ballot> ballot = election.take_ballot()) return *ballot;
+      if (const std::optional<RequestVote> request = election.take_vote_request()) return *request;
       pass(std::max<int64_t>(election.next_timeout() - now.mono_us, 0));
       election.handle_timeout(now, is_ready);
     }
     FAIL("it asks nobody");
     return {};
   }
-  void grant(NodeIndex from, const Ballot& ballot, bool has_forgotten = false) {
-    election.handle_vote(now, from, {ballot.term, ballot.is_trial, kTerm, true, has_forgotten});
+  void grant(NodeIndex from, const RequestVote& request, bool has_forgotten = false) {
+    election.handle_vote(now, from,
+                         {request.term, request.is_pre_vote, kTerm, true, has_forgotten});
   }
 
   Election election;
@@ -46,18 +47,18 @@ TEST_CASE_FIXTURE(Voter, "it votes once in a term, and only for a log that is as
   CHECK(!grants(1, {.term = 6, .last = 1, .last_term = 4}));
   CHECK(!grants(1, {.term = 6, .last = 9, .last_term = 3}));
   CHECK(grants(1, {.term = 6, .last = 1, .last_term = 5}));
-  CHECK(!grants(2, ballot_of(6)));
-  CHECK(grants(1, ballot_of(6)));
-  CHECK(grants(2, ballot_of(7)));
-  CHECK(!grants(2, ballot_of(6)));
+  CHECK(!grants(2, request_of(6)));
+  CHECK(grants(1, request_of(6)));
+  CHECK(grants(2, request_of(7)));
+  CHECK(!grants(2, request_of(6)));
   CHECK(election.kept() == Election::Kept{7, 2, false});
 }
 
 TEST_CASE_FIXTURE(Voter, "a pre-vote changes nothing") {
   const Election::Kept before = election.kept();
-  CHECK(grants(1, {.term = 6, .is_trial = true, .last = 2, .last_term = 4}));
-  CHECK(!grants(1, {.term = kTerm, .is_trial = true, .last = 2, .last_term = 4}));
-  CHECK(next_ballot().is_trial);
+  CHECK(grants(1, {.term = 6, .is_pre_vote = true, .last = 2, .last_term = 4}));
+  CHECK(!grants(1, {.term = kTerm, .is_pre_vote = true, .last = 2, .last_term = 4}));
+  CHECK(next_request().is_pre_vote);
   CHECK(election.kept() == before);
 }
 
@@ -66,34 +67,34 @@ TEST_CASE_FIXTURE(Voter,
                       Finds{PlantedFault::kVotesDespiteLease}) {
   election.follow(now, 1);
   pass(Election::kPromiseUs - 1);
-  Ballot ballot = ballot_of(6);
-  CHECK(!grants(2, ballot));
-  ballot.returned_term = kTerm - 1;
-  CHECK(!grants(2, ballot));
+  RequestVote request = request_of(6);
+  CHECK(!grants(2, request));
+  request.returned_term = kTerm - 1;
+  CHECK(!grants(2, request));
   CHECK((election.term() == kTerm && election.next_timeout() > now.mono_us));
   SUBCASE("it has") {
-    ballot.returned_term = kTerm;
+    request.returned_term = kTerm;
   }
   SUBCASE("the time is up") {
     pass(1);
   }
-  CHECK(grants(2, ballot));
+  CHECK(grants(2, request));
 }
 
 TEST_CASE_FIXTURE(Voter, "it leads after a pre-vote and a vote, until it sees a later term") {
-  const Ballot trial = next_ballot();
-  grant(1, trial);
-  const Ballot ballot = next_ballot();
-  CHECK((!ballot.is_trial && std::cmp_equal(ballot.term, now.unix_ms)));
-  grant(2, trial);
-  grant(2, ballot_of(ballot.term - 1));
-  election.handle_vote(now, 2, {.ballot_term = ballot.term, .term = ballot.term});
+  const RequestVote pre_vote = next_request();
+  grant(1, pre_vote);
+  const RequestVote request = next_request();
+  CHECK((!request.is_pre_vote && std::cmp_equal(request.term, now.unix_ms)));
+  grant(2, pre_vote);
+  grant(2, request_of(request.term - 1));
+  election.handle_vote(now, 2, {.request_term = request.term, .term = request.term});
   CHECK(election.part() == kCandidate);
-  grant(1, ballot);
+  grant(1, request);
   CHECK(election.leads());
-  CHECK(!grants(2, ballot_of(ballot.term + 1)));
+  CHECK(!grants(2, request_of(request.term + 1)));
   CHECK(election.leads());
-  election.observe(now, ballot.term + 1);
+  election.observe(now, request.term + 1);
   CHECK(election.part() == kFollower);
 }
 
@@ -103,10 +104,10 @@ TEST_CASE("a member that has forgotten counts only if all agree who are waited f
       Voter voter(is_self);
       voter.links.peers[2].is_given_up = is_excused;
       for (const Election::Part next : {kCandidate, kLeader}) {
-        const Ballot ballot = voter.next_ballot();
-        voter.grant(1, ballot, !is_self);
+        const RequestVote request = voter.next_request();
+        voter.grant(1, request, !is_self);
         CHECK((voter.election.part() == next) == is_excused);
-        voter.grant(2, ballot, /*has_forgotten=*/true);
+        voter.grant(2, request, /*has_forgotten=*/true);
         CHECK(voter.election.part() == next);
       }
       CHECK(!voter.election.kept().has_forgotten);
@@ -127,7 +128,7 @@ TEST_CASE("members stand in the order of their ranks, and those that could serve
     Voter voter;
     voter.links.peers[0].rank = rank;
     const int64_t since_us = voter.now.mono_us;
-    (void)voter.next_ballot(is_ready);
+    (void)voter.next_request(is_ready);
     return voter.now.mono_us - since_us;
   };
   CHECK(delay_us(1, true) == 0);
@@ -145,16 +146,16 @@ TEST_CASE_FIXTURE(Voter, "it does not stand while its leader is busy, but promis
     CHECK(election.next_timeout() == now.mono_us + Election::kPromiseUs);
     pass(Election::kPromiseUs);
   }
-  CHECK(grants(2, ballot_of(6)));
+  CHECK(grants(2, request_of(6)));
 }
 
-TEST_CASE_FIXTURE(Voter, "an heir stands at once, but not by the order of a former leader") {
+TEST_CASE_FIXTURE(Voter, "a transferee stands at once, but not by the order of a former leader") {
   election.follow(now, 1);
-  election.handle_take_over(now, {kTerm - 1});
+  election.handle_timeout_now(now, {kTerm - 1});
   CHECK(election.part() == kFollower);
-  election.handle_take_over(now, {kTerm});
-  const Ballot ballot = election.take_ballot().value_or(Ballot{});
-  CHECK((!ballot.is_trial && ballot.returned_term == kTerm));
+  election.handle_timeout_now(now, {kTerm});
+  const RequestVote request = election.take_vote_request().value_or(RequestVote{});
+  CHECK((!request.is_pre_vote && request.returned_term == kTerm));
 }
 
 }  // namespace
