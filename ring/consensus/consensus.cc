@@ -369,20 +369,20 @@ const Group* Consensus::find_anywhere(GroupId id) const {
   return found == unswitched_.end() ? nullptr : &*found;
 }
 
-std::vector<SharedDraft> Consensus::take_orphans() {
+std::vector<SharedIntent> Consensus::take_orphans() {
   if (!has_orphans_) return {};
-  std::vector<SharedDraft> orphans = context_.shared.drafts().all();
-  std::erase_if(orphans, [this](const SharedDraft& draft) {
-    return find(draft->leader_state().group().id) != nullptr;
+  std::vector<SharedIntent> orphans = context_.shared.intents().all();
+  std::erase_if(orphans, [this](const SharedIntent& intent) {
+    return find(intent->leader_state().group().id) != nullptr;
   });
   has_orphans_ = !orphans.empty();
-  std::erase_if(orphans, [](const SharedDraft& draft) {
-    draft->abort(Draft::State::kPrepared);
-    return draft->state() != Draft::State::kAborted;
+  std::erase_if(orphans, [](const SharedIntent& intent) {
+    intent->abort(WriteIntent::State::kPrepared);
+    return intent->state() != WriteIntent::State::kAborted;
   });
-  std::erase_if(orphans, [this](const SharedDraft& draft) {
-    const EntryStore::Rollback rollback = draft->roll_back(context_.store);
-    if (rollback == EntryStore::Rollback::kGivenUp) reject(draft->frames(), /*is_stored=*/false);
+  std::erase_if(orphans, [this](const SharedIntent& intent) {
+    const EntryStore::Rollback rollback = intent->roll_back(context_.store);
+    if (rollback == EntryStore::Rollback::kGivenUp) reject(intent->frames(), /*is_stored=*/false);
     is_due_ |= rollback == EntryStore::Rollback::kGoesOn;
     return rollback == EntryStore::Rollback::kGoesOn;
   });
@@ -421,7 +421,7 @@ std::vector<Consensus::Committed> Consensus::advance(Now now, const Facts& facts
   if (now_us_ != 0 && now.mono_us - now_us_ > kLateUs) note_busy(now, links_.self);
   now_us_ = now.mono_us;
   std::vector<Committed> committed;
-  const std::vector<SharedDraft> orphans = take_orphans();
+  const std::vector<SharedIntent> orphans = take_orphans();
   erase_ended();
   if (members_.empty() && orphans.empty()) {
     if (expiry_limit_ms_ != INT64_MAX) publish(now);
@@ -472,7 +472,7 @@ std::vector<Consensus::Committed> Consensus::advance(Now now, const Facts& facts
   is_due_ |= context_.shared.has_written();
   publish(now);
   // Not earlier: until then only they keep their keys from being exported.
-  for (const SharedDraft& draft : orphans) draft->close();
+  for (const SharedIntent& intent : orphans) intent->close();
   if (!has_moved) return committed;
   context_.shared.messages().release();
   for (const uint16_t lane : context_.shared.note_move()) {

@@ -104,9 +104,9 @@ class Consensus {
                                   const PeerMessage& message);
   [[nodiscard]] Handled look_for_rollback(Now now, LinkId link, NodeIndex from,
                                           std::string_view extensions);
-  // The aborted drafts of groups that have ended while this node was deposed. It rolls them back,
+  // The aborted intents of groups that have ended while this node was deposed. It rolls them back,
   // and returns those that are to be closed.
-  [[nodiscard]] std::vector<SharedDraft> take_orphans();
+  [[nodiscard]] std::vector<SharedIntent> take_orphans();
   // Those of transactions; some are for this node.
   void send(Now now, TransactionResolver::Messages messages);
   // Null if the group has ended for all its members, or has yet to begin.

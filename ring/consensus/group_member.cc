@@ -38,7 +38,7 @@ GroupMember::GroupMember(Now now, Group group, const MemberContext& context, Kep
       catch_up_(group_, links_, context.repair, context.draw + group_.id),
       dirty_(group_, links_, context.store, context.repair, ~(context.draw + group_.id)),
       applier_(group_.id, log_, context.store, catch_up_, dirty_),
-      cleanup_(group_.id, context.shared.drafts(), context.store, applier_),
+      cleanup_(group_.id, context.shared.intents(), context.store, applier_),
       election_(group_, links_, log_, restore(kept, is_new),
                 now.mono_us + (kept == nullptr && !is_planted(PlantedFault::kForgetfulVotes)
                                    ? 0
@@ -62,7 +62,7 @@ Election::Kept GroupMember::restore(KeptLog* kept, bool is_new) {
   if (!state.is_whole) catch_up_.lack(nullptr, state.applied, state.has_lost);
   if (!state.keeps_suffix) applier_.break_suffix();
   restore_leader_states();
-  if (!withheld.empty() && !is_planted(PlantedFault::kRestartKeepsDrafts)) {
+  if (!withheld.empty() && !is_planted(PlantedFault::kRestartKeepsIntents)) {
     applier_.reject(withheld, /*is_stored=*/true);
   }
   for (SharedEntry& entry : strays) {
@@ -258,7 +258,7 @@ void GroupMember::take_part(Now now) {
 
 void GroupMember::end_term() {
   if (leader_state_ == nullptr) return;
-  if (!context_.shared.drafts().of(group_.id).empty()) torn_term_ = leader_state_->term();
+  if (!context_.shared.intents().of(group_.id).empty()) torn_term_ = leader_state_->term();
   append_own(std::exchange(leader_state_, nullptr)->end());
 }
 
@@ -420,7 +420,7 @@ void GroupMember::resolve(Now now) {
 
 bool GroupMember::has_no_transactions() const {
   return commit_ == leader_state_->last() && open_.all().empty() &&
-         context_.shared.drafts().of(group_.id).empty();
+         context_.shared.intents().of(group_.id).empty();
 }
 
 // What the witness lacks is not trimmed, so the log may grow only by so much without it.
@@ -478,9 +478,9 @@ void GroupMember::advance(Now now, const Facts& facts, std::vector<SharedEntry>*
   if (followers_ && facts.seal > sealed_ && is_established() && has_no_transactions()) {
     write_empty({.seal = sealed_ = facts.seal});
   }
-  // Its drafts are about to be undone, and a late command would build on what is left of their
+  // Its intents are about to be undone, and a late command would build on what is left of their
   // keys.
-  if (!followers_ && !context_.shared.drafts().of(group_.id).empty()) end_term();
+  if (!followers_ && !context_.shared.intents().of(group_.id).empty()) end_term();
   has_moved_ |= cleanup_.advance(now, followers_ ? leader_state_.get() : nullptr);
   save(now);
   if (followers_) {
@@ -513,7 +513,7 @@ void GroupMember::advance(Now now, const Facts& facts, std::vector<SharedEntry>*
   DYNO_CHECK(followers_.has_value() == election_.leads());
 }
 
-// A before-image may have writes of a rejected entry, so drafts come first. Only a
+// A before-image may have writes of a rejected entry, so intents come first. Only a
 // leader can tell that the others have begun anew.
 bool GroupMember::may_undo() const {
   return !cleanup_.may_roll_back() && (dirty_.empty() || leader_ != kNoNode);
@@ -601,7 +601,7 @@ void GroupMember::answer_leader(Now now) {
   const uint64_t stored =
       is_planted(PlantedFault::kAcksBeforeSync) ? log_.last() : records_.stored();
   if (stored < log_.last() && now.mono_us - answered_us_ >= kAnswerUs) receiver_.hurry();
-  // The leader relies on it as a witness, so no late command, draft or restart may soil its keys.
+  // The leader relies on it as a witness, so no late command, intent or restart may soil its keys.
   // A disk that fails later confirms nothing, but keeps what it had.
   const bool has_cleaned =
       cleaned_term_ == ended_term_ && (has_told_whole_ || records_.has_cleaned());

@@ -11,7 +11,7 @@
 //   KeyCatchUp    what they lack
 //   DirtyKeys     what they must not have
 //   LeaseHolder   as a follower: whether reads are answered from them
-//   OpenTransactions, TransactionResolver, DraftCleanup    transactions over several groups
+//   OpenTransactions, TransactionResolver, IntentCleanup    transactions over several groups
 //
 // A leader serves once it is whole, has applied the first entry of its term, and has a witness
 // (followers.h). It hands over to a
@@ -25,7 +25,7 @@
 #include <vector>
 
 #include "ring/consensus/apply/catch_up.h"
-#include "ring/consensus/apply/draft_cleanup.h"
+#include "ring/consensus/apply/intent_cleanup.h"
 #include "ring/consensus/apply/log_applier.h"
 #include "ring/consensus/apply/transaction_resolver.h"
 #include "ring/consensus/log/owed_writes.h"
@@ -201,7 +201,7 @@ class GroupMember {
   OwedWrites owed_;
   OpenTransactions open_{log_};
   LeaseHolder reads_{log_, open_, context_.store};
-  DraftCleanup cleanup_;
+  IntentCleanup cleanup_;
   std::optional<TransactionResolver> resolver_;
   TransactionResolver::Messages messages_;
   std::vector<SharedLeaderState>
@@ -214,7 +214,7 @@ class GroupMember {
   SharedLeaderState served_;
   uint32_t sealed_ = 0;             // In that leader state.
   uint64_t inherited_through_ = 0;  // Its first entry, or the last that it has proposed again.
-  uint64_t torn_term_ = 0;          // The last of a leader state that has ended with drafts.
+  uint64_t torn_term_ = 0;          // The last of a leader state that has ended with intents.
   bool has_inherited_ = false;
   uint64_t salvaged_term_ = 0;   // Leader states up to this one have had their entries salvaged.
   uint64_t term_with_keys_ = 0;  // The last in which it, or one of its voters, has lost none.

@@ -91,10 +91,10 @@ enum class PlantedFault : uint8_t {
   kForgetsDecisions,     // A decision is forgotten before all participants have finished.
   kAbsentWhileHeld,      // A group calls a transaction absent that it may still decide.
   kKeepsAborted,         // A leader keeps what an aborted transaction has written.
-  kExportsDrafts,        // Repair passes on what an undecided transaction has written.
+  kExportsIntents,       // Repair passes on what an undecided transaction has written.
   kTrimsOpen,            // A log is trimmed beyond the records of an open transaction.
   kTrustsOldLocks,       // A transaction does not check that its leaders still lead.
-  kRestartKeepsDrafts,   // A restarted leader keeps what undecided transactions have written.
+  kRestartKeepsIntents,  // A restarted leader keeps what undecided transactions have written.
   kCommitsPastReaders,   // A leader commits without a follower that has a read lease.
   kReadsUnmerged,        // A follower answers reads although it has yet to merge a write.
   kReadsUndecided,       // Or although a transaction has written the key.

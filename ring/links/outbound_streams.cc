@@ -65,7 +65,7 @@ void OutboundStreams::ship(const Consensus::Committed& committed) {
   std::vector<NodeIndex> except;
   std::ranges::remove_copy_if(topology_.node(identity_.self).sharers, std::back_inserter(except),
                               lacks_it);
-  // An inherited draft has the stamps of another rack, in whose name this node cannot write.
+  // An inherited intent has the stamps of another rack, in whose name this node cannot write.
   if (stamp_rack(committed.entry->stamp) != topology_.node(identity_.self).rack_number) {
     const std::vector<Token> tokens = entries_.tokens_in(committed.entry->frames);
     for (const NodeIndex node : streams_.receivers(tokens)) {

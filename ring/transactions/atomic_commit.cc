@@ -10,7 +10,7 @@ namespace {
 bool writes(const AtomicCommit::Member& member) {
   return !member.standing.groups.empty() &&
          (member.has_commands ||
-          std::ranges::any_of(member.standing.groups, &LockStanding::InGroup::has_draft));
+          std::ranges::any_of(member.standing.groups, &LockStanding::InGroup::has_intent));
 }
 
 }  // namespace
@@ -64,8 +64,8 @@ void AtomicCommit::prepared(Member& member, LockReply reply) {
   if (std::exchange(member.has_commands, false)) member.reply = std::move(reply.bytes);
   member.is_released = &member != decider_;
   const size_t before = participants_.size();
-  for (const auto& [group_term, has_draft] : reply.standing.groups) {
-    if (has_draft && group_term.group != decider_name_.group) participants_.push_back(group_term);
+  for (const auto& [group_term, has_intent] : reply.standing.groups) {
+    if (has_intent && group_term.group != decider_name_.group) participants_.push_back(group_term);
   }
   if (participants_.size() != before) unfinished_.push_back(&member);
   if (--missing_ == 0) decide();

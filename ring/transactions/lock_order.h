@@ -33,9 +33,9 @@ struct LockOrder {
     kAsk = 5,      // Another owner is in doubt. After kGone, no kCommit is accepted.
     kResolve = 6,  // As kCommit, from the owner itself, which has learnt that another has.
     // In the place of kCommit if it is atomic. The first two run what kLock has brought.
-    kPrepare = 7,  // All drafts but that in the decider's group. Releases, unless it has that one.
-    kDecide = 8,   // Commits that draft, and releases.
-    kFinish = 9,   // Commits the prepared drafts.
+    kPrepare = 7,  // All intents but that in the decider's group. Releases, unless it has that one.
+    kDecide = 8,   // Commits that intent, and releases.
+    kFinish = 9,   // Commits the prepared intents.
   };
 
   // It runs the commands that an earlier kLock has brought.

@@ -13,7 +13,7 @@
 // Locks expire `timeout_us` after their coordinator was last heard. After half of that, a prepared
 // transaction is in doubt: it accepts no commit any more, and goes to a DoubtResolver. The locks
 // of an atomic one outlast its end for as long as they are pinned
-// (ring/consensus/proposals/draft.h).
+// (ring/consensus/proposals/write_intent.h).
 #pragma once
 
 #include <atomic>
@@ -41,7 +41,7 @@ struct Doubt {
   std::vector<RequestKey> keys;
 };
 
-class LockTable final : public DraftLocks {
+class LockTable final : public IntentLocks {
  public:
   struct Counts {
     uint64_t holders = 0;  // At present.
@@ -69,7 +69,7 @@ class LockTable final : public DraftLocks {
   // As the order kRelease.
   void release(int64_t now_us, const LockOrder& order);
 
-  // DraftLocks.
+  // IntentLocks.
   [[nodiscard]] bool may_decide(TransactionId id) const override;
   [[nodiscard]] LockPin seize(TransactionId id, std::span<const Token> tokens,
                               bool is_whole) override;

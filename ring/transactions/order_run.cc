@@ -56,30 +56,31 @@ bool OrderRun::take_part(const Place& place, const Outbox::Run& run) {
   return participant_->join(*run.leader_states, run.keys);
 }
 
-std::vector<SharedDraft> OrderRun::end(const Place& place, const Outbox::Run& run,
-                                       Receipt* receipt) {
-  std::vector<SharedDraft> committed;
+std::vector<SharedIntent> OrderRun::end(const Place& place, const Outbox::Run& run,
+                                        Receipt* receipt) {
+  std::vector<SharedIntent> committed;
   bool releases = order_.verb == LockOrder::Verb::kDecide;
   if (releases) {
-    const Draft::Commit decision{
+    const WriteIntent::Commit decision{
         .participants = order_.participants, .ticket = run.ticket, .now_us = place.now_us};
-    if (SharedDraft draft = participant_->decide(decision, receipt)) committed = {std::move(draft)};
+    if (SharedIntent intent = participant_->decide(decision, receipt))
+      committed = {std::move(intent)};
   } else if (order_.verb == LockOrder::Verb::kPrepare) {
     participant_->prepare(order_.decider, place.now_us, receipt);
     releases = std::ranges::none_of(participant_->standing(0, 0).groups, [&](const auto& each) {
       return each.group_term.group == order_.decider.group;
     });
   } else if (order_.verb == LockOrder::Verb::kFinish && run.leader_states != nullptr) {
-    for (SharedDraft& draft : place.logs.drafts().of(order_.id)) {
+    for (SharedIntent& intent : place.logs.intents().of(order_.id)) {
       const auto is_its = [&](const SharedLeaderState& each) {
-        return each.get() == &draft->leader_state();
+        return each.get() == &intent->leader_state();
       };
-      if (draft->is_inherited() || std::ranges::none_of(run.leader_states->all, is_its) ||
-          !draft->commit({.now_us = place.now_us})) {
+      if (intent->is_inherited() || std::ranges::none_of(run.leader_states->all, is_its) ||
+          !intent->commit({.now_us = place.now_us})) {
         continue;
       }
-      receipt->note_written(draft->leader_state(), draft->index());
-      committed.push_back(std::move(draft));
+      receipt->note_written(intent->leader_state(), intent->index());
+      committed.push_back(std::move(intent));
     }
   }
   if (releases) place.table.release(place.now_us, order_);
@@ -107,9 +108,9 @@ std::string OrderRun::conclude(const Place& place, const Outbox::Run& run, std::
     participant_ = nullptr;
     return std::string(replies);
   }
-  for (const SharedDraft& draft : end(place, run, receipt)) {
+  for (const SharedIntent& intent : end(place, run, receipt)) {
     if (!run.keeps_frames) break;
-    for (Frame& frame : place.store.split(draft->frames(), draft->stamp())) {
+    for (Frame& frame : place.store.split(intent->frames(), intent->stamp())) {
       frames->emplace_back(std::move(frame)).is_in_log = true;
     }
   }

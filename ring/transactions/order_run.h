@@ -68,9 +68,9 @@ class OrderRun {
     return order_.verb != LockOrder::Verb::kLock && order_.is_exclusive;
   }
   [[nodiscard]] bool take_part(const Place& place, const Outbox::Run& run);
-  // The drafts that it has committed.
-  [[nodiscard]] std::vector<SharedDraft> end(const Place& place, const Outbox::Run& run,
-                                             Receipt* receipt);
+  // The intents that it has committed.
+  [[nodiscard]] std::vector<SharedIntent> end(const Place& place, const Outbox::Run& run,
+                                              Receipt* receipt);
 
   LockOrder order_;
   LockVerdict verdict_ = LockVerdict::kGone;

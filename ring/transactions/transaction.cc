@@ -117,11 +117,11 @@ LockOrder Transaction::order(LockOrder::Verb verb) const {
 
 LockOrder Transaction::lock_order(bool is_patient) const {
   LockOrder lock = order(LockOrder::Verb::kLock);
-  const bool is_writer = has_written_ || has_drafts_;
+  const bool is_writer = has_written_ || has_intents_;
   lock.is_patient = is_patient || has_turn_ || is_writer;
   lock.age = has_turn_ ? kTurnAge : is_writer ? kWriterAge : age_;
   if (is_atomic_ && !is_patient && !has_turn_ && !has_written_) {
-    lock.patience_us = has_drafts_ ? kWriterPatienceUs : kReaderPatienceUs;
+    lock.patience_us = has_intents_ ? kWriterPatienceUs : kReaderPatienceUs;
   }
   return lock;
 }
@@ -189,7 +189,7 @@ void Transaction::end_attempt(LockReply reply) {
     return std::exchange(locked_, {})({});
   }
   if (may_end() && reply.verdict == LockVerdict::kDone && !parts_.front().reply.empty()) {
-    (is_atomic_ ? has_drafts_ : has_written_) = true;
+    (is_atomic_ ? has_intents_ : has_written_) = true;
     // Its next step finds out whether it still has its locks.
     return std::exchange(locked_, {})({});
   }
@@ -405,7 +405,7 @@ void Transaction::lock_further(std::vector<Part> parts, LockOrder order, Then th
     if (is_atomic_ && !has_written_) {
       const bool is_defeated = reply.verdict == LockVerdict::kBusy;
       defeats_ += is_defeated ? 1 : 0;
-      has_deadlocked_ |= is_defeated && has_drafts_;
+      has_deadlocked_ |= is_defeated && has_intents_;
       return then(failure(error_of(std::move(reply))));
     }
     const bool has_moved = reply.bytes == kMovedError;
@@ -515,13 +515,13 @@ void Transaction::step(Step step, std::function<void(LockReply)> then) {
   request.keys = std::move(step.keys);
   request.write = true;
   request.repeatable = false;
-  // Other data centers get nothing of a draft.
+  // Other data centers get nothing of an intent.
   const bool is_withheld = is_atomic_ && (!step.is_whole || step.writes);
   request.level = is_withheld ? Level::kDcQuorum : step.is_whole ? Level::kDcOne : level_;
   request.context += step.work.context;
   request.command = std::move(step.work.commands);
   ++counts_.round_trips;
-  has_drafts_ |= step.writes && is_withheld;
+  has_intents_ |= step.writes && is_withheld;
   const bool lasts = step.writes && !is_withheld;
   const auto ended = std::make_shared<std::function<void(LockReply)>>(
       [self = shared_from_this(), lasts, node = step.node, asked_us = host_.now().mono_us,
@@ -537,7 +537,7 @@ void Transaction::step(Step step, std::function<void(LockReply)> then) {
     const auto open = weak.lock();
     if (open != nullptr && *open) std::exchange(*open, {})({LockVerdict::kUnknown});
   };
-  // A draft names its client too, whose reply waits for the compactions that it causes.
+  // An intent names its client too, whose reply waits for the compactions that it causes.
   const uint64_t reader = step.writes ? client_ : 0;
   host_.send({std::move(request), lasts ? client_ : 0, reader}, [ended](std::string answer) {
     if (*ended) std::exchange(*ended, {})(read_verdict(std::move(answer)));
@@ -575,7 +575,7 @@ void Transaction::release() {
                [](const std::string&) {});
   }
   id_ = {};
-  has_turn_ = has_drafts_ = is_locking_ = false;
+  has_turn_ = has_intents_ = is_locking_ = false;
   interrupt_ = {};
   commit_.reset();
   placed_.clear();
@@ -616,7 +616,7 @@ bool Transaction::is_overtaken() const {
   const bool lacks_leader =
       may_give_way && (std::ranges::any_of(parts_, waits) || std::ranges::any_of(further_, waits));
   for (const auto& [node, asked] : asked_) {
-    for (const auto& [group_term, has_draft] : asked.standing.groups) {
+    for (const auto& [group_term, has_intent] : asked.standing.groups) {
       const size_t group = leaders.groups->find(group_term.group);
       if (group != Groups::kNone && leaders.by_group[group].term > group_term.term) return true;
       // The group that it waits for may wait for its locks.

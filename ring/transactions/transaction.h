@@ -185,7 +185,7 @@ class Transaction : public std::enable_shared_from_this<Transaction> {
   // Of the present attempt.
   TransactionId id_;
   uint32_t switched_ = 0;  // RingDocument::switched.
-  bool has_drafts_ = false;
+  bool has_intents_ = false;
   std::function<void()> interrupt_;  // Ends with kGone what it waits for.
   std::weak_ptr<AtomicCommit> commit_;
   bool is_locking_ = false;

@@ -26,12 +26,12 @@ int64_t buffer_limit(int64_t bytes, int64_t maxmemory_bytes) {
                               : std::min(bytes, std::max(maxmemory_bytes / 8, kAlwaysBytes));
 }
 
-Capture::Capture(Executor& executor, RangeSet ranges, const Drafts* drafts,
+Capture::Capture(Executor& executor, RangeSet ranges, const WriteIntents* intents,
                  std::optional<Digests> digests)
     : executor_(executor),
       keyspace_(executor.keyspace()),
       ranges_(std::move(ranges)),
-      drafts_(drafts),
+      intents_(intents),
       digests_(std::move(digests)) {
   for (uint32_t slot = 0; slot < kSlotCount; ++slot) {
     const TokenRange tokens = tokens_of(slot);
@@ -66,7 +66,7 @@ void Capture::push(FeedUnit unit, Batch::Undecided undecided) {
   const std::lock_guard lock(mutex_);
   if (has_failed_.load()) return;
   undecided.offset = batch_.units.size();
-  if (!undecided.drafts.empty()) batch_.undecided.push_back(std::move(undecided));
+  if (!undecided.intents.empty()) batch_.undecided.push_back(std::move(undecided));
   unit.time_us = monotonic_us();
   unit.append_to(&batch_.units);
   bytes_.store(batch_.units.size(), std::memory_order_relaxed);
@@ -112,16 +112,16 @@ void Capture::add(const WrittenUnit& unit) {
   if (has_failed_.load(std::memory_order_relaxed)) return;
   static thread_local std::string changes;
   std::string notes;
-  Batch::Undecided undecided{.drafts = unit.drafts};
+  Batch::Undecided undecided{.intents = unit.intents};
   for (const int db : unit.flushes) FeedChange{.kind = Kind::kFlush, .db = db}.append_to(&changes);
   for (WrittenKey& key : unit.keys) {
     const SlotIndex slot = slot_of(key.token);
     if (!slots_[slot].is_scanned || !covers(key.token)) continue;
     const bool was_owed = slots_[slot].owed != nullptr && forgive(slot, {key.db, key.name});
-    if (was_owed && !unit.drafts.empty()) undecided.paid.emplace_back(key.db, key.name);
+    if (was_owed && !unit.intents.empty()) undecided.paid.emplace_back(key.db, key.name);
     if (was_owed || key.commands.needs_value()) {
       add_value(key.db, key.name, &changes);
-    } else if (key.commands.may_diverge() && unit.drafts.empty() && !has_diverged_.load() &&
+    } else if (key.commands.may_diverge() && unit.intents.empty() && !has_diverged_.load() &&
                has_budget()) {
       add_from_budget(slot, {key.db, key.name}, &changes);
     } else if (const std::string_view body = key.commands.finish(); !body.empty()) {
@@ -242,10 +242,10 @@ void Capture::correct_diverged() {
 SlotLock::Guard Capture::lock_settled(SlotIndex slot) {
   constexpr int64_t kPatienceUs = 2000;
   SlotLock::Guard lock = keyspace_.slot(slot).lock.guard_within(kPatienceUs);
-  if (!lock || drafts_ == nullptr) return lock;
+  if (!lock || intents_ == nullptr) return lock;
   const TokenRange tokens = tokens_of(slot);
-  for (const SharedDraft& draft : drafts_->all()) {
-    if (draft->touches({&tokens, 1})) return {};
+  for (const SharedIntent& intent : intents_->all()) {
+    if (intent->touches({&tokens, 1})) return {};
   }
   return lock;
 }
@@ -292,7 +292,7 @@ bool Capture::scan() {
     const SlotLock::Guard lock = lock_settled(to_scan_[scan_at_]);
     if (!lock) {
       // A script may hold all slots.
-      if (drafts_ == nullptr || drafts_->empty() || tried > kSlotCount / 256)
+      if (intents_ == nullptr || intents_->empty() || tried > kSlotCount / 256)
         return ++scan_at_, false;
       continue;
     }
@@ -339,11 +339,11 @@ Capture::Batch Capture::take() {
 }
 
 void Capture::settle(Batch* batch) {
-  const auto is_aborted = [](const SharedDraft& draft) {
-    return draft->state() == Draft::State::kAborted;
+  const auto is_aborted = [](const SharedIntent& intent) {
+    return intent->state() == WriteIntent::State::kAborted;
   };
   for (Batch::Undecided& each : std::exchange(batch->undecided, {})) {
-    if (std::ranges::none_of(each.drafts, is_aborted)) continue;
+    if (std::ranges::none_of(each.intents, is_aborted)) continue;
     batch->units[each.offset] |= FeedUnit::kIsAborted;
     for (Name& name : each.paid) {
       const SlotIndex slot = keyspace_.hash(name.second).slot();

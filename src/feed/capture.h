@@ -22,7 +22,7 @@
 
 #include "engine/execution/executor.h"
 #include "engine/replica/replica.h"
-#include "ring/consensus/proposals/draft.h"
+#include "ring/consensus/proposals/write_intent.h"
 #include "ring/core/range_set.h"
 #include "src/feed/change.h"
 #include "src/feed/key_commands.h"
@@ -43,7 +43,7 @@ struct WrittenUnit {
   std::span<const int> flushes;  // They come first. As clients number databases; -1: all.
   std::span<WrittenKey> keys;
   std::optional<TransactionId> part_of = {};
-  std::vector<SharedDraft> drafts = {};
+  std::vector<SharedIntent> intents = {};
 };
 
 // In the failure of a capture that another would meet too.
@@ -56,10 +56,10 @@ class Capture {
  public:
   using Name = std::pair<int, std::string>;  // The database is physical.
   struct Batch {
-    // A unit that is void if one of the drafts is aborted.
+    // A unit that is void if one of the intents is aborted.
     struct Undecided {
       size_t offset = 0;
-      std::vector<SharedDraft> drafts;
+      std::vector<SharedIntent> intents;
       std::vector<Name> paid;  // It has the values of these owed keys.
     };
 
@@ -74,8 +74,8 @@ class Capture {
     SlotDigests held;
   };
 
-  // `drafts` is null on a single node.
-  Capture(Executor& executor, RangeSet ranges, const Drafts* drafts,
+  // `intents` is null on a single node.
+  Capture(Executor& executor, RangeSet ranges, const WriteIntents* intents,
           std::optional<Digests> digests);
 
   // For writers, which hold the slots.
@@ -135,7 +135,7 @@ class Capture {
   Executor& executor_;
   Keyspace& keyspace_;
   const RangeSet ranges_;
-  const Drafts* const drafts_;
+  const WriteIntents* const intents_;
   const std::optional<Digests> digests_;
   std::vector<SlotState> slots_ = std::vector<SlotState>(kSlotCount);
   std::vector<SlotIndex> to_scan_;  // For the one thread, as is the next.

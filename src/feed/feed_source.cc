@@ -32,7 +32,7 @@ FeedSource::FeedSource(Parts parts, FeedPlan::Source share, FeedOptions options)
       share_(std::move(share)),
       capture_(
           std::make_shared<Capture>(parts.executor, share_.ranges,
-                                    parts.ring == nullptr ? nullptr : &parts.ring->logs().drafts(),
+                                    parts.ring == nullptr ? nullptr : &parts.ring->logs().intents(),
                                     digests_for(parts.ring, std::move(options.held)))),
       asked_us_(monotonic_us()) {
   if (options.is_gentle) pace_.emplace();
@@ -104,7 +104,7 @@ void FeedSource::run() {
 }
 
 std::string FeedSource::begin() {
-  const Drafts* drafts = parts_.ring == nullptr ? nullptr : &parts_.ring->logs().drafts();
+  const WriteIntents* intents = parts_.ring == nullptr ? nullptr : &parts_.ring->logs().intents();
   if (parts_.ring != nullptr) {
     std::string why = parts_.catch_up([this] { return goes_on(); });
     if (!why.empty()) return why;
@@ -122,11 +122,11 @@ std::string FeedSource::begin() {
     if (!without(share_.ranges, led).empty()) return kHasOtherSource;
     leader_states_ = std::make_shared<const LeaderStates>(std::move(own));
     // Their writes will be merged, and so could not be told together with their other parts.
-    if (!await([&] { return std::ranges::none_of(drafts->all(), &Draft::is_inherited); })) {
+    if (!await([&] { return std::ranges::none_of(intents->all(), &WriteIntent::is_inherited); })) {
       return "a transaction of the former leader stays undecided";
     }
   }
-  if (!await([&] { return parts_.tap.attach(capture_, drafts); })) return "a script does not end";
+  if (!await([&] { return parts_.tap.attach(capture_, intents); })) return "a script does not end";
   capture_->keep_held();
   return "";
 }
@@ -179,8 +179,8 @@ std::string FeedSource::await_decisions(const Capture::Batch& batch) {
            !std::ranges::all_of(leader_states_->all, &LeaderState::is_leading);
   };
   const auto is_decided = [](const Capture::Batch::Undecided& unit) {
-    return std::ranges::all_of(unit.drafts, [](const SharedDraft& draft) {
-      return draft->state() > Draft::State::kPrepared;
+    return std::ranges::all_of(unit.intents, [](const SharedIntent& intent) {
+      return intent->state() > WriteIntent::State::kPrepared;
     });
   };
   if (!await([&] {

@@ -77,10 +77,10 @@ bool WriteTap::change(const std::function<void()>& edit) {
   return true;
 }
 
-bool WriteTap::attach(std::shared_ptr<Capture> capture, const Drafts* drafts) {
+bool WriteTap::attach(std::shared_ptr<Capture> capture, const WriteIntents* intents) {
   return change([&] {
     captures_.push_back(std::move(capture));
-    if (drafts != nullptr) drafts_ = drafts;
+    if (intents != nullptr) intents_ = intents;
   });
 }
 
@@ -124,7 +124,7 @@ void WriteTap::commit() {
   WrittenUnit unit{p.flushes, std::span(p.keys).first(p.count)};
   if (const RunningPart* part = RunningPart::current()) {
     unit.part_of = part->id();
-    if (part->is_withheld() && drafts_ != nullptr) unit.drafts = drafts_->of(part->id());
+    if (part->is_withheld() && intents_ != nullptr) unit.intents = intents_->of(part->id());
   }
   for (const auto& capture : captures_) capture->add(unit);
   p.clear();

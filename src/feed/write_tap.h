@@ -19,7 +19,7 @@ class WriteTap final : public EffectTap, public KeyObserver {
   ~WriteTap() override;
 
   // Both lock all slots for a moment, and are false while a long script holds some.
-  [[nodiscard]] bool attach(std::shared_ptr<Capture> capture, const Drafts* drafts);
+  [[nodiscard]] bool attach(std::shared_ptr<Capture> capture, const WriteIntents* intents);
   [[nodiscard]] bool detach(const Capture& capture);
 
   void record(const Effect& effect) override;
@@ -46,7 +46,7 @@ class WriteTap final : public EffectTap, public KeyObserver {
   Executor& executor_;
   // These change under the locks of all slots, so any one lets them be read.
   std::vector<std::shared_ptr<Capture>> captures_;
-  const Drafts* drafts_ = nullptr;
+  const WriteIntents* intents_ = nullptr;
 };
 
 }  // namespace dyno

@@ -524,7 +524,7 @@ void RingNode::drain(bool hurries) {
     std::this_thread::sleep_for(kLook);
   }
   // Otherwise the other nodes close their subscribers.
-  if (!std::ranges::all_of(lanes_, &LaneDriver::has_closed) || !logs_.drafts().empty() ||
+  if (!std::ranges::all_of(lanes_, &LaneDriver::has_closed) || !logs_.intents().empty() ||
       !logs_.messages().is_settled()) {
     return;
   }

@@ -15,8 +15,8 @@
 
 mtype = { none, prepared, decided, committed, aborted, forgotten };
 mtype log[GROUPS] = none, tail[GROUPS] = none;
-bool held[GROUPS] = true;     /* The participant lives: the locks, and the open draft. */
-bool pinned[GROUPS];          /* A prepared draft keeps the keys locked. */
+bool held[GROUPS] = true;     /* The participant lives: the locks, and the open intent. */
+bool pinned[GROUPS];          /* A prepared intent keeps the keys locked. */
 bool overwritten[GROUPS];     /* Another command has used the keys. */
 /* What was ever sent, and so may arrive at any time. */
 bool told_prepared[GROUPS], told_finished[GROUPS];

@@ -64,7 +64,7 @@ std::string World::open_transactions(NodeIndex node, const LockTable& locks) con
   const Process& process = processes_[node];
   const std::string who = "node " + std::to_string(node);
   if (locks.is_active()) return who + " has locks";
-  if (!process.logs->drafts().empty()) return who + " has drafts";
+  if (!process.logs->intents().empty()) return who + " has intents";
   return process.steward->view()->leaders->open_transactions != 0 ? who + " has transactions" : "";
 }
 

@@ -234,7 +234,7 @@ constexpr Control kControls[] = {
     {dyno::PlantedFault::kForgetsDecisions, "forgets decisions", Scene::kAtomic},
     {dyno::PlantedFault::kAbsentWhileHeld, "absent while held", Scene::kAtomic},
     {dyno::PlantedFault::kKeepsAborted, "keeps aborted", Scene::kAtomic},
-    {dyno::PlantedFault::kExportsDrafts, "exports drafts", Scene::kAtomic},
+    {dyno::PlantedFault::kExportsIntents, "exports intents", Scene::kAtomic},
     {dyno::PlantedFault::kTrimsOpen, "trims open", Scene::kAtomic},
     {dyno::PlantedFault::kCommitsPastReaders, "commits past readers", Scene::kLeaders},
     {dyno::PlantedFault::kReadsUnmerged, "reads unmerged", Scene::kLeaders},

@@ -99,8 +99,8 @@ foreach name, args : {
   'reads_in_order': ['--scene', 'routed', '--seeds', '7'],
   # A deposed leader dropped the last copy of a key, to undo a write that came after its term.
   'last_copy': ['--seeds', '2453'],
-  # A late command built on a key whose draft had just been undone, and was committed.
-  'undone_draft': ['--scene', 'routed', '--seeds', '10'],
+  # A late command built on a key whose intent had just been undone, and was committed.
+  'undone_intent': ['--scene', 'routed', '--seeds', '10'],
   # A deposed leader dropped the last whole copy of a key, as its successor had skipped entries.
   'skipped_entries': ['--seeds', '8665'],
   # A write that a deposed leader had salvaged was not sent to the other data center.

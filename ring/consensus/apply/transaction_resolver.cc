@@ -32,12 +32,12 @@ TransactionResolver::TransactionResolver(SharedLeaderState leader_state, const E
     std::vector<Token> tokens = has_flush ? std::vector<Token>() : store.tokens_in(each.frames);
     const bool locks = logs_.locks() != nullptr && !is_planted(PlantedFault::kInheritsNoLocks);
     LockPin pin = locks ? logs_.locks()->seize(id, tokens, has_flush) : nullptr;
-    Draft::inherit(id, leader_state_, logs_, std::move(pin), each, std::move(tokens));
+    WriteIntent::inherit(id, leader_state_, logs_, std::move(pin), each, std::move(tokens));
   }
 }
 
 TransactionResolver::~TransactionResolver() {
-  for (const SharedDraft& draft : merging_) draft->close();
+  for (const SharedIntent& intent : merging_) intent->close();
 }
 
 void TransactionResolver::write(TransactionRecord record) {
@@ -81,10 +81,10 @@ bool TransactionResolver::handle_answer(Now now, const TransactionAnswer& answer
   };
   const size_t merging = merging_.size();
   for (const TransactionId id : answer.decided) {
-    const SharedDraft draft =
-        find(id) == nullptr ? nullptr : logs_.drafts().find(*leader_state_, id);
-    if (draft != nullptr && draft->commit({.now_us = now.mono_us}) && draft->is_inherited()) {
-      merging_.push_back(draft);
+    const SharedIntent intent =
+        find(id) == nullptr ? nullptr : logs_.intents().find(*leader_state_, id);
+    if (intent != nullptr && intent->commit({.now_us = now.mono_us}) && intent->is_inherited()) {
+      merging_.push_back(intent);
     }
   }
   for (const TransactionId id : answer.absent) {
@@ -95,8 +95,8 @@ bool TransactionResolver::handle_answer(Now now, const TransactionAnswer& answer
       if (finished.insert(answer.answerer).second && finished.size() == open->others.size()) {
         write({TransactionRecord::Kind::kEnded, id});
       }
-    } else if (const SharedDraft draft = logs_.drafts().find(*leader_state_, id)) {
-      draft->abort(Draft::State::kPrepared);
+    } else if (const SharedIntent intent = logs_.intents().find(*leader_state_, id)) {
+      intent->abort(WriteIntent::State::kPrepared);
     }
   }
   return merging_.size() != merging;
@@ -134,7 +134,7 @@ void TransactionResolver::restate(uint64_t commit) {
     if (log_.bytes_between(open.index, commit) < most) continue;
     const auto finished = finished_.find(id);
     if (open.kind != TransactionRecord::Kind::kDecided) {
-      if (const SharedDraft draft = logs_.drafts().find(*leader_state_, id)) draft->restate();
+      if (const SharedIntent intent = logs_.intents().find(*leader_state_, id)) intent->restate();
     } else if (finished == finished_.end() || finished->second.size() < open.others.size()) {
       write({.kind = TransactionRecord::Kind::kDecided, .id = id, .others = open.others});
     }
@@ -146,9 +146,9 @@ void TransactionResolver::advance(Now now, uint64_t commit, uint64_t applied, Me
   for (; !asked_.empty() && asked_.front().index <= commit; asked_.pop_front()) {
     answer(asked_.front(), messages);
   }
-  std::erase_if(merging_, [applied](const SharedDraft& draft) {
-    if (draft->index() <= applied) draft->close();
-    return draft->index() <= applied;
+  std::erase_if(merging_, [applied](const SharedIntent& intent) {
+    if (intent->index() <= applied) intent->close();
+    return intent->index() <= applied;
   });
   if (open_.all().empty()) {
     finished_.clear();

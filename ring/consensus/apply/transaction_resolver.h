@@ -46,7 +46,7 @@ class TransactionResolver {
   TransactionResolver& operator=(const TransactionResolver&) = delete;
 
   void handle_question(NodeIndex from, const TransactionQuestion& question);
-  // True: it has committed an inherited draft, which the keys lack.
+  // True: it has committed an inherited intent, which the keys lack.
   [[nodiscard]] bool handle_answer(Now now, const TransactionAnswer& answer);
   // `open` has read up to `commit`, and the keys have merged up to `applied`.
   void advance(Now now, uint64_t commit, uint64_t applied, Messages* messages);
@@ -70,7 +70,7 @@ class TransactionResolver {
   const OpenTransactions& open_;
   SharedLogs& logs_;
   std::deque<Asked> asked_;
-  std::vector<SharedDraft> merging_;  // Inherited and committed.
+  std::vector<SharedIntent> merging_;  // Inherited and committed.
   // By decided transaction: the participants that have finished it.
   std::map<TransactionId, std::set<GroupId>> finished_;
   uint64_t old_through_;  // Transactions that began up to this entry are worth a question.

@@ -59,7 +59,7 @@ void EntryWriter::write_from(size_t first, const std::function<void()>& store) {
                                .outcomes = outcomes,
                                .spare_frames = &part.frames};
   const auto write = [&](const std::function<void()>& then) {
-    if (part.draft != nullptr) return part.draft->write(written, images_, then);
+    if (part.intent != nullptr) return part.intent->write(written, images_, then);
     written.ticket = receipt_->take_ticket();
     receipt_->note_written(*part.leader_state, part.leader_state->write(written, then));
   };
@@ -73,7 +73,7 @@ void EntryWriter::commit(const std::function<void()>& store) {
   // All threads lock leader states in this order.
   if (count_ > 1) std::ranges::sort(used, std::less(), &Part::leader_state);
   if (Participant* participant = receipt_->participant()) [[unlikely]] {
-    for (Part& part : used) part.draft = participant->draft_in(*part.leader_state);
+    for (Part& part : used) part.intent = participant->intent_in(*part.leader_state);
   }
   if (images_ == nullptr) [[likely]] {
     write_from(0, store);
@@ -84,7 +84,7 @@ void EntryWriter::commit(const std::function<void()>& store) {
     write_from(0, [] {});
   }
   for (Part& part : used) {
-    part.draft = nullptr;
+    part.intent = nullptr;
     part.has_flush = false;
     part.tokens.clear();
     part.frames.clear();

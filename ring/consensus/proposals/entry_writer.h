@@ -46,7 +46,7 @@ class EntryWriter {
  private:
   struct Part {
     LeaderState* leader_state = nullptr;
-    std::shared_ptr<Draft> draft;  // If it is withheld.
+    std::shared_ptr<WriteIntent> intent;  // If it is withheld.
     Stamp stamp = 0;
     bool has_flush = false;
     std::vector<Token> tokens;

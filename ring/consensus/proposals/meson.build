@@ -1,5 +1,4 @@
 ring_sources += files(
-  'draft.cc',
   'entry_writer.cc',
   'held_exports.cc',
   'held_publications.cc',
@@ -7,4 +6,5 @@ ring_sources += files(
   'participant.cc',
   'receipt.cc',
   'shared_logs.cc',
+  'write_intent.cc',
 )

@@ -13,7 +13,7 @@ namespace dyno {
 
 Participant::~Participant() {
   for (const Joined& each : joined_) {
-    if (each.draft != nullptr) each.draft->abort(Draft::State::kOpen);
+    if (each.intent != nullptr) each.intent->abort(WriteIntent::State::kOpen);
   }
 }
 
@@ -59,11 +59,11 @@ bool Participant::is_intact(const LeaderStates* leader_states) const {
 LockStanding Participant::standing(int64_t now_us, uint32_t epoch) const {
   LockStanding standing{.lease_us = INT32_MAX};
   const std::lock_guard lock(mutex_);
-  for (const auto& [leader_state, draft] : joined_) {
+  for (const auto& [leader_state, intent] : joined_) {
     standing.lease_us =
         std::min(standing.lease_us, std::max(leader_state->lease_us(), now_us) - now_us);
     standing.groups.push_back(
-        {{leader_state->group().id, leader_state->term(), epoch}, draft != nullptr});
+        {{leader_state->group().id, leader_state->term(), epoch}, intent != nullptr});
   }
   return standing;
 }
@@ -74,18 +74,19 @@ std::shared_ptr<BeforeImages> Participant::images(EntryStore& store) {
   return images_;
 }
 
-SharedDraft Participant::draft_in(const LeaderState& leader_state) {
+SharedIntent Participant::intent_in(const LeaderState& leader_state) {
   const std::lock_guard lock(mutex_);
   const auto is_it = [&](const Joined& each) { return each.leader_state.get() == &leader_state; };
   const auto found = std::ranges::find_if(joined_, is_it);
   DYNO_CHECK(found != joined_.end());
-  if (found->draft == nullptr) found->draft = Draft::open(id_, found->leader_state, logs_, pin_);
-  return found->draft;
+  if (found->intent == nullptr)
+    found->intent = WriteIntent::open(id_, found->leader_state, logs_, pin_);
+  return found->intent;
 }
 
 void Participant::hold(std::vector<std::function<void()>> sends) {
   const std::vector<Joined> all = joined();
-  if (!all.empty()) draft_in(*all.front().leader_state)->hold(std::move(sends));
+  if (!all.empty()) intent_in(*all.front().leader_state)->hold(std::move(sends));
 }
 
 int64_t Participant::exchange_expiry(const RequestKey& key, Expiry expiry) {
@@ -100,13 +101,13 @@ int64_t Participant::exchange_expiry(const RequestKey& key, Expiry expiry) {
 }
 
 void Participant::prepare(const GroupTerm& decider, int64_t now_us, Receipt* receipt) {
-  for (const auto& [leader_state, draft] : joined()) {
+  for (const auto& [leader_state, intent] : joined()) {
     if (leader_state->group().id == decider.group) continue;
     receipt->note_read(*leader_state, 0, now_us);
-    if (draft == nullptr || draft->state() != Draft::State::kOpen) continue;
-    draft->prepare(decider);
+    if (intent == nullptr || intent->state() != WriteIntent::State::kOpen) continue;
+    intent->prepare(decider);
     if (!is_planted(PlantedFault::kDecidesUnprepared))
-      receipt->note_seen(*leader_state, draft->index());
+      receipt->note_seen(*leader_state, intent->index());
   }
 }
 
@@ -124,15 +125,15 @@ bool Participant::is_rival_of(const GroupTerm& decider) const {
   });
 }
 
-SharedDraft Participant::decide(Draft::Commit commit, Receipt* receipt) {
+SharedIntent Participant::decide(WriteIntent::Commit commit, Receipt* receipt) {
   const Joined first = joined().front();
   receipt->note_read(*first.leader_state, 0, commit.now_us);
-  if (first.draft == nullptr && commit.participants.empty()) return nullptr;
-  SharedDraft draft = draft_in(*first.leader_state);
-  commit.from = Draft::State::kOpen;
-  if (!draft->commit(std::move(commit))) return nullptr;
-  receipt->note_written(*first.leader_state, draft->index());
-  return draft;
+  if (first.intent == nullptr && commit.participants.empty()) return nullptr;
+  SharedIntent intent = intent_in(*first.leader_state);
+  commit.from = WriteIntent::State::kOpen;
+  if (!intent->commit(std::move(commit))) return nullptr;
+  receipt->note_written(*first.leader_state, intent->index());
+  return intent;
 }
 
 }  // namespace dyno

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // This node's part in one attempt of a transaction over several groups: the leader states in which
-// it has granted locks, and its draft in each. The lock table keeps it while the coordinator is
-// heard of, and so does each order while it runs. When it ends, the drafts that are still open are
+// it has granted locks, and its intent in each. The lock table keeps it while the coordinator is
+// heard of, and so does each order while it runs. When it ends, the intents that are still open are
 // aborted. Thread-safe.
 #pragma once
 
@@ -14,8 +14,8 @@
 #include <string>
 #include <vector>
 
-#include "ring/consensus/proposals/draft.h"
 #include "ring/consensus/proposals/receipt.h"
+#include "ring/consensus/proposals/write_intent.h"
 #include "ring/core/request.h"
 
 namespace dyno {
@@ -24,9 +24,9 @@ namespace dyno {
 struct LockStanding {
   struct InGroup {
     GroupTerm group_term;
-    bool has_draft = false;
+    bool has_intent = false;
 
-    void visit(auto& codec) { codec(group_term, has_draft); }
+    void visit(auto& codec) { codec(group_term, has_intent); }
   };
 
   int64_t lease_us = 0;         // For so long, no other node can lead one of its groups.
@@ -56,7 +56,7 @@ class Participant {
   // Of what its commands overwrite. The first call makes them.
   [[nodiscard]] std::shared_ptr<BeforeImages> images(EntryStore& store);
   // Opens one if there is none. REQUIRES: it has joined the leader state.
-  [[nodiscard]] SharedDraft draft_in(const LeaderState& leader_state);
+  [[nodiscard]] SharedIntent intent_in(const LeaderState& leader_state);
   // What its commands have published waits for its commit.
   void hold(std::vector<std::function<void()>> sends);
 
@@ -68,21 +68,21 @@ class Participant {
   // Remembers it, and returns the soonest time that earlier steps have left for the key.
   [[nodiscard]] int64_t exchange_expiry(const RequestKey& key, Expiry expiry);
 
-  // Prepares its drafts in all groups but the decider's. `receipt` is confirmed when those are
+  // Prepares its intents in all groups but the decider's. `receipt` is confirmed when those are
   // safe, and all its locks have lasted until now.
   void prepare(const GroupTerm& decider, int64_t now_us, Receipt* receipt);
   // Whether that is the first leader state that it has joined.
   [[nodiscard]] bool is_decider(const GroupTerm& decider) const;
   // Whether it has joined that group in another term: the locks of one of the two are lost.
   [[nodiscard]] bool is_rival_of(const GroupTerm& decider) const;
-  // Commits the draft of its first group, and with it the transaction. Null if there was nothing to
-  // commit. REQUIRES: it is the decider.
-  SharedDraft decide(Draft::Commit commit, Receipt* receipt);
+  // Commits the intent of its first group, and with it the transaction. Null if there was nothing
+  // to commit. REQUIRES: it is the decider.
+  SharedIntent decide(WriteIntent::Commit commit, Receipt* receipt);
 
  private:
   struct Joined {
     SharedLeaderState leader_state;
-    SharedDraft draft = {};
+    SharedIntent intent = {};
   };
 
   [[nodiscard]] std::vector<Joined> joined() const;

@@ -4,7 +4,7 @@
 #include <algorithm>
 
 #include "protocol/check.h"
-#include "ring/consensus/proposals/draft.h"
+#include "ring/consensus/proposals/write_intent.h"
 #include "ring/core/planted_fault.h"
 
 namespace dyno {
@@ -65,7 +65,7 @@ void Receipt::note_served(std::span<const Token> tokens) {
 }
 
 void Receipt::add(const Receipt& other) {
-  DYNO_CHECK(other.leader_states_ == leader_states_ && other.drafts_.empty());
+  DYNO_CHECK(other.leader_states_ == leader_states_ && other.intents_.empty());
   has_lasting_effect_ |= other.has_lasting_effect_;
   for (const Claim& each : other.claims_) {
     Claim& claim = claim_on(*each.leader_state);
@@ -95,12 +95,12 @@ Receipt::Fate Receipt::fate() const {
     has_failed |= leader_state.is_lost(claim.index) || (lacks_lease && !is_leading);
     is_pending |= lacks_lease || !leader_state.is_committed(claim.index);
   }
-  for (const std::shared_ptr<const Draft>& draft : drafts_) {
-    const Draft::State state = draft->state();
-    const bool has_entry = state == Draft::State::kCommitted;
-    has_failed |= state == Draft::State::kAborted ||
-                  (has_entry && draft->leader_state().is_lost(draft->index()));
-    is_pending |= !has_entry || !draft->leader_state().is_committed(draft->index());
+  for (const std::shared_ptr<const WriteIntent>& intent : intents_) {
+    const WriteIntent::State state = intent->state();
+    const bool has_entry = state == WriteIntent::State::kCommitted;
+    has_failed |= state == WriteIntent::State::kAborted ||
+                  (has_entry && intent->leader_state().is_lost(intent->index()));
+    is_pending |= !has_entry || !intent->leader_state().is_committed(intent->index());
   }
   if (has_failed && may_have_effect) return Fate::kUnknown;
   if (has_failed) return awaits_undo ? Fate::kPending : Fate::kVoid;

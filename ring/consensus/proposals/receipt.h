@@ -15,7 +15,7 @@
 namespace dyno {
 
 class BeforeImages;
-class Draft;
+class WriteIntent;
 class Participant;
 
 class Receipt {
@@ -33,7 +33,7 @@ class Receipt {
     ticket_ = ticket;
     if (leader_states_ != leader_states) leader_states_ = leader_states;
     claims_.clear();
-    drafts_.clear();
+    intents_.clear();
     participant_ = nullptr;
     images_ = nullptr;
     has_lasting_effect_ = has_seen_dirty_ = false;
@@ -41,7 +41,7 @@ class Receipt {
   [[nodiscard]] const SharedLeaderStates& leader_states() const { return leader_states_; }
   // Not 0: the next write is the first of a request with this ticket.
   [[nodiscard]] uint64_t take_ticket() { return std::exchange(ticket_, 0); }
-  // Not null: what the commands write and publish is withheld, in the drafts of this one.
+  // Not null: what the commands write and publish is withheld, in the intents of this one.
   [[nodiscard]] Participant* participant() const { return participant_; }
   void withhold_in(Participant* participant) { participant_ = participant; }
   // Not null: they may come to be withheld, so what they overwrite is kept in these.
@@ -49,7 +49,7 @@ class Receipt {
   void keep_images_in(std::shared_ptr<BeforeImages> images) { images_ = std::move(images); }
   // Nothing is to be waited for.
   [[nodiscard]] bool empty() const {
-    return claims_.empty() && drafts_.empty() && !has_seen_dirty_;
+    return claims_.empty() && intents_.empty() && !has_seen_dirty_;
   }
   [[nodiscard]] bool has_written() const;
 
@@ -62,7 +62,9 @@ class Receipt {
   void note_read(LeaderState& leader_state, uint64_t index, int64_t now_us);
   // The same without a lease: for state that is passed on.
   void note_seen(LeaderState& leader_state, uint64_t index);
-  void note_seen(std::shared_ptr<const Draft> draft) { drafts_.push_back(std::move(draft)); }
+  void note_seen(std::shared_ptr<const WriteIntent> intent) {
+    intents_.push_back(std::move(intent));
+  }
   // Keys with writes that were not committed (dirty_keys.h).
   void note_seen_dirty() { has_seen_dirty_ = true; }
   // Some entry so far may have written for them, as for a pop that has waited.
@@ -84,7 +86,7 @@ class Receipt {
 
   SharedLeaderStates leader_states_;
   std::vector<Claim> claims_;
-  std::vector<std::shared_ptr<const Draft>> drafts_;
+  std::vector<std::shared_ptr<const WriteIntent>> intents_;
   Participant* participant_ = nullptr;
   std::shared_ptr<BeforeImages> images_;
   uint64_t ticket_ = 0;

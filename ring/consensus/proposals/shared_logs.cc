@@ -49,8 +49,8 @@ Stamp SharedLogs::limit_watermark(NodeIndex to, Stamp watermark) const {
 Receipt SharedLogs::receipt_for(std::span<const TokenRange> ranges) const {
   Receipt receipt;
   if (is_planted(PlantedFault::kExportsUncommitted)) return receipt;
-  // First, since a draft that is committed leaves marks.
-  const std::vector<SharedDraft> drafts = drafts_.all();
+  // First, since an intent that is committed leaves marks.
+  const std::vector<SharedIntent> intents = intents_.all();
   std::unique_lock lock(mutex_);
   receipt.begin(std::make_shared<const LeaderStates>(LeaderStates{summary_.undecided}));
   for (const std::shared_ptr<const SlotSet>& dirty : summary_.dirty) {
@@ -61,9 +61,9 @@ Receipt SharedLogs::receipt_for(std::span<const TokenRange> ranges) const {
     }
   }
   lock.unlock();
-  for (const SharedDraft& draft : drafts) {
-    if (draft->touches(ranges) && !is_planted(PlantedFault::kExportsDrafts))
-      receipt.note_seen(draft);
+  for (const SharedIntent& intent : intents) {
+    if (intent->touches(ranges) && !is_planted(PlantedFault::kExportsIntents))
+      receipt.note_seen(intent);
   }
   for (const SharedLeaderState& leader_state : receipt.leader_states()->all) {
     for (const TokenRange& range : intersected(ranges, leader_state->group().ranges)) {

@@ -12,10 +12,10 @@
 #include <utility>
 #include <vector>
 
-#include "ring/consensus/proposals/draft.h"
 #include "ring/consensus/proposals/held_publications.h"
 #include "ring/consensus/proposals/leader_state.h"
 #include "ring/consensus/proposals/receipt.h"
+#include "ring/consensus/proposals/write_intent.h"
 #include "ring/consensus/raft/log_records.h"
 
 namespace dyno {
@@ -56,10 +56,10 @@ class SharedLogs final : public LeaderState::Keeper {
   // What must be confirmed before another node gets the state of these tokens, which was just read.
   [[nodiscard]] Receipt receipt_for(std::span<const TokenRange> ranges) const;
   [[nodiscard]] HeldPublications& messages() { return messages_; }
-  [[nodiscard]] Drafts& drafts() { return drafts_; }
+  [[nodiscard]] WriteIntents& intents() { return intents_; }
   // Null unless the node grants locks. To be set before lane 0 begins.
-  void set_locks(DraftLocks* locks) { locks_ = locks; }
-  [[nodiscard]] DraftLocks* locks() const { return locks_; }
+  void set_locks(IntentLocks* locks) { locks_ = locks; }
+  [[nodiscard]] IntentLocks* locks() const { return locks_; }
   // A client's write is about to run outside the logs, so that this node alone may have it.
   void note_unlogged() {
     if (!has_unlogged_.load(std::memory_order_relaxed)) has_unlogged_.store(true);
@@ -87,8 +87,8 @@ class SharedLogs final : public LeaderState::Keeper {
   std::atomic<bool> has_written_{false};
   std::atomic<bool> has_unlogged_{false};
   HeldPublications messages_;
-  Drafts drafts_;
-  DraftLocks* locks_ = nullptr;
+  WriteIntents intents_;
+  IntentLocks* locks_ = nullptr;
   mutable std::mutex mutex_;  // Guards the rest, and is locked after that of a leader state.
   std::vector<SharedLeaderState> written_;
   Stamp oldest_written_ = kNoLimit;

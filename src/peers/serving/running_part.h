@@ -24,7 +24,7 @@ class RunningPart {
   // Null if there is none.
   [[nodiscard]] static const RunningPart* current() { return running; }
   [[nodiscard]] TransactionId id() const { return id_; }
-  // Its writes are in a draft, and may yet be undone.
+  // Its writes are in an intent, and may yet be undone.
   [[nodiscard]] bool is_withheld() const { return receipt_.participant() != nullptr; }
 
  private:

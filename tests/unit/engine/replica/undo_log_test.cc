@@ -48,7 +48,7 @@ struct Nodes {
     return reply;
   }
   template <class Command>
-  std::string draft(const Command& run) {
+  std::string intent(const Command& run) {
     if (undo == nullptr) undo = std::make_shared<UndoLog>(leader.replica);
     undo->listen(true);
     std::string reply = run();
@@ -56,8 +56,8 @@ struct Nodes {
     leader.written.clear();
     return reply;
   }
-  std::string draft_line(std::string_view line) {
-    return draft([&] { return leader(line); });
+  std::string intent_line(std::string_view line) {
+    return intent([&] { return leader(line); });
   }
   Rollback roll_back() {
     for (turns = 1;; ++turns) {
@@ -169,7 +169,7 @@ struct Storm : Nodes {
     }
     story.clear();
     for (uint32_t left = 1 + draw(40); left > 0; --left) {
-      (void)draft([this] { return run(leader, "aborted"); });
+      (void)intent([this] { return run(leader, "aborted"); });
       disturb();
     }
     return roll_back() == Rollback::kDone;
@@ -258,7 +258,7 @@ TEST_CASE("each type gets its facts back, with their timestamps") {
       const auto before = std::pair(f.facts_of(f.leader, "k"), f.facts_of(f.leader, "other"));
       const Stamp flushed = f.leader.replica.flushed(0, "k");
       f.pass(1);
-      for (const std::string& line : aborted) REQUIRE(!f.draft_line(line).starts_with('-'));
+      for (const std::string& line : aborted) REQUIRE(!f.intent_line(line).starts_with('-'));
       REQUIRE(f.roll_back() == Rollback::kDone);
       CHECK(before == std::pair(f.facts_of(f.leader, "k"), f.facts_of(f.leader, "other")));
       CHECK((f.leader.replica.flushed(0, "k") == flushed && f.leader.replica.undo_logs().empty()));
@@ -293,7 +293,7 @@ TEST_CASE("a rollback costs what the transaction has changed, not the size of it
       for (const char c : fill) line += c == '#' ? std::to_string(i) : std::string(1, c);
       (void)f.commit(line);
     }
-    for (const std::string& line : aborted) REQUIRE(!f.draft_line(line).starts_with('-'));
+    for (const std::string& line : aborted) REQUIRE(!f.intent_line(line).starts_with('-'));
     const int64_t merges = f.leader.replica.counts().applied_facts;
     CHECK(f.roll_back() == Rollback::kDone);
     // The 2 MB of the key would take several of each.
@@ -305,9 +305,9 @@ TEST_CASE("a rollback costs what the transaction has changed, not the size of it
 TEST_CASE_FIXTURE(TwoKeys, "items that had to make room for an insertion are put back") {
   (void)commit("RPUSH k a b c d e f");
   for (int i = 0; i < 200; ++i) {
-    (void)draft_line("LINSERT k AFTER " + (i == 0 ? "d" : std::to_string(i - 1)) + " " +
-                     std::to_string(i));
-    (void)draft_line("LINSERT k BEFORE " + std::to_string(i) + " x");
+    (void)intent_line("LINSERT k AFTER " + (i == 0 ? "d" : std::to_string(i - 1)) + " " +
+                      std::to_string(i));
+    (void)intent_line("LINSERT k BEFORE " + std::to_string(i) + " x");
   }
   CHECK(roll_back() == Rollback::kDone);
   CHECK(difference() == "");
@@ -315,7 +315,7 @@ TEST_CASE_FIXTURE(TwoKeys, "items that had to make room for an insertion are put
 
 TEST_CASE_FIXTURE(TwoKeys, "a key that the transaction's own deadline has removed comes back") {
   (void)commit("HSET k a 1 b 2");
-  (void)draft_line("PEXPIRE k 10");
+  (void)intent_line("PEXPIRE k 10");
   pass(100);
   SUBCASE("on a read") {
     CHECK(leader("EXISTS k") == ":0\r\n");
@@ -330,7 +330,7 @@ TEST_CASE_FIXTURE(TwoKeys, "a key that the transaction's own deadline has remove
 
 TEST_CASE_FIXTURE(TwoKeys, "an eviction outlasts the rollback") {
   (void)commit("HSET k a 1");
-  (void)draft_line("HSET k a 2");
+  (void)intent_line("HSET k a 2");
   leader.evict("k");
   send(leader, follower, far);
   CHECK(roll_back() == Rollback::kDone);
@@ -341,7 +341,7 @@ TEST_CASE_FIXTURE(TwoKeys,
                   "a value on disk is read before it is replaced, and none leaves memory") {
   (void)commit("SET k old");
   REQUIRE(cold.chill("k"));
-  (void)draft_line("MSET k new other new");
+  (void)intent_line("MSET k new other new");
   CHECK((!cold.chill("k") && !cold.chill("other")));
   SUBCASE("until the rollback") {
     CHECK(roll_back() == Rollback::kDone);
@@ -358,17 +358,17 @@ TEST_CASE_FIXTURE(TwoKeys, "it says so if it lacks an image") {
   (void)commit("HSET k a 1 b 2 c 3 d 4 e 5");
   REQUIRE((cold.page("k") && cold.page_out().empty()));
   SUBCASE("of a paged value") {
-    (void)draft_line("DEL k");
+    (void)intent_line("DEL k");
   }
   SUBCASE("in a flush") {
-    (void)draft_line("FLUSHALL");
+    (void)intent_line("FLUSHALL");
   }
   CHECK(roll_back() == Rollback::kGivenUp);
 }
 
 TEST_CASE_FIXTURE(TwoKeys, "it gives up if the disk has not got a committed patch") {
   (void)commit("SET k " + std::string(2000, 'x'));
-  (void)draft_line("APPEND k aborted");
+  (void)intent_line("APPEND k aborted");
   pass(1);
   (void)follower("APPEND k committed");
   CHECK(!leader.receive(follower.written.back().frame).to_pull.empty());
@@ -381,7 +381,7 @@ TEST_CASE_FIXTURE(TwoKeys, "one group's part of a flush is rolled back, and anot
   const Token other = leader.client.keyspace().hash("other").token;
   const TokenRange own{token, token};
   const TokenRange apart{other, other};
-  (void)draft_line("FLUSHALL");
+  (void)intent_line("FLUSHALL");
   CHECK(undo->roll_back({&own, 1}, {&apart, 1}, leader.client.now_ms) == Rollback::kDone);
   CHECK(leader("MGET k other") == "*2\r\n$1\r\n1\r\n$-1\r\n");
   CHECK((leader.replica.flushed(0, "k") == 0 && leader.replica.flushed(0, "other") != 0));

@@ -318,7 +318,7 @@ TEST_CASE_FIXTURE(Restarted, "keys do not expire past an entry that is not merge
 }
 
 TEST_CASE_FIXTURE(Restarted, "what an undecided transaction has written is dirty after a restart" *
-                                 Finds{PlantedFault::kRestartKeepsDrafts}) {
+                                 Finds{PlantedFault::kRestartKeepsIntents}) {
   LogEntry entry{.term = 2, .index = 2, .is_own = true};
   TransactionRecord{TransactionRecord::Kind::kWrote, {1, 1}, 256, "b=1@256;"}.append_to(
       &entry.records);

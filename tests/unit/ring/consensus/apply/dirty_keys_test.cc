@@ -196,7 +196,7 @@ TEST_CASE_FIXTURE(Deposed, "the disk hears that there is no suffix before a key 
 }
 
 TEST_CASE_FIXTURE(Deposed, "keys that have more than the rejected entries are no suffix") {
-  applier.reject("c=draft@768;", /*is_stored=*/true);
+  applier.reject("c=intent@768;", /*is_stored=*/true);
   CHECK(applier.suffix().empty());
 }
 

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "ring/consensus/proposals/draft.h"
+#include "ring/consensus/proposals/write_intent.h"
 
 #include <algorithm>
 #include <iterator>
@@ -11,29 +11,31 @@
 
 namespace dyno {
 
-Draft::Draft(TransactionId id, SharedLeaderState leader_state, SharedLogs& logs, LockPin pin)
+WriteIntent::WriteIntent(TransactionId id, SharedLeaderState leader_state, SharedLogs& logs,
+                         LockPin pin)
     : id_(id), leader_state_(std::move(leader_state)), logs_(logs), pin_(std::move(pin)) {}
 
-SharedDraft Draft::open(TransactionId id, SharedLeaderState leader_state, SharedLogs& logs,
-                        LockPin pin) {
-  SharedDraft draft(new Draft(id, std::move(leader_state), logs, std::move(pin)));
-  logs.drafts().add(draft);
-  return draft;
+SharedIntent WriteIntent::open(TransactionId id, SharedLeaderState leader_state, SharedLogs& logs,
+                               LockPin pin) {
+  SharedIntent intent(new WriteIntent(id, std::move(leader_state), logs, std::move(pin)));
+  logs.intents().add(intent);
+  return intent;
 }
 
-void Draft::inherit(TransactionId id, SharedLeaderState leader_state, SharedLogs& logs, LockPin pin,
-                    const OpenTransactions::Open& open, std::vector<Token> tokens) {
-  SharedDraft draft(new Draft(id, std::move(leader_state), logs, std::move(pin)));
-  draft->is_inherited_ = true;
-  draft->state_ = State::kPrepared;
-  draft->stamp_ = open.stamp;
-  draft->frames_ = open.frames;
-  draft->tokens_ = std::move(tokens);
-  draft->decider_ = open.others;
-  logs.drafts().add(std::move(draft));
+void WriteIntent::inherit(TransactionId id, SharedLeaderState leader_state, SharedLogs& logs,
+                          LockPin pin, const OpenTransactions::Open& open,
+                          std::vector<Token> tokens) {
+  SharedIntent intent(new WriteIntent(id, std::move(leader_state), logs, std::move(pin)));
+  intent->is_inherited_ = true;
+  intent->state_ = State::kPrepared;
+  intent->stamp_ = open.stamp;
+  intent->frames_ = open.frames;
+  intent->tokens_ = std::move(tokens);
+  intent->decider_ = open.others;
+  logs.intents().add(std::move(intent));
 }
 
-bool Draft::touches(std::span<const TokenRange> ranges) const {
+bool WriteIntent::touches(std::span<const TokenRange> ranges) const {
   const std::lock_guard lock(mutex_);
   if (is_inherited_ || tokens_.empty()) return !is_inherited_ && !frames_.empty();
   return std::ranges::any_of(tokens_, [&](Token token) {
@@ -42,8 +44,8 @@ bool Draft::touches(std::span<const TokenRange> ranges) const {
   });
 }
 
-void Draft::write(const LeaderState::Written& written, std::shared_ptr<BeforeImages> images,
-                  const std::function<void()>& store) {
+void WriteIntent::write(const LeaderState::Written& written, std::shared_ptr<BeforeImages> images,
+                        const std::function<void()>& store) {
   std::string records;
   TransactionRecord{TransactionRecord::Kind::kWrote, id_, written.stamp, written.frames}.append_to(
       &records);
@@ -58,12 +60,12 @@ void Draft::write(const LeaderState::Written& written, std::shared_ptr<BeforeIma
   (void)leader_state_->write({.stamp = written.stamp, .records = records}, store);
 }
 
-void Draft::hold(std::vector<std::function<void()>> sends) {
+void WriteIntent::hold(std::vector<std::function<void()>> sends) {
   const std::lock_guard lock(mutex_);
   std::ranges::move(sends, std::back_inserter(sends_));
 }
 
-void Draft::prepare(const GroupTerm& decider) {
+void WriteIntent::prepare(const GroupTerm& decider) {
   const std::lock_guard lock(mutex_);
   DYNO_CHECK(state() == State::kOpen);
   decider_ = {decider};
@@ -74,7 +76,7 @@ void Draft::prepare(const GroupTerm& decider) {
   state_ = State::kPrepared;
 }
 
-bool Draft::commit(Commit commit) {
+bool WriteIntent::commit(Commit commit) {
   using Kind = TransactionRecord::Kind;
   std::unique_lock lock(mutex_);
   if (state() != commit.from) return false;
@@ -103,15 +105,15 @@ bool Draft::commit(Commit commit) {
   return true;
 }
 
-void Draft::abort(State from) {
+void WriteIntent::abort(State from) {
   const std::lock_guard lock(mutex_);
   if (state() != from) return;
   state_ = State::kAborted;
-  logs_.drafts().note_abort();
+  logs_.intents().note_abort();
   logs_.wake_steward();
 }
 
-void Draft::restate() {
+void WriteIntent::restate() {
   using Kind = TransactionRecord::Kind;
   const std::lock_guard lock(mutex_);
   if (state() > State::kPrepared) return;
@@ -124,7 +126,7 @@ void Draft::restate() {
   (void)leader_state_->write({.stamp = stamp_, .records = records}, [] {});
 }
 
-EntryStore::Rollback Draft::roll_back(EntryStore& store) {
+EntryStore::Rollback WriteIntent::roll_back(EntryStore& store) {
   DYNO_CHECK(state() == State::kAborted);
   if (images_ == nullptr || is_planted(PlantedFault::kKeepsAborted)) {
     return EntryStore::Rollback::kDone;
@@ -132,7 +134,7 @@ EntryStore::Rollback Draft::roll_back(EntryStore& store) {
   return store.roll_back(*images_, leader_state_->group().ranges);
 }
 
-void Draft::close() {
+void WriteIntent::close() {
   std::unique_lock lock(mutex_);
   // A later leader may commit what this one has prepared, but has none of its messages.
   if (state() == State::kAborted && !sends_.empty() && !decider_.empty() &&
@@ -143,62 +145,62 @@ void Draft::close() {
   const std::shared_ptr<BeforeImages> images = std::move(images_);
   lock.unlock();
   if (images != nullptr) images->release(leader_state_->group().ranges);
-  logs_.drafts().erase(*this);
+  logs_.intents().erase(*this);
 }
 
-// --- Drafts -------------------------------------------------------------------------------------
+// --- Write intents ------------------------------------------------------------------------------
 
-void Drafts::add(SharedDraft draft) {
+void WriteIntents::add(SharedIntent intent) {
   const std::lock_guard lock(mutex_);
-  auto& of_group = by_group_[draft->leader_state().group().id];
-  const TransactionId id = draft->id();
-  of_group.emplace(id, std::move(draft));
+  auto& of_group = by_group_[intent->leader_state().group().id];
+  const TransactionId id = intent->id();
+  of_group.emplace(id, std::move(intent));
   ++count_;
 }
 
-void Drafts::erase(const Draft& draft) {
+void WriteIntents::erase(const WriteIntent& intent) {
   const std::lock_guard lock(mutex_);
-  const auto group = by_group_.find(draft.leader_state().group().id);
+  const auto group = by_group_.find(intent.leader_state().group().id);
   DYNO_CHECK(group != by_group_.end());
-  auto at = group->second.lower_bound(draft.id());
-  while (at->second.get() != &draft) ++at;
+  auto at = group->second.lower_bound(intent.id());
+  while (at->second.get() != &intent) ++at;
   group->second.erase(at);
   if (group->second.empty()) by_group_.erase(group);
   --count_;
 }
 
-SharedDraft Drafts::find(const LeaderState& leader_state, TransactionId id) const {
-  for (SharedDraft& draft : of(id)) {
-    if (&draft->leader_state() == &leader_state) return std::move(draft);
+SharedIntent WriteIntents::find(const LeaderState& leader_state, TransactionId id) const {
+  for (SharedIntent& intent : of(id)) {
+    if (&intent->leader_state() == &leader_state) return std::move(intent);
   }
   return nullptr;
 }
 
-std::vector<SharedDraft> Drafts::all() const {
-  std::vector<SharedDraft> found;
+std::vector<SharedIntent> WriteIntents::all() const {
+  std::vector<SharedIntent> found;
   if (empty()) return found;
   const std::lock_guard lock(mutex_);
-  for (const auto& [group, drafts] : by_group_) {
-    for (const auto& [id, draft] : drafts) found.push_back(draft);
+  for (const auto& [group, intents] : by_group_) {
+    for (const auto& [id, intent] : intents) found.push_back(intent);
   }
   return found;
 }
 
-std::vector<SharedDraft> Drafts::of(GroupId group) const {
-  std::vector<SharedDraft> found;
+std::vector<SharedIntent> WriteIntents::of(GroupId group) const {
+  std::vector<SharedIntent> found;
   if (empty()) return found;
   const std::lock_guard lock(mutex_);
   if (const auto at = by_group_.find(group); at != by_group_.end()) {
-    for (const auto& [id, draft] : at->second) found.push_back(draft);
+    for (const auto& [id, intent] : at->second) found.push_back(intent);
   }
   return found;
 }
 
-std::vector<SharedDraft> Drafts::of(TransactionId id) const {
-  std::vector<SharedDraft> found;
+std::vector<SharedIntent> WriteIntents::of(TransactionId id) const {
+  std::vector<SharedIntent> found;
   const std::lock_guard lock(mutex_);
-  for (const auto& [group, drafts] : by_group_) {
-    for (auto [at, end] = drafts.equal_range(id); at != end; ++at) found.push_back(at->second);
+  for (const auto& [group, intents] : by_group_) {
+    for (auto [at, end] = intents.equal_range(id); at != end; ++at) found.push_back(at->second);
   }
   return found;
 }

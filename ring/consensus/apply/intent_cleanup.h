@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Takes aborted drafts out of a member's keys, and closes them. It rolls them back from their
+// Takes aborted intents out of a member's keys, and closes them. It rolls them back from their
 // before-images, which needs no other node. Their keys stay locked meanwhile, and a leader serves
 // the others. If the images have given up, the keys are dirty (dirty_keys.h).
 //
-// A leader that is deposed undoes all its drafts, prepared ones too: if they are committed, it
+// A leader that is deposed undoes all its intents, prepared ones too: if they are committed, it
 // merges them as any follower does.
 #pragma once
 
@@ -12,14 +12,14 @@
 #include <vector>
 
 #include "ring/consensus/apply/log_applier.h"
-#include "ring/consensus/proposals/draft.h"
+#include "ring/consensus/proposals/write_intent.h"
 
 namespace dyno {
 
-class DraftCleanup {
+class IntentCleanup {
  public:
-  DraftCleanup(GroupId group, Drafts& drafts, EntryStore& store, LogApplier& applier)
-      : group_(group), drafts_(drafts), store_(store), applier_(applier) {}
+  IntentCleanup(GroupId group, WriteIntents& intents, EntryStore& store, LogApplier& applier)
+      : group_(group), intents_(intents), store_(store), applier_(applier) {}
 
   // Does a turn's share. `leader_state` is null unless the member leads. True: the fate of a
   // receipt may have changed.
@@ -28,7 +28,7 @@ class DraftCleanup {
   void close();
   [[nodiscard]] int64_t next_timeout() const { return aborted_.empty() ? kNever : due_us_; }
 
-  // Some draft of an earlier term is left.
+  // Some intent of an earlier term is left.
   [[nodiscard]] bool has_deposed() const { return deposed_ != 0; }
   // Some images have yet to be restored, and may have writes that are to be undone themselves.
   [[nodiscard]] bool may_roll_back() const { return !aborted_.empty() || has_open_deposed_; }
@@ -37,7 +37,7 @@ class DraftCleanup {
   [[nodiscard]] bool look(const LeaderState* leader_state);
 
   const GroupId group_;
-  Drafts& drafts_;
+  WriteIntents& intents_;
   EntryStore& store_;
   LogApplier& applier_;
   const LeaderState* leader_state_ = nullptr;
@@ -45,8 +45,8 @@ class DraftCleanup {
   size_t deposed_ = 0;
   bool has_open_deposed_ = false;
   int64_t due_us_ = 0;
-  std::vector<SharedDraft> aborted_;   // They are being rolled back.
-  std::vector<SharedDraft> rejected_;  // The applier undoes them.
+  std::vector<SharedIntent> aborted_;   // They are being rolled back.
+  std::vector<SharedIntent> rejected_;  // The applier undoes them.
 };
 
 }  // namespace dyno

@@ -6,9 +6,9 @@
 //
 //   open -> prepared -> committed      a participant
 //   open ------------> committed       the decider
-//   open or prepared -> aborted        lane 0 then undoes it (draft_cleanup.h)
+//   open or prepared -> aborted        lane 0 then undoes it (intent_cleanup.h)
 //
-// A new leader *inherits* the prepared drafts of its log. Its keys do not have those.
+// A new leader *inherits* the prepared intents of its log. Its keys do not have those.
 #pragma once
 
 #include <atomic>
@@ -33,7 +33,7 @@ class SharedLogs;
 using LockPin = std::shared_ptr<void>;
 
 // What the logs need of the node's locks. Thread-safe.
-class DraftLocks {
+class IntentLocks {
  public:
   // Whether the transaction may still get an order that decides it.
   [[nodiscard]] virtual bool may_decide(TransactionId id) const = 0;
@@ -42,10 +42,10 @@ class DraftLocks {
                                       bool is_whole) = 0;
 
  protected:
-  ~DraftLocks() = default;
+  ~IntentLocks() = default;
 };
 
-class Draft {
+class WriteIntent {
  public:
   enum class State : uint8_t { kOpen, kPrepared, kCommitted, kAborted };
   struct Commit {
@@ -55,9 +55,10 @@ class Draft {
     int64_t now_us = 0;
   };
 
-  // Both are listed in the Drafts of `logs` until they are closed.
-  [[nodiscard]] static std::shared_ptr<Draft> open(TransactionId id, SharedLeaderState leader_state,
-                                                   SharedLogs& logs, LockPin pin);
+  // Both are listed in the WriteIntents of `logs` until they are closed.
+  [[nodiscard]] static std::shared_ptr<WriteIntent> open(TransactionId id,
+                                                         SharedLeaderState leader_state,
+                                                         SharedLogs& logs, LockPin pin);
   static void inherit(TransactionId id, SharedLeaderState leader_state, SharedLogs& logs,
                       LockPin pin, const OpenTransactions::Open& open, std::vector<Token> tokens);
 
@@ -91,7 +92,7 @@ class Draft {
   void close();
 
  private:
-  Draft(TransactionId id, SharedLeaderState leader_state, SharedLogs& logs, LockPin pin);
+  WriteIntent(TransactionId id, SharedLeaderState leader_state, SharedLogs& logs, LockPin pin);
 
   const TransactionId id_;
   const SharedLeaderState leader_state_;
@@ -108,19 +109,19 @@ class Draft {
   std::vector<GroupTerm> decider_;  // One, once it is prepared.
   std::vector<std::function<void()>> sends_;
 };
-using SharedDraft = std::shared_ptr<Draft>;
+using SharedIntent = std::shared_ptr<WriteIntent>;
 
 // Those of a node that are not closed. Thread-safe.
-class Drafts {
+class WriteIntents {
  public:
-  void add(SharedDraft draft);
-  void erase(const Draft& draft);
+  void add(SharedIntent intent);
+  void erase(const WriteIntent& intent);
   [[nodiscard]] bool empty() const { return count_.load() == 0; }
   // Null if there is none.
-  [[nodiscard]] SharedDraft find(const LeaderState& leader_state, TransactionId id) const;
-  [[nodiscard]] std::vector<SharedDraft> all() const;
-  [[nodiscard]] std::vector<SharedDraft> of(GroupId group) const;
-  [[nodiscard]] std::vector<SharedDraft> of(TransactionId id) const;
+  [[nodiscard]] SharedIntent find(const LeaderState& leader_state, TransactionId id) const;
+  [[nodiscard]] std::vector<SharedIntent> all() const;
+  [[nodiscard]] std::vector<SharedIntent> of(GroupId group) const;
+  [[nodiscard]] std::vector<SharedIntent> of(TransactionId id) const;
   // How many were aborted so far.
   [[nodiscard]] uint64_t aborts() const { return aborts_.load(); }
   void note_abort() { ++aborts_; }
@@ -129,7 +130,7 @@ class Drafts {
   std::atomic<size_t> count_{0};
   std::atomic<uint64_t> aborts_{0};
   mutable std::mutex mutex_;  // Guards by_group_.
-  std::map<GroupId, std::multimap<TransactionId, SharedDraft>> by_group_;
+  std::map<GroupId, std::multimap<TransactionId, SharedIntent>> by_group_;
 };
 
 }  // namespace dyno
