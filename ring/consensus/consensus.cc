@@ -22,7 +22,7 @@ bool are_same_terms(const Leads& a, const Leads& b) {
   });
 }
 
-// Keeps the pointer if nothing has changed, so that receipts can be joined.
+// Keeps the pointer if nothing has changed, so that commit waits can be joined.
 void renew(SharedLeaderStates* leader_states, std::vector<SharedLeaderState> all) {
   if ((*leader_states)->all != all)
     *leader_states = std::make_shared<const LeaderStates>(LeaderStates{std::move(all)});

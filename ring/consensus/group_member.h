@@ -108,7 +108,7 @@ class GroupMember {
   [[nodiscard]] TransactionResolver::Messages take_messages() {
     return std::exchange(messages_, {});
   }
-  // True once when the fate of a receipt may have changed.
+  // True once when the outcome of a commit wait may have changed.
   [[nodiscard]] bool take_moved() { return std::exchange(has_moved_, false); }
   void summarize(SharedLogs::Summary* summary) const;
   [[nodiscard]] int64_t expiry_limit_ms(Now now) const;

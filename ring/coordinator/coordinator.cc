@@ -265,7 +265,7 @@ NextStep Coordinator::begin_here(Now now, Operation& op) {
                        std::string(kSafeQuorumError));
   }
   op.epoch = replicas_.topology().epoch();
-  op.receipt.begin(nullptr);
+  op.commit_wait.begin(nullptr);
   if (!rule.has_leader() && request.write) logs_.note_unlogged();
   if (!rule.has_leader()) return NextStep::kRun;
   if (request.only_node != kNoNode && !request.is_under_locks && !request.is_inquiry) {
@@ -274,7 +274,7 @@ NextStep Coordinator::begin_here(Now now, Operation& op) {
     if (!leads) return op.conclude(Outcome::kDone, std::string(kMovedError));
   }
   const Leaders& leaders = *replicas_.view().leaders;
-  op.receipt.begin(request.is_under_locks ? leaders.ending : leaders.serving);
+  op.commit_wait.begin(request.is_under_locks ? leaders.ending : leaders.serving);
   return NextStep::kRun;
 }
 
@@ -285,7 +285,7 @@ void Coordinator::run(Operation& op) {
   run.run = op.id;
   run.link = op.requester.link;
   run.write = op.request.write;
-  run.leader_states = op.receipt.leader_states();
+  run.leader_states = op.commit_wait.leader_states();
   run.lease = op.lease;
   run.ticket = op.request.ticket.id;
   run.has_come_late = op.request.has_come_late;
@@ -311,7 +311,7 @@ void Coordinator::run(Operation& op) {
 void Coordinator::blocked(Now now, uint64_t run) {
   Operation& op = *operations_.find(run);
   op.is_blocked = true;
-  if (op.receipt.leader_states() != nullptr) op.receipt.note_read(op.tokens, now.mono_us);
+  if (op.commit_wait.leader_states() != nullptr) op.commit_wait.note_read(op.tokens, now.mono_us);
 }
 
 void Coordinator::still_runs(Now now, uint64_t run) {
@@ -331,7 +331,7 @@ void Coordinator::hand_back(Now now, uint64_t run) {
 
 void Coordinator::keep_reply(Now now, const Operation& op, bool has_taken) {
   if (!has_taken) return pop_replies_.end(op.request.ticket);
-  const uint64_t index = op.receipt.leader_states()->of(op.tokens.front())->last();
+  const uint64_t index = op.commit_wait.leader_states()->of(op.tokens.front())->last();
   pop_replies_.keep(now, op.requester.link, op.request.ticket, index, op.reply);
 }
 
@@ -344,11 +344,11 @@ void Coordinator::ran(Now now, uint64_t run, Ran result) {
   op.quiet = result.quiet;
   op.was_served = result.was_served;
   if (op.request.can_be_recalled()) {
-    keep_reply(now, op, result.was_served || result.receipt.has_written());
+    keep_reply(now, op, result.was_served || result.commit_wait.has_written());
   }
   op.logged = is_planted(PlantedFault::kRepliesBeforeSync) ? 0 : result.logged;
   operations_.charge(op, op.reply.size());
-  const bool is_led = op.receipt.leader_states() != nullptr;
+  const bool is_led = op.commit_wait.leader_states() != nullptr;
   // It was admitted before this node began to drop its data, and may have found only a part.
   const bool is_void = replicas_.view().nodes[replicas_.self()].state == NodeState::kLoading;
   const bool awaits_acks =
@@ -369,30 +369,31 @@ void Coordinator::ran(Now now, uint64_t run, Ran result) {
                        ? op.conclude_unknown()
                        : op.conclude(Outcome::kNotApplied, replicas_.refusal_for(op.tokens)));
   }
-  if (result.receipt.leader_states() != nullptr) op.receipt.add(result.receipt);
+  if (result.commit_wait.leader_states() != nullptr) op.commit_wait.add(result.commit_wait);
   Tickets::note_reply(op);
-  if (is_led && result.was_served) op.receipt.note_served(op.tokens);
+  if (is_led && result.was_served) op.commit_wait.note_served(op.tokens);
   if (is_led && !has_waited) {
-    op.receipt.note_read(result.uses_any_key ? std::span<const Token>() : op.tokens, now.mono_us);
+    op.commit_wait.note_read(result.uses_any_key ? std::span<const Token>() : op.tokens,
+                             now.mono_us);
   }
-  const Receipt::Fate fate = op.receipt.fate();
+  const CommitWait::Outcome outcome = op.commit_wait.outcome();
   const bool is_late = op.request.deadline_us == kNever || op.request.deadline_us <= now.mono_us;
-  if (is_late && (awaits_acks || fate != Receipt::Fate::kConfirmed)) {
+  if (is_late && (awaits_acks || outcome != CommitWait::Outcome::kConfirmed)) {
     operations_.set_deadline(op, now.mono_us + kAfterRunUs);
   }
-  if (fate != Receipt::Fate::kPending) return proceed(now, op, go_on(now, op, fate));
+  if (outcome != CommitWait::Outcome::kPending) return proceed(now, op, go_on(now, op, outcome));
   committing_.push_back(op.id);
   watch_.note_added();
 }
 
-NextStep Coordinator::go_on(Now now, Operation& op, Receipt::Fate fate) {
+NextStep Coordinator::go_on(Now now, Operation& op, CommitWait::Outcome outcome) {
   const Request& request = op.request;
-  if (fate == Receipt::Fate::kConfirmed) {
+  if (outcome == CommitWait::Outcome::kConfirmed) {
     const bool awaits_acks = request.write && replicas_.rule(request.level).awaits_streams(true);
     return awaits_acks ? acks_.send(op) : op.conclude(Outcome::kDone);
   }
   // Other groups may have committed their parts of a flush.
-  if ((request.write && fate == Receipt::Fate::kUnknown) || request.is_flush())
+  if ((request.write && outcome == CommitWait::Outcome::kUnknown) || request.is_flush())
     return op.conclude_unknown();
   if (request.write && request.only_node != kNoNode) {
     return op.conclude(Outcome::kNotApplied, std::string(kNoLeaderError));
@@ -422,9 +423,9 @@ void Coordinator::end_turn(Now now) {
     std::erase_if(committing_, [&](uint64_t id) {
       Operation* op = operations_.find(id);
       if (op == nullptr) return true;
-      const Receipt::Fate fate = op->receipt.fate();
-      if (fate != Receipt::Fate::kPending) proceed(now, *op, go_on(now, *op, fate));
-      return fate != Receipt::Fate::kPending;
+      const CommitWait::Outcome outcome = op->commit_wait.outcome();
+      if (outcome != CommitWait::Outcome::kPending) proceed(now, *op, go_on(now, *op, outcome));
+      return outcome != CommitWait::Outcome::kPending;
     });
   }
   pop_replies_.drop_old(now);
@@ -650,7 +651,7 @@ NextStep Coordinator::expire(Operation& op) {
     return NextStep::kWait;
   }
   if (op.phase() == Operation::Phase::kCommitting) {
-    const bool has_written = op.receipt.has_written() || op.request.only_node != kNoNode;
+    const bool has_written = op.commit_wait.has_written() || op.request.only_node != kNoNode;
     if (op.request.write && has_written) return op.conclude_unknown();
     return op.conclude(Outcome::kNotApplied, std::string(kNoLeaderError));
   }

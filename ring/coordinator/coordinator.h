@@ -34,8 +34,8 @@
 #include <vector>
 
 #include "protocol/peer_message.h"
+#include "ring/consensus/proposals/commit_wait_watch.h"
 #include "ring/consensus/proposals/held_exports.h"
-#include "ring/consensus/proposals/receipt_watch.h"
 #include "ring/coordinator/ack_tracker.h"
 #include "ring/coordinator/compare_responder.h"
 #include "ring/coordinator/epoch_drain.h"
@@ -64,10 +64,10 @@ class Coordinator {
   struct Ran {
     std::string reply;
     std::vector<Frame> frames = {};
-    LogPosition logged = 0;     // kDone is answered only when the disk has reached it.
-    Receipt receipt = {};       // Of its writes, if it has run in leader states.
-    bool uses_any_key = false;  // It may have read keys that it has not named.
-    bool was_served = false;    // It has waited, and another command has given it an element.
+    LogPosition logged = 0;       // kDone is answered only when the disk has reached it.
+    CommitWait commit_wait = {};  // Of its writes, if it has run in leader states.
+    bool uses_any_key = false;    // It may have read keys that it has not named.
+    bool was_served = false;      // It has waited, and another command has given it an element.
     Quiet quiet = {};
   };
 
@@ -193,8 +193,8 @@ class Coordinator {
   void run(Operation& op);
   // A pop has run.
   void keep_reply(Now now, const Operation& op, bool has_taken);
-  // The fate of its receipt is known.
-  NextStep go_on(Now now, Operation& op, Receipt::Fate fate);
+  // The outcome of its commit wait is known.
+  NextStep go_on(Now now, Operation& op, CommitWait::Outcome outcome);
   void judge_acks(Now now, const std::vector<uint64_t>& ids);
   void finish(Operation& op);
 
@@ -227,7 +227,7 @@ class Coordinator {
   HeldExports exports_;
   CompareResponder responder_;
   KeyFetcher fetcher_;
-  ReceiptWatch watch_;
+  CommitWaitWatch watch_;
   std::vector<uint64_t> committing_;
 };
 

@@ -78,7 +78,7 @@ void Operation::reset() {
   // Assigning an empty string keeps the memory, so the old head is moved out as a whole.
   (void)std::exchange(static_cast<OperationHead&>(*this), {});
   clear_for_reuse(tokens, frames);
-  receipt.begin(nullptr);
+  commit_wait.begin(nullptr);
   lease = nullptr;
   fetches = 0;
   has_fetched = false;

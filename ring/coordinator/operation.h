@@ -20,7 +20,7 @@
 #include <vector>
 
 #include "protocol/peer_message.h"
-#include "ring/consensus/proposals/receipt.h"
+#include "ring/consensus/proposals/commit_wait.h"
 #include "ring/consensus/raft/read_lease.h"
 #include "ring/core/frame.h"
 #include "ring/core/key_store.h"
@@ -147,7 +147,7 @@ class OperationHead {
     kForwarded,
     kFetching,  // Its keys, from other data centers.
     kRunning,
-    kCommitting,  // Until the fate of its receipt is known.
+    kCommitting,  // Until the outcome of its commit wait is known.
     kAcking,
     kPulling,
     kResting,  // The key is not pulled again meanwhile.
@@ -197,7 +197,7 @@ struct Operation : OperationHead {
 
   std::vector<Token> tokens;        // Of its keys, in their order.
   std::vector<SharedFrame> frames;  // Those that it has written, and has yet to send.
-  Receipt receipt;                  // Has leader states if it runs at a leader.
+  CommitWait commit_wait;           // Has leader states if it runs at a leader.
   SharedReadLease lease;            // If it runs at a follower.
   size_t fetches = 0;               // The pulls that it waits for.
   bool has_fetched = false;

@@ -77,8 +77,8 @@ void PrimaryRouter::want_primary(Now now, const Operation& op) {
 
 bool PrimaryRouter::is_displaced(const Operation& op) const {
   if (op.phase() != Operation::Phase::kRunning) return false;
-  if (op.receipt.leader_states() != nullptr) {
-    return std::ranges::any_of(op.receipt.leader_states()->all,
+  if (op.commit_wait.leader_states() != nullptr) {
+    return std::ranges::any_of(op.commit_wait.leader_states()->all,
                                [this](const SharedLeaderState& leader_state) {
                                  return !contains(replicas_.leader_states()->all, leader_state);
                                });

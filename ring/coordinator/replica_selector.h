@@ -34,7 +34,7 @@ namespace dyno {
 struct Plan {
   enum class Kind : uint8_t {
     // Run it here, and pass its frames to Lane::publish(). At a leader, run it in leader_states(),
-    // and hold its reply for its receipt. A command that may block has to be begun there.
+    // and hold its reply for its commit wait. A command that may block has to be begun there.
     kLocal,
     kBegin,    // Pass it to Lane::begin().
     kScatter,  // Begin each group as a request of its own, and gather the answers.

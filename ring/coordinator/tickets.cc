@@ -126,8 +126,9 @@ NextStep Tickets::recall(Operation& op, const PopReplies& pops) const {
 
 void Tickets::note_reply(const Operation& op) {
   const uint64_t ticket = op.request.ticket.id;
-  if (ticket == 0 || !op.receipt.has_written() || op.reply.size() > kOutcomeReplyBytesMax) return;
-  LeaderState* leader_state = op.receipt.leader_states()->of(op.tokens.front());
+  if (ticket == 0 || !op.commit_wait.has_written() || op.reply.size() > kOutcomeReplyBytesMax)
+    return;
+  LeaderState* leader_state = op.commit_wait.leader_states()->of(op.tokens.front());
   if (leader_state->is_leading())
     (void)leader_state->write({.ticket = ticket, .reply = op.reply}, [] {});
 }

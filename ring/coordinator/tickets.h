@@ -38,7 +38,7 @@ class Tickets {
   // At the leader, for Request::is_recall. The reply is the pop's own, kWithdrawnError if it has
   // taken nothing and never will, or kUnknownOutcomeError. It is refused if it is too soon to tell.
   NextStep recall(Operation& op, const PopReplies& pops) const;
-  // It has run, and has its reply and its receipt.
+  // It has run, and has its reply and its commit wait.
   static void note_reply(const Operation& op);
 
  private:

@@ -54,7 +54,8 @@ struct SlotsClean {
   uint16_t lane = 0;
   uint64_t epoch = 0;
 };
-// The fate of a receipt that the lane waits for may have changed (ring/consensus/). To `lane`.
+// The outcome of a commit wait that the lane waits for may have changed (ring/consensus/). To
+// `lane`.
 struct LogsMoved {
   uint16_t lane = 0;
 };

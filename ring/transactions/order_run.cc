@@ -57,16 +57,16 @@ bool OrderRun::take_part(const Place& place, const Outbox::Run& run) {
 }
 
 std::vector<SharedIntent> OrderRun::end(const Place& place, const Outbox::Run& run,
-                                        Receipt* receipt) {
+                                        CommitWait* commit_wait) {
   std::vector<SharedIntent> committed;
   bool releases = order_.verb == LockOrder::Verb::kDecide;
   if (releases) {
     const WriteIntent::Commit decision{
         .participants = order_.participants, .ticket = run.ticket, .now_us = place.now_us};
-    if (SharedIntent intent = participant_->decide(decision, receipt))
+    if (SharedIntent intent = participant_->decide(decision, commit_wait))
       committed = {std::move(intent)};
   } else if (order_.verb == LockOrder::Verb::kPrepare) {
-    participant_->prepare(order_.decider, place.now_us, receipt);
+    participant_->prepare(order_.decider, place.now_us, commit_wait);
     releases = std::ranges::none_of(participant_->standing(0, 0).groups, [&](const auto& each) {
       return each.group_term.group == order_.decider.group;
     });
@@ -79,7 +79,7 @@ std::vector<SharedIntent> OrderRun::end(const Place& place, const Outbox::Run& r
           !intent->commit({.now_us = place.now_us})) {
         continue;
       }
-      receipt->note_written(intent->leader_state(), intent->index());
+      commit_wait->note_written(intent->leader_state(), intent->index());
       committed.push_back(std::move(intent));
     }
   }
@@ -88,8 +88,8 @@ std::vector<SharedIntent> OrderRun::end(const Place& place, const Outbox::Run& r
 }
 
 std::string OrderRun::conclude(const Place& place, const Outbox::Run& run, std::string_view replies,
-                               Receipt* receipt, std::vector<Frame>* frames) {
-  receipt->keep_images_in(images_ = nullptr);
+                               CommitWait* commit_wait, std::vector<Frame>* frames) {
+  commit_wait->keep_images_in(images_ = nullptr);
   if (verdict_ != LockVerdict::kDone) return with_verdict(verdict_, place.self, {});
   if (order_.may_end) {
     place.table.release(place.now_us, order_);
@@ -100,15 +100,15 @@ std::string OrderRun::conclude(const Place& place, const Outbox::Run& run, std::
     if (order_.runs_prepared()) place.table.committed(place.now_us, order_.id);
     return with_verdict(verdict_, place.self, replies);
   }
-  if (receipt->participant() != nullptr) std::erase_if(*frames, std::mem_fn(&Frame::is_in_log));
-  receipt->withhold_in(nullptr);
+  if (commit_wait->participant() != nullptr) std::erase_if(*frames, std::mem_fn(&Frame::is_in_log));
+  commit_wait->withhold_in(nullptr);
   // The owner has refused at last what it had accepted.
   if (order_.runs_prepared() && replies.starts_with('-')) {
     place.table.release(place.now_us, order_);
     participant_ = nullptr;
     return std::string(replies);
   }
-  for (const SharedIntent& intent : end(place, run, receipt)) {
+  for (const SharedIntent& intent : end(place, run, commit_wait)) {
     if (!run.keeps_frames) break;
     for (Frame& frame : place.store.split(intent->frames(), intent->stamp())) {
       frames->emplace_back(std::move(frame)).is_in_log = true;

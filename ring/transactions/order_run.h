@@ -48,18 +48,19 @@ class OrderRun {
 
   // `is_late`: its sender has given up.
   [[nodiscard]] Next admit(const Place& place, bool is_late, Outbox::Run* run);
-  // The commands are about to write with this receipt.
-  void begin(Receipt* receipt) const {
-    receipt->withhold_in(writes() ? participant_.get() : nullptr);
-    receipt->keep_images_in(images_);
+  // The commands are about to write with this commit wait.
+  void begin(CommitWait* commit_wait) const {
+    commit_wait->withhold_in(writes() ? participant_.get() : nullptr);
+    commit_wait->keep_images_in(images_);
   }
   // For LockOrder::may_end: the commands need more keys. What they have written is withheld, if
   // they still have their slots.
-  void withhold(Receipt* receipt) const { receipt->withhold_in(participant_.get()); }
+  void withhold(CommitWait* commit_wait) const { commit_wait->withhold_in(participant_.get()); }
   void go_on() { order_.may_end = false; }
-  // Returns the answer. `receipt` and `frames` are those of the commands, and get the order's own.
+  // Returns the answer. `commit_wait` and `frames` are those of the commands, and get the order's
+  // own.
   [[nodiscard]] std::string conclude(const Place& place, const Outbox::Run& run,
-                                     std::string_view replies, Receipt* receipt,
+                                     std::string_view replies, CommitWait* commit_wait,
                                      std::vector<Frame>* frames);
 
  private:
@@ -70,7 +71,7 @@ class OrderRun {
   [[nodiscard]] bool take_part(const Place& place, const Outbox::Run& run);
   // The intents that it has committed.
   [[nodiscard]] std::vector<SharedIntent> end(const Place& place, const Outbox::Run& run,
-                                              Receipt* receipt);
+                                              CommitWait* commit_wait);
 
   LockOrder order_;
   LockVerdict verdict_ = LockVerdict::kGone;

@@ -142,7 +142,7 @@ void Client::shrink_buffers(bool all) {
   };
   shrink(in, &recently_in);
   shrink(out, &recently_out);
-  if (all && !led.is_on) led.receipt.begin(nullptr);
+  if (all && !led.is_on) led.commit_wait.begin(nullptr);
 }
 
 }  // namespace dyno

@@ -29,14 +29,14 @@ struct LedCommand final : ReadPermit {
     for (const RequestKey& key : run.keys) tokens.push_back(key.token);
     return this;
   }
-  [[nodiscard]] Receipt* receipt_if_on() { return is_on ? &receipt : nullptr; }
+  [[nodiscard]] CommitWait* commit_wait_if_on() { return is_on ? &commit_wait : nullptr; }
 
   bool is_on = false;  // The rest is for the client's present command.
   bool only_reads = false;
   bool is_speculative = false;  // It is the last of the client's SpeculativeReads.
   Level level = Level::kDcQuorum;
   std::vector<Token> tokens;  // None: it may use any key.
-  Receipt receipt;
+  CommitWait commit_wait;
   SharedReadLease lease;  // Of a read at a follower, which has this as its Session::read_permit.
   HeldPublications* messages = nullptr;
 };

@@ -191,11 +191,11 @@ std::string FeedSource::await_decisions(const Capture::Batch& batch) {
   }
   if (is_deposed() || !holds_keys()) return kHasOtherSource;
   if (leader_states_ == nullptr) return "";
-  Receipt receipt;
-  receipt.begin(leader_states_);
-  receipt.note_read({}, monotonic_us());
-  static_cast<void>(await([&] { return receipt.fate() != Receipt::Fate::kPending; }));
-  return receipt.fate() == Receipt::Fate::kConfirmed ? "" : kHasOtherSource;
+  CommitWait commit_wait;
+  commit_wait.begin(leader_states_);
+  commit_wait.note_read({}, monotonic_us());
+  static_cast<void>(await([&] { return commit_wait.outcome() != CommitWait::Outcome::kPending; }));
+  return commit_wait.outcome() == CommitWait::Outcome::kConfirmed ? "" : kHasOtherSource;
 }
 
 std::string FeedSource::close_round() {

@@ -3,7 +3,7 @@
 
 #include <algorithm>
 
-#include "ring/consensus/proposals/receipt.h"
+#include "ring/consensus/proposals/commit_wait.h"
 #include "src/peers/store/written_frames.h"
 
 namespace dyno {
@@ -12,11 +12,11 @@ std::string_view refusal_of_part(const RingState& ring, const search::PartOrder&
   const SharedView view = ring.view();
   if (!view->nodes[ring.self()].may_read()) return "LOADING a node does not serve reads at present";
   // Those that the reply will wait for.
-  const Receipt* receipt = WrittenFrames::receipt();
+  const CommitWait* commit_wait = WrittenFrames::commit_wait();
   RangeSet served = view->epoch->node(ring.self()).ranges;
-  if (receipt != nullptr) {
+  if (commit_wait != nullptr) {
     RangeSet led;
-    for (const SharedLeaderState& each : receipt->leader_states()->all)
+    for (const SharedLeaderState& each : commit_wait->leader_states()->all)
       led = united(led, each->group().ranges);
     served = intersected(served, led);
   }

@@ -137,12 +137,12 @@ void World::look_at_commits(NodeIndex node) {
 }
 
 void World::hold_reply(NodeIndex node, HeldReply held, int64_t for_us) {
-  held.receipt.empty() ? probe<"read under a lease">() : probe<"reply held">();
+  held.commit_wait.empty() ? probe<"read under a lease">() : probe<"reply held">();
   on(node, for_us, [this, node, id = held.op] {
     std::vector<HeldReply>& all = processes_[node].held;
     const auto late = std::ranges::find(all, id, &HeldReply::op);
     if (late == all.end()) return;
-    const bool has_written = late->receipt.has_written();
+    const bool has_written = late->commit_wait.has_written();
     all.erase(late);
     has_written ? answered(id, Outcome::kUnknown, std::string(kUnknownOutcomeError))
                 : answered(id, Outcome::kNotApplied, std::string(kNoLeaderError));
@@ -155,16 +155,16 @@ void World::release_replies(NodeIndex node, uint16_t lane) {
   std::erase_if(process.held, [&](const HeldReply& held) {
     if (held.lane != lane) return false;
     process.logs->await(lane);
-    switch (held.receipt.fate()) {
-      case Receipt::Fate::kPending:
+    switch (held.commit_wait.outcome()) {
+      case CommitWait::Outcome::kPending:
         return false;
-      case Receipt::Fate::kConfirmed:
+      case CommitWait::Outcome::kConfirmed:
         answered(held.op, Outcome::kDone, held.reply);
         break;
-      case Receipt::Fate::kVoid:
+      case CommitWait::Outcome::kVoid:
         answered(held.op, Outcome::kNotApplied, std::string(kNoLeaderError));
         break;
-      case Receipt::Fate::kUnknown:
+      case CommitWait::Outcome::kUnknown:
         answered(held.op, Outcome::kUnknown, std::string(kUnknownOutcomeError));
         break;
     }

@@ -175,17 +175,17 @@ void LockHosts::run(NodeIndex node, uint16_t lane, Outbox::Run wanted,
     });
   }
   Coordinator::Ran ran{order || next == OrderRun::Next::kRun ? "" : "-TRYAGAIN late\r\n"};
-  ran.receipt.begin(wanted.leader_states, wanted.ticket);
+  ran.commit_wait.begin(wanted.leader_states, wanted.ticket);
   if (next == OrderRun::Next::kConclude || (order && order->order().prepares)) {
     wanted.command.clear();
   } else {
     process.engine->set_time(now.unix_ms);
-    if (order) order->begin(&ran.receipt);
-    ran.reply = process.engine->run(wanted.command, &ran.receipt).value();
+    if (order) order->begin(&ran.commit_wait);
+    ran.reply = process.engine->run(wanted.command, &ran.commit_wait).value();
     ran.frames = process.engine->take_written();
   }
   if (order) {
-    ran.reply = order->conclude(place, wanted, ran.reply, &ran.receipt, &ran.frames);
+    ran.reply = order->conclude(place, wanted, ran.reply, &ran.commit_wait, &ran.frames);
     if (order->order().verb != LockOrder::Verb::kRenew) {
       world_.note("", "node " + std::to_string(node) + " runs order " +
                           std::to_string(static_cast<int>(order->order().verb)) + " of " +

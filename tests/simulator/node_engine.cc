@@ -18,9 +18,9 @@ namespace {
 constexpr uint32_t kActors = 1000;
 
 // As WrittenFrames::AsLeader does.
-void use_leader_states(EntryWriter& entries, Receipt* receipt) {
-  draws_logged_stamps = receipt != nullptr && receipt->leader_states() != nullptr;
-  entries.use(draws_logged_stamps ? receipt : nullptr);
+void use_leader_states(EntryWriter& entries, CommitWait* commit_wait) {
+  draws_logged_stamps = commit_wait != nullptr && commit_wait->leader_states() != nullptr;
+  entries.use(draws_logged_stamps ? commit_wait : nullptr);
 }
 
 std::shared_ptr<const CommandTable> commands() {
@@ -73,8 +73,8 @@ std::unique_ptr<ToldStore> NodeEngine::make_store(StoreListener listener) {
       used_);
 }
 
-std::optional<std::string> NodeEngine::run(std::string_view requests, Receipt* receipt) {
-  use_leader_states(entries_, receipt);
+std::optional<std::string> NodeEngine::run(std::string_view requests, CommitWait* commit_wait) {
+  use_leader_states(entries_, commit_wait);
   RequestParser parser;
   std::string reply;
   while (!requests.empty()) {
@@ -92,8 +92,8 @@ std::optional<std::string> NodeEngine::run(std::string_view requests, Receipt* r
   return reply;
 }
 
-void NodeEngine::run(Session& session, Args args, Reply& reply, Receipt* receipt) {
-  use_leader_states(entries_, receipt);
+void NodeEngine::run(Session& session, Args args, Reply& reply, CommitWait* commit_wait) {
+  use_leader_states(entries_, commit_wait);
   executor().run(session, args, reply, node_.client.now_ms);
   use_leader_states(entries_, nullptr);
 }

@@ -50,11 +50,11 @@ class NodeEngine final : private FrameSink {
   [[nodiscard]] std::unique_ptr<ToldStore> make_store(StoreListener listener);
 
   // Runs encoded requests and returns the reply to the last one, or nothing when none ran because
-  // values are on disk. They run in the leader states of the receipt, if it has some.
+  // values are on disk. They run in the leader states of the commit wait, if it has some.
   [[nodiscard]] std::optional<std::string> run(std::string_view requests,
-                                               Receipt* receipt = nullptr);
-  // Runs one command in a session of the caller's. `receipt` may be null.
-  void run(Session& session, Args args, Reply& reply, Receipt* receipt);
+                                               CommitWait* commit_wait = nullptr);
+  // Runs one command in a session of the caller's. `commit_wait` may be null.
+  void run(Session& session, Args args, Reply& reply, CommitWait* commit_wait);
   [[nodiscard]] Executor& executor() { return node_.client.executor(); }
   [[nodiscard]] Replica& replica() { return node_.replica; }
   // For the next request, which may block. wake() is called when another one has served it.

@@ -406,14 +406,15 @@ void World::run_command(NodeIndex node, uint16_t lane, const Outbox::Run& run, u
   if (routed_ && !parse_uint64(run.context)) return routed_->at(node).run(lane, run);
   const uint64_t id = std::stoull(run.context);
   if (ledger_.ops.at(id).blocks()) prepare_wait(node, id, run.leader_states != nullptr, run.ticket);
-  Receipt receipt;
-  receipt.begin(run.leader_states, run.ticket);
-  auto reply = run_op(node, id, run.command, &receipt, &frames);
+  CommitWait commit_wait;
+  commit_wait.begin(run.leader_states, run.ticket);
+  auto reply = run_op(node, id, run.command, &commit_wait, &frames);
   if (begin_wait(node, id, {lane, run.run, run.link})) return;
   if (reply) {
     const LogPosition logged = frames.empty() ? 0 : process.disk.end();
-    process.lanes[lane]->ran(now_of(node), run.run,
-                             {std::move(*reply), std::move(frames), logged, std::move(receipt)});
+    process.lanes[lane]->ran(
+        now_of(node), run.run,
+        {std::move(*reply), std::move(frames), logged, std::move(commit_wait)});
   } else {
     process.parked.push_back([this, node, lane, run, epoch] {
       run_command(node, lane, run, epoch);
@@ -423,7 +424,7 @@ void World::run_command(NodeIndex node, uint16_t lane, const Outbox::Run& run, u
 }
 
 std::optional<std::string> World::run_op(NodeIndex node, uint64_t id, const std::string& command,
-                                         Receipt* receipt, std::vector<Frame>* frames) {
+                                         CommitWait* commit_wait, std::vector<Frame>* frames) {
   Process& process = processes_[node];
   process.engine->set_time(now_of(node).unix_ms);
   Op& op = ledger_.ops.at(id);
@@ -436,11 +437,11 @@ std::optional<std::string> World::run_op(NodeIndex node, uint64_t id, const std:
   }
   op.had_replicas = process.topology->dcs()[op.dc].racks.size() > 1;
   // A deposed leader may run a command, whose reply is never sent.
-  if (has_operators() && receipt->leader_states() == nullptr) check_runner(node, op);
+  if (has_operators() && commit_wait->leader_states() == nullptr) check_runner(node, op);
   if (!op.write || !op.must_see.empty()) op.unseen[node] = unseen(node, op);
   const HeldKey before = op.amount != 0 ? process.engine->held(op.keys.front()) : HeldKey();
   const int64_t run = running_ = ++runs_;
-  std::optional<std::string> reply = process.engine->run(command, receipt);
+  std::optional<std::string> reply = process.engine->run(command, commit_wait);
   running_ = 0;
   *frames = process.engine->take_written();
   process.last_served = 0;
@@ -456,8 +457,8 @@ std::optional<std::string> World::run_op(NodeIndex node, uint64_t id, const std:
   if (op.write && ++op.runs > 1 && !op.may_run_again) {
     fail("request " + std::to_string(id) + " has run twice", op.keys.front());
   }
-  op.may_run_again = receipt->leader_states() != nullptr;
-  record(node, op, before, *frames, receipt->leader_states(), run);
+  op.may_run_again = commit_wait->leader_states() != nullptr;
+  record(node, op, before, *frames, commit_wait->leader_states(), run);
   return reply;
 }
 

@@ -150,7 +150,7 @@ class RoutedNode::Thread final : public LaneHost {
         gate_.take(client, args, client.in.view().substr(0, client.parser.size()), nullptr);
     if (take != Take::kHere) return take == Take::kTaken;
     client.reply_begun = client.out.size();
-    engine_.run(client, args, client.reply, client.led.receipt_if_on());
+    engine_.run(client, args, client.reply, client.led.commit_wait_if_on());
     if (client.awaits_lock == ReadPermit::kRefused) return run_next(client);
     if (client.read_permit != nullptr) world_.probe<"routed: read at a follower">();
     if (client.awaits_disk) {
@@ -301,15 +301,15 @@ void RoutedNode::run(uint16_t lane, Outbox::Run wanted, std::optional<OrderRun> 
     });
   }
   Coordinator::Ran ran;
-  ran.receipt.begin(wanted.leader_states, wanted.ticket);
+  ran.commit_wait.begin(wanted.leader_states, wanted.ticket);
   if (next == Next::kRun) {
     SessionFacts facts = decode_session_facts(wanted.context).value();
     if (order && order->order().runs_prepared()) facts.watched.clear();
     if (order && order->order().prepares) wanted.command.clear();
-    if (order) order->begin(&ran.receipt);
+    if (order) order->begin(&ran.commit_wait);
     process.engine->set_time(now.unix_ms);
     const ShownTime shown(now);
-    ran.reply = replies_of(wanted, facts, &ran.receipt);
+    ran.reply = replies_of(wanted, facts, &ran.commit_wait);
     ran.frames = process.engine->take_written();
     if (wanted.lease != nullptr && ran.reply.empty()) {
       world_.probe<"routed: a follower in the rack hands a read back">();
@@ -323,12 +323,12 @@ void RoutedNode::run(uint16_t lane, Outbox::Run wanted, std::optional<OrderRun> 
       if (!is_one || ran.reply.empty()) ran.reply += "-TRYAGAIN late\r\n";
     });
   }
-  if (order) ran.reply = order->conclude(place, wanted, ran.reply, &ran.receipt, &ran.frames);
+  if (order) ran.reply = order->conclude(place, wanted, ran.reply, &ran.commit_wait, &ran.frames);
   process.lanes[lane]->ran(now, wanted.run, std::move(ran));
 }
 
 std::string RoutedNode::replies_of(const Outbox::Run& wanted, const SessionFacts& facts,
-                                   Receipt* receipt) {
+                                   CommitWait* commit_wait) {
   const auto holds = [this](const WatchedVersion& each) {
     return each.version == Version{} ||
            watches_.holds(each.db, each.key, each.version, elections());
@@ -347,7 +347,7 @@ std::string RoutedNode::replies_of(const Outbox::Run& wanted, const SessionFacts
     if (session.awaits_lock == ReadPermit::kRefused) return;
     if (facts.is_transaction) out.clear();
     ++count;
-    if (args[0] != "RING") return engine.run(session, args, reply, receipt);
+    if (args[0] != "RING") return engine.run(session, args, reply, commit_wait);
     world_.probe<"routed: watched at another node">();
     Context context{executor, executor.keyspace(), executor.limits(), session, reply};
     const Version version = watches_.watch(context, args[2], elections());

@@ -55,7 +55,7 @@ class RoutedNode final : private RingState {
 
   void run(uint16_t lane, Outbox::Run wanted, std::optional<OrderRun> order);
   [[nodiscard]] std::string replies_of(const Outbox::Run& wanted, const SessionFacts& facts,
-                                       Receipt* receipt);
+                                       CommitWait* commit_wait);
   [[nodiscard]] uint64_t elections() const { return elections_of(view()->leaders); }
   void retry_parked();
 

@@ -485,18 +485,18 @@ void World::route(uint64_t id, uint16_t lane_number) {
     answered(op.id, Outcome::kNotApplied, plan.refusal);
   } else if (plan.kind == Plan::Kind::kLocal && !(has_leader && op.blocks())) {
     std::vector<Frame> frames;
-    Receipt receipt;
-    if (has_leader) receipt.begin(lane.replicas().leader_states());
+    CommitWait commit_wait;
+    if (has_leader) commit_wait.begin(lane.replicas().leader_states());
     if (op.blocks()) prepare_wait(node, id, /*is_quorum=*/false);
-    std::optional<std::string> reply = run_op(node, id, op.command, &receipt, &frames);
+    std::optional<std::string> reply = run_op(node, id, op.command, &commit_wait, &frames);
     if (!reply) {
       process.parked.push_back([this, id, lane_number] { route(id, lane_number); });
       return;
     }
     lane.publish(std::move(frames));
     if (has_leader) {
-      receipt.note_read(tokens, now.mono_us);
-      hold_reply(node, {id, lane_number, std::move(receipt), std::move(*reply)}, patience_us);
+      commit_wait.note_read(tokens, now.mono_us);
+      hold_reply(node, {id, lane_number, std::move(commit_wait), std::move(*reply)}, patience_us);
     } else if (!begin_wait(node, id, {lane_number})) {
       answered(op.id, Outcome::kDone, *reply);
     }

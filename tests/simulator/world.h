@@ -132,7 +132,7 @@ class World {
   struct HeldReply {
     uint64_t op = 0;
     uint16_t lane = 0;
-    Receipt receipt;
+    CommitWait commit_wait;
     std::string reply;
   };
   struct Process {
@@ -246,7 +246,8 @@ class World {
   void run_command(NodeIndex node, uint16_t lane, const Outbox::Run& run, uint32_t epoch);
   // Returns nothing when values are on disk.
   [[nodiscard]] std::optional<std::string> run_op(NodeIndex node, uint64_t id,
-                                                  const std::string& command, Receipt* receipt,
+                                                  const std::string& command,
+                                                  CommitWait* commit_wait,
                                                   std::vector<Frame>* frames);
   // Enters what a request wrote into the ledger. `before`: its key, if it counts.
   void record(NodeIndex node, const Op& op, const HeldKey& before, std::span<const Frame> frames,

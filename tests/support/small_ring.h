@@ -58,9 +58,9 @@ class RegisterStore : public StoreClock,
   Coordinator::Ran run(const Outbox::Run& wanted) {
     Coordinator::Ran ran;
     ran.reply = run(wanted.command, &ran.frames);
-    ran.receipt.begin(wanted.leader_states);
+    ran.commit_wait.begin(wanted.leader_states);
     EntryWriter entries;
-    entries.use(wanted.leader_states == nullptr ? nullptr : &ran.receipt);
+    entries.use(wanted.leader_states == nullptr ? nullptr : &ran.commit_wait);
     for (Frame& frame : ran.frames) {
       frame.is_in_log = entries.add(frame.tokens.front(), frame.stamp, frame.bytes);
     }

@@ -10,9 +10,9 @@
 
 namespace dyno {
 
-void EntryWriter::keep_images_of(const Receipt* receipt) {
+void EntryWriter::keep_images_of(const CommitWait* commit_wait) {
   if (images_ != nullptr) images_->listen(false);
-  images_ = receipt == nullptr ? nullptr : receipt->images();
+  images_ = commit_wait == nullptr ? nullptr : commit_wait->images();
   if (images_ != nullptr) images_->listen(true);
 }
 
@@ -30,10 +30,10 @@ EntryWriter::Part& EntryWriter::add_to(LeaderState& leader_state, Stamp stamp,
 }
 
 bool EntryWriter::add(Token token, Stamp stamp, std::string_view frame) {
-  if (receipt_ == nullptr) return false;
-  LeaderState* leader_state = receipt_->leader_states()->of(token);
+  if (commit_wait_ == nullptr) return false;
+  LeaderState* leader_state = commit_wait_->leader_states()->of(token);
   if (leader_state == nullptr) {
-    receipt_->note_lasting_effect();
+    commit_wait_->note_lasting_effect();
     return false;
   }
   add_to(*leader_state, stamp, frame).tokens.push_back(token);
@@ -41,10 +41,10 @@ bool EntryWriter::add(Token token, Stamp stamp, std::string_view frame) {
 }
 
 void EntryWriter::add_outcome(Token token, uint64_t ticket, std::string_view reply) {
-  if (receipt_ == nullptr) return;
+  if (commit_wait_ == nullptr) return;
   if (reply.size() > kOutcomeReplyBytesMax) reply = {};
   append_outcome(ticket, reply,
-                 &outcomes_.emplace_back(receipt_->leader_states()->of(token), "").second);
+                 &outcomes_.emplace_back(commit_wait_->leader_states()->of(token), "").second);
 }
 
 void EntryWriter::write_from(size_t first, const std::function<void()>& store) {
@@ -60,8 +60,8 @@ void EntryWriter::write_from(size_t first, const std::function<void()>& store) {
                                .spare_frames = &part.frames};
   const auto write = [&](const std::function<void()>& then) {
     if (part.intent != nullptr) return part.intent->write(written, images_, then);
-    written.ticket = receipt_->take_ticket();
-    receipt_->note_written(*part.leader_state, part.leader_state->write(written, then));
+    written.ticket = commit_wait_->take_ticket();
+    commit_wait_->note_written(*part.leader_state, part.leader_state->write(written, then));
   };
   first + 1 == count_ ? write(store) : write([&] { write_from(first + 1, store); });
 }
@@ -72,12 +72,12 @@ void EntryWriter::commit(const std::function<void()>& store) {
   const std::span used = std::span(parts_).first(count_);
   // All threads lock leader states in this order.
   if (count_ > 1) std::ranges::sort(used, std::less(), &Part::leader_state);
-  if (Participant* participant = receipt_->participant()) [[unlikely]] {
+  if (Participant* participant = commit_wait_->participant()) [[unlikely]] {
     for (Part& part : used) part.intent = participant->intent_in(*part.leader_state);
   }
   if (images_ == nullptr) [[likely]] {
     write_from(0, store);
-  } else if (receipt_->participant() == nullptr || receipt_->has_lasting_effect()) {
+  } else if (commit_wait_->participant() == nullptr || commit_wait_->has_lasting_effect()) {
     images_->give_up();
     write_from(0, store);
   } else {

@@ -11,24 +11,25 @@
 #include <utility>
 #include <vector>
 
-#include "ring/consensus/proposals/receipt.h"
+#include "ring/consensus/proposals/commit_wait.h"
 
 namespace dyno {
 
 class EntryWriter {
  public:
-  // The following commands run in the leader states of this receipt, which learns what they write.
-  // Null: in none.
-  void use(Receipt* receipt) {
-    if (images_ != nullptr || (receipt != nullptr && receipt->images() != nullptr)) [[unlikely]]
-      keep_images_of(receipt);
-    receipt_ = receipt;
+  // The following commands run in the leader states of this commit wait, which learns what they
+  // write. Null: in none.
+  void use(CommitWait* commit_wait) {
+    if (images_ != nullptr || (commit_wait != nullptr && commit_wait->images() != nullptr))
+        [[unlikely]]
+      keep_images_of(commit_wait);
+    commit_wait_ = commit_wait;
     outcomes_.clear();
   }
-  [[nodiscard]] Receipt* receipt() const { return receipt_; }
+  [[nodiscard]] CommitWait* commit_wait() const { return commit_wait_; }
 
   [[nodiscard]] bool has_log_for(Token token) const {
-    return receipt_ != nullptr && receipt_->leader_states()->of(token) != nullptr;
+    return commit_wait_ != nullptr && commit_wait_->leader_states()->of(token) != nullptr;
   }
   // False: the frame is for no log, and has to go through the streams.
   [[nodiscard]] bool add(Token token, Stamp stamp, std::string_view frame);
@@ -53,11 +54,11 @@ class EntryWriter {
     std::string frames;
   };
 
-  void keep_images_of(const Receipt* receipt);
+  void keep_images_of(const CommitWait* commit_wait);
   Part& add_to(LeaderState& leader_state, Stamp stamp, std::string_view frame);
   void write_from(size_t first, const std::function<void()>& store);
 
-  Receipt* receipt_ = nullptr;
+  CommitWait* commit_wait_ = nullptr;
   std::shared_ptr<BeforeImages> images_;  // They listen to this thread.
   std::vector<Part> parts_;  // The first `count_` are in use; the others keep their memory.
   size_t count_ = 0;

@@ -7,12 +7,12 @@
 namespace dyno {
 
 HeldExports::Reading HeldExports::begin(RangeSet ranges) const {
-  Receipt before = logs_.receipt_for(ranges);
+  CommitWait before = logs_.commit_wait_for(ranges);
   return {std::move(ranges), std::move(before)};
 }
 
 void HeldExports::send(LinkId link, const Reading& reading, std::string message) {
-  Receipt after = logs_.receipt_for(reading.ranges);
+  CommitWait after = logs_.commit_wait_for(reading.ranges);
   if (reading.before.empty() && after.empty() && !held_.contains(link)) {
     outbox_.to_links[link] += message;
     return;
@@ -28,9 +28,9 @@ void HeldExports::release() {
   for (auto& [link, queue] : held_) {
     for (; !queue.empty(); queue.pop_front()) {
       const auto [least, most] =
-          std::minmax({queue.front().before.fate(), queue.front().after.fate()});
-      if (most > Receipt::Fate::kConfirmed) continue;
-      if (least == Receipt::Fate::kPending) break;
+          std::minmax({queue.front().before.outcome(), queue.front().after.outcome()});
+      if (most > CommitWait::Outcome::kConfirmed) continue;
+      if (least == CommitWait::Outcome::kPending) break;
       outbox_.to_links[link] += queue.front().message;
     }
   }

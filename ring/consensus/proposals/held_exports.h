@@ -21,7 +21,7 @@ class HeldExports {
   // The keys of one answer, from before they are read.
   struct Reading {
     std::vector<TokenRange> ranges;
-    Receipt before;
+    CommitWait before;
   };
 
   HeldExports(SharedLogs& logs, uint16_t lane, Outbox& outbox)
@@ -37,8 +37,8 @@ class HeldExports {
   static constexpr size_t kHeldMax = 256;
 
   struct Held {
-    Receipt before;
-    Receipt after;
+    CommitWait before;
+    CommitWait after;
     std::string message;
   };
 

@@ -8,13 +8,14 @@
 
 namespace dyno {
 
-void HeldPublications::hold(Receipt receipt, int64_t now_us, std::vector<Send> sends) {
-  if (Participant* participant = receipt.participant()) return participant->hold(std::move(sends));
+void HeldPublications::hold(CommitWait commit_wait, int64_t now_us, std::vector<Send> sends) {
+  if (Participant* participant = commit_wait.participant())
+    return participant->hold(std::move(sends));
   {
     const std::lock_guard lock(mutex_);
     // So each depends on all that the one before it does.
-    receipt.note_read({}, now_us);
-    held_.push_back({std::move(receipt), std::move(sends)});
+    commit_wait.note_read({}, now_us);
+    held_.push_back({std::move(commit_wait), std::move(sends)});
     has_any_.store(true);
   }
   release_some();
@@ -26,17 +27,17 @@ void HeldPublications::release_some() {
     return leader_state->is_leading();
   };
   for (auto held = held_.begin(); held != held_.end();) {
-    const Receipt::Fate fate = held->receipt.fate();
-    if (fate == Receipt::Fate::kPending) {
-      // The fate of a leader state that has ended may stay open for long, while others go on.
-      if (std::ranges::all_of(held->receipt.leader_states()->all, is_leading)) break;
+    const CommitWait::Outcome outcome = held->commit_wait.outcome();
+    if (outcome == CommitWait::Outcome::kPending) {
+      // The outcome of a leader state that has ended may stay open for long, while others go on.
+      if (std::ranges::all_of(held->commit_wait.leader_states()->all, is_leading)) break;
       ++held;
       continue;
     }
-    if (fate == Receipt::Fate::kConfirmed) {
+    if (outcome == CommitWait::Outcome::kConfirmed) {
       for (const Send& send : held->sends) send();
     }
-    if (fate == Receipt::Fate::kUnknown) note_loss();
+    if (outcome == CommitWait::Outcome::kUnknown) note_loss();
     held = held_.erase(held);
   }
   has_any_.store(!held_.empty());

@@ -12,7 +12,7 @@
 #include <mutex>
 #include <vector>
 
-#include "ring/consensus/proposals/receipt.h"
+#include "ring/consensus/proposals/commit_wait.h"
 
 namespace dyno {
 
@@ -20,17 +20,17 @@ class HeldPublications {
  public:
   using Send = std::function<void()>;
 
-  // While it lasts, the messages of this thread wait for the receipt, unless that is null.
+  // While it lasts, the messages of this thread wait for the commit wait, unless that is null.
   class Scope {
    public:
-    Scope(HeldPublications* messages, const Receipt* receipt, int64_t (*now_us)())
-        : messages_(messages), receipt_(receipt), now_us_(now_us) {
-      if (receipt_ != nullptr) current = this;
+    Scope(HeldPublications* messages, const CommitWait* commit_wait, int64_t (*now_us)())
+        : messages_(messages), commit_wait_(commit_wait), now_us_(now_us) {
+      if (commit_wait_ != nullptr) current = this;
     }
     ~Scope() {
-      if (receipt_ == nullptr) return;
+      if (commit_wait_ == nullptr) return;
       current = nullptr;
-      if (!sends_.empty()) messages_->hold(*receipt_, now_us_(), std::move(sends_));
+      if (!sends_.empty()) messages_->hold(*commit_wait_, now_us_(), std::move(sends_));
     }
     Scope(const Scope&) = delete;
     Scope& operator=(const Scope&) = delete;
@@ -39,7 +39,7 @@ class HeldPublications {
     friend class HeldPublications;
 
     HeldPublications* const messages_;
-    const Receipt* const receipt_;
+    const CommitWait* const commit_wait_;
     int64_t (*const now_us_)();
     std::vector<Send> sends_;
   };
@@ -47,16 +47,16 @@ class HeldPublications {
   [[nodiscard]] static bool is_holding() { return current != nullptr; }
   // It is, and until the commit other nodes may answer reads without the command's writes.
   [[nodiscard]] static bool has_readers() {
-    return is_holding() &&
-           std::ranges::any_of(current->receipt_->leader_states()->all, &LeaderState::has_readers);
+    return is_holding() && std::ranges::any_of(current->commit_wait_->leader_states()->all,
+                                               &LeaderState::has_readers);
   }
   // At once, unless is_holding(). `send` must not publish anything else.
   static void send(Send send) {
     is_holding() ? current->sends_.push_back(std::move(send)) : send();
   }
 
-  // Until the receipt is confirmed, or until its participant commits.
-  void hold(Receipt receipt, int64_t now_us, std::vector<Send> sends);
+  // Until the commit wait is confirmed, or until its participant commits.
+  void hold(CommitWait commit_wait, int64_t now_us, std::vector<Send> sends);
   // Sends what is due, in the order of the commands.
   void release() {
     if (has_any_.load()) release_some();
@@ -68,7 +68,7 @@ class HeldPublications {
 
  private:
   struct Held {
-    Receipt receipt;
+    CommitWait commit_wait;
     std::vector<Send> sends;
   };
 

@@ -4,8 +4,8 @@
 // the group's log, which belongs to the thread of lane 0. Thread-safe.
 //
 // A command runs at once, and adds its writes to the open entry while its slots are locked. That
-// marks them. Its reply is held until its Receipt says that all it has seen is committed. A leader
-// state outlives its leadership, until the fate of its entries is known.
+// marks them. Its reply is held until its CommitWait says that all it has seen is committed. A
+// leader state outlives its leadership, until the outcome of its entries is known.
 #pragma once
 
 #include <algorithm>

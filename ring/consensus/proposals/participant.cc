@@ -100,14 +100,14 @@ int64_t Participant::exchange_expiry(const RequestKey& key, Expiry expiry) {
   return std::min(former.of_key_ms, former.of_field_ms);
 }
 
-void Participant::prepare(const GroupTerm& decider, int64_t now_us, Receipt* receipt) {
+void Participant::prepare(const GroupTerm& decider, int64_t now_us, CommitWait* commit_wait) {
   for (const auto& [leader_state, intent] : joined()) {
     if (leader_state->group().id == decider.group) continue;
-    receipt->note_read(*leader_state, 0, now_us);
+    commit_wait->note_read(*leader_state, 0, now_us);
     if (intent == nullptr || intent->state() != WriteIntent::State::kOpen) continue;
     intent->prepare(decider);
     if (!is_planted(PlantedFault::kDecidesUnprepared))
-      receipt->note_seen(*leader_state, intent->index());
+      commit_wait->note_seen(*leader_state, intent->index());
   }
 }
 
@@ -125,14 +125,14 @@ bool Participant::is_rival_of(const GroupTerm& decider) const {
   });
 }
 
-SharedIntent Participant::decide(WriteIntent::Commit commit, Receipt* receipt) {
+SharedIntent Participant::decide(WriteIntent::Commit commit, CommitWait* commit_wait) {
   const Joined first = joined().front();
-  receipt->note_read(*first.leader_state, 0, commit.now_us);
+  commit_wait->note_read(*first.leader_state, 0, commit.now_us);
   if (first.intent == nullptr && commit.participants.empty()) return nullptr;
   SharedIntent intent = intent_in(*first.leader_state);
   commit.from = WriteIntent::State::kOpen;
   if (!intent->commit(std::move(commit))) return nullptr;
-  receipt->note_written(*first.leader_state, intent->index());
+  commit_wait->note_written(*first.leader_state, intent->index());
   return intent;
 }
 

@@ -14,7 +14,7 @@
 #include <string>
 #include <vector>
 
-#include "ring/consensus/proposals/receipt.h"
+#include "ring/consensus/proposals/commit_wait.h"
 #include "ring/consensus/proposals/write_intent.h"
 #include "ring/core/request.h"
 
@@ -68,16 +68,16 @@ class Participant {
   // Remembers it, and returns the soonest time that earlier steps have left for the key.
   [[nodiscard]] int64_t exchange_expiry(const RequestKey& key, Expiry expiry);
 
-  // Prepares its intents in all groups but the decider's. `receipt` is confirmed when those are
+  // Prepares its intents in all groups but the decider's. `commit_wait` is confirmed when those are
   // safe, and all its locks have lasted until now.
-  void prepare(const GroupTerm& decider, int64_t now_us, Receipt* receipt);
+  void prepare(const GroupTerm& decider, int64_t now_us, CommitWait* commit_wait);
   // Whether that is the first leader state that it has joined.
   [[nodiscard]] bool is_decider(const GroupTerm& decider) const;
   // Whether it has joined that group in another term: the locks of one of the two are lost.
   [[nodiscard]] bool is_rival_of(const GroupTerm& decider) const;
   // Commits the intent of its first group, and with it the transaction. Null if there was nothing
   // to commit. REQUIRES: it is the decider.
-  SharedIntent decide(WriteIntent::Commit commit, Receipt* receipt);
+  SharedIntent decide(WriteIntent::Commit commit, CommitWait* commit_wait);
 
  private:
   struct Joined {

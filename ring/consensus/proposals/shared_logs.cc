@@ -46,33 +46,33 @@ Stamp SharedLogs::limit_watermark(NodeIndex to, Stamp watermark) const {
   return std::min(watermark, oldest - 1);
 }
 
-Receipt SharedLogs::receipt_for(std::span<const TokenRange> ranges) const {
-  Receipt receipt;
-  if (is_planted(PlantedFault::kExportsUncommitted)) return receipt;
+CommitWait SharedLogs::commit_wait_for(std::span<const TokenRange> ranges) const {
+  CommitWait commit_wait;
+  if (is_planted(PlantedFault::kExportsUncommitted)) return commit_wait;
   // First, since an intent that is committed leaves marks.
   const std::vector<SharedIntent> intents = intents_.all();
   std::unique_lock lock(mutex_);
-  receipt.begin(std::make_shared<const LeaderStates>(LeaderStates{summary_.undecided}));
+  commit_wait.begin(std::make_shared<const LeaderStates>(LeaderStates{summary_.undecided}));
   for (const std::shared_ptr<const SlotSet>& dirty : summary_.dirty) {
     for (const TokenRange& range : ranges) {
       for (uint32_t slot = slot_of(range.first); slot <= slot_of(range.last); ++slot) {
-        if (dirty->contains(static_cast<SlotIndex>(slot))) receipt.note_seen_dirty();
+        if (dirty->contains(static_cast<SlotIndex>(slot))) commit_wait.note_seen_dirty();
       }
     }
   }
   lock.unlock();
   for (const SharedIntent& intent : intents) {
     if (intent->touches(ranges) && !is_planted(PlantedFault::kExportsIntents))
-      receipt.note_seen(intent);
+      commit_wait.note_seen(intent);
   }
-  for (const SharedLeaderState& leader_state : receipt.leader_states()->all) {
+  for (const SharedLeaderState& leader_state : commit_wait.leader_states()->all) {
     for (const TokenRange& range : intersected(ranges, leader_state->group().ranges)) {
       const bool is_one_slot = slot_of(range.first) == slot_of(range.last);
-      receipt.note_seen(*leader_state,
-                        is_one_slot ? leader_state->mark_of(range.first) : leader_state->last());
+      commit_wait.note_seen(
+          *leader_state, is_one_slot ? leader_state->mark_of(range.first) : leader_state->last());
     }
   }
-  return receipt;
+  return commit_wait;
 }
 
 std::vector<SharedLeaderState> SharedLogs::take_written() {

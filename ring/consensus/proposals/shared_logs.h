@@ -12,9 +12,9 @@
 #include <utility>
 #include <vector>
 
+#include "ring/consensus/proposals/commit_wait.h"
 #include "ring/consensus/proposals/held_publications.h"
 #include "ring/consensus/proposals/leader_state.h"
-#include "ring/consensus/proposals/receipt.h"
 #include "ring/consensus/proposals/write_intent.h"
 #include "ring/consensus/raft/log_records.h"
 
@@ -47,14 +47,14 @@ class SharedLogs final : public LeaderState::Keeper {
   // For lanes.
   // True once when lane 0 has entries to send.
   [[nodiscard]] bool take_wake() { return is_due_.load() && is_due_.exchange(false); }
-  // The lane wants the note LogsMoved when the fate of a receipt may have changed.
+  // The lane wants the note LogsMoved when the outcome of a commit wait may have changed.
   void await(uint16_t lane) { waits_[lane].store(true); }
   // Changes with each such moment. Read it after await().
   [[nodiscard]] uint64_t moves() const { return moves_.load(); }
   // A stream's watermark says that the node has all writes up to it, those in logs too.
   [[nodiscard]] Stamp limit_watermark(NodeIndex to, Stamp watermark) const;
   // What must be confirmed before another node gets the state of these tokens, which was just read.
-  [[nodiscard]] Receipt receipt_for(std::span<const TokenRange> ranges) const;
+  [[nodiscard]] CommitWait commit_wait_for(std::span<const TokenRange> ranges) const;
   [[nodiscard]] HeldPublications& messages() { return messages_; }
   [[nodiscard]] WriteIntents& intents() { return intents_; }
   // Null unless the node grants locks. To be set before lane 0 begins.
@@ -73,7 +73,7 @@ class SharedLogs final : public LeaderState::Keeper {
   // The leader states that have new entries. They count as owed to all until publish().
   [[nodiscard]] std::vector<SharedLeaderState> take_written();
   void publish(Summary summary);
-  // The fate of some receipt may have changed. Returns the lanes that wait, but for lane 0.
+  // The outcome of some commit wait may have changed. Returns the lanes that wait, but for lane 0.
   [[nodiscard]] std::vector<uint16_t> note_move();
 
  private:

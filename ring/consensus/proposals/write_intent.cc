@@ -96,10 +96,10 @@ bool WriteIntent::commit(Commit commit) {
   state_ = State::kCommitted;
   lock.unlock();
   if (!sends_.empty()) {
-    Receipt receipt;
-    receipt.begin(std::make_shared<const LeaderStates>(LeaderStates{{leader_state_}}));
-    receipt.note_written(*leader_state_, index());
-    logs_.messages().hold(std::move(receipt), commit.now_us, std::move(sends_));
+    CommitWait commit_wait;
+    commit_wait.begin(std::make_shared<const LeaderStates>(LeaderStates{{leader_state_}}));
+    commit_wait.note_written(*leader_state_, index());
+    logs_.messages().hold(std::move(commit_wait), commit.now_us, std::move(sends_));
   }
   if (!is_inherited_) close();
   return true;

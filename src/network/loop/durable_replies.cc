@@ -46,7 +46,7 @@ void DurableReplies::note_written(Client& client) {
 
 bool DurableReplies::awaits_commit(const Client& client) {
   const LedCommand& led = client.led;
-  return led.is_on && led.receipt.has_written() && !led.receipt.has_lasting_effect();
+  return led.is_on && led.commit_wait.has_written() && !led.commit_wait.has_lasting_effect();
 }
 
 void DurableReplies::hold_for_others(Client& client) const {

@@ -290,7 +290,7 @@ void RequestRunner::execute(const ParsedRequest& request, Args args) {
   }
   const CommandTurn::End end = parts_.turn.run(&client, is_short, [&] {
     // The scope ends before the turn, after which the client may be another thread's.
-    const WrittenFrames::AsLeader scope(client.led.messages, client.led.receipt_if_on());
+    const WrittenFrames::AsLeader scope(client.led.messages, client.led.commit_wait_if_on());
     executor.run(client, args, client.reply, now_ms, prefetch);
     // Its own write is behind all that it has seen.
     if (awaits_seen && !client.awaits_disk && WriteLog::position_of_thread() == position) {

@@ -323,12 +323,12 @@ void RemoteRuns::try_current(bool is_late) {
   } else {
     // A part of a transaction has its keys locked.
     session.given_up_us = job.order ? kNever : job.run.begins_by_us;
-    made.receipt.begin(job.run.leader_states, job.run.ticket);
-    if (job.order) job.order->begin(&made.receipt);
-    const RunningPart part(job.order ? &job.order->order().id : nullptr, made.receipt);
+    made.commit_wait.begin(job.run.leader_states, job.run.ticket);
+    if (job.order) job.order->begin(&made.commit_wait);
+    const RunningPart part(job.order ? &job.order->order().id : nullptr, made.commit_wait);
     const WrittenFrames::AsLeader scope(
-        &node_.logs.messages(), job.run.leader_states ? &made.receipt : nullptr,
-        job.run.keeps_frames && made.receipt.participant() == nullptr);
+        &node_.logs.messages(), job.run.leader_states ? &made.commit_wait : nullptr,
+        job.run.keeps_frames && made.commit_wait.participant() == nullptr);
     const bool is_step = job.order && job.order->order().verb == LockOrder::Verb::kStep;
     const int64_t began_ms = is_step ? unix_time_ms() : 0;
     if (job.order && job.order->order().may_end) [[unlikely]] {
@@ -348,7 +348,7 @@ void RemoteRuns::try_current(bool is_late) {
   // A command that waits has no reply yet: its next attempt gives the only one.
   if (attempt.ran == Ran::kDone && facts && facts->switched &&
       facts->switched != node_.own_keys.switched() && made.frames.empty() &&
-      !made.receipt.has_written()) {
+      !made.commit_wait.has_written()) {
     made.replies = kMovedError;
   }
   made.is_logged = position != WriteLog::position_of_thread();
@@ -398,8 +398,8 @@ bool RemoteRuns::conclude(Job& job, Attempt attempt, std::unique_ptr<Client>& se
     made.is_logged |= earlier.is_logged;
     if (earlier.before != 0) made.before = earlier.before;
   }
-  if (made.receipt.leader_states() == nullptr) made.receipt.begin(job.run.leader_states);
-  if (earlier.receipt.leader_states() != nullptr) made.receipt.add(earlier.receipt);
+  if (made.commit_wait.leader_states() == nullptr) made.commit_wait.begin(job.run.leader_states);
+  if (earlier.commit_wait.leader_states() != nullptr) made.commit_wait.add(earlier.commit_wait);
   made.uses_any_key |= earlier.uses_any_key;
   std::ranges::move(earlier.due_compactions, std::back_inserter(made.due_compactions));
   if (attempt.ran == Ran::kDone) {
@@ -408,12 +408,12 @@ bool RemoteRuns::conclude(Job& job, Attempt attempt, std::unique_ptr<Client>& se
     const Quiet quiet = quiet_of(job, session->last_atomic_write);
     if (auto order = std::exchange(job.order, std::nullopt)) {
       made.replies =
-          order->conclude(order_place(), job.run, made.replies, &made.receipt, &made.frames);
+          order->conclude(order_place(), job.run, made.replies, &made.commit_wait, &made.frames);
     }
     append_due_compactions(made.due_compactions, &made.replies);
     lane_.ran(ring_now(), job.run.run,
               {std::move(made.replies), std::move(made.frames), made.is_logged ? log_->end() : 0,
-               std::move(made.receipt), made.uses_any_key, /*was_served=*/false, quiet});
+               std::move(made.commit_wait), made.uses_any_key, /*was_served=*/false, quiet});
     return true;
   }
   if (made.lock_epoch == ReadPermit::kRefused) {

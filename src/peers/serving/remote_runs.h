@@ -114,7 +114,7 @@ class RemoteRuns {
   struct Progress {
     std::string replies;
     std::vector<Frame> frames;
-    Receipt receipt;
+    CommitWait commit_wait;
     std::vector<DueCompaction> due_compactions;
     bool uses_any_key = false;
     bool is_logged = false;  // They have written to the log.

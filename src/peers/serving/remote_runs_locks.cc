@@ -65,8 +65,8 @@ bool RemoteRuns::passes_locks(bool* is_late) {
   }
   job.progress = {};
   Coordinator::Ran ran;
-  ran.receipt.begin(job.run.leader_states);
-  ran.reply = job.order->conclude(order_place(), job.run, {}, &ran.receipt, &ran.frames);
+  ran.commit_wait.begin(job.run.leader_states);
+  ran.reply = job.order->conclude(order_place(), job.run, {}, &ran.commit_wait, &ran.frames);
   ran.quiet = quiet_of(job);
   job.order.reset();
   lane_.ran(ring_now(), std::exchange(job.run, {}).run, std::move(ran));
@@ -75,7 +75,7 @@ bool RemoteRuns::passes_locks(bool* is_late) {
 
 void RemoteRuns::try_script(Client& session, const SessionFacts& facts, Job& job,
                             Attempt* attempt) {
-  ScriptTrace trace([&] { job.order->withhold(&attempt->progress.receipt); });
+  ScriptTrace trace([&] { job.order->withhold(&attempt->progress.commit_wait); });
   session.script_trace = &trace;
   const int64_t began_ms = unix_time_ms();
   run_requests(session, facts, job, attempt);

@@ -5,14 +5,14 @@
 #pragma once
 
 #include "protocol/log_messages.h"
-#include "ring/consensus/proposals/receipt.h"
+#include "ring/consensus/proposals/commit_wait.h"
 
 namespace dyno {
 
 class RunningPart {
  public:
   // `id` is null for commands of no such transaction.
-  RunningPart(const TransactionId* id, const Receipt& receipt) : receipt_(receipt) {
+  RunningPart(const TransactionId* id, const CommitWait& commit_wait) : commit_wait_(commit_wait) {
     if (id == nullptr) return;
     id_ = *id;
     running = this;
@@ -25,13 +25,13 @@ class RunningPart {
   [[nodiscard]] static const RunningPart* current() { return running; }
   [[nodiscard]] TransactionId id() const { return id_; }
   // Its writes are in an intent, and may yet be undone.
-  [[nodiscard]] bool is_withheld() const { return receipt_.participant() != nullptr; }
+  [[nodiscard]] bool is_withheld() const { return commit_wait_.participant() != nullptr; }
 
  private:
   static constinit inline thread_local const RunningPart* running = nullptr;
 
   TransactionId id_;
-  const Receipt& receipt_;
+  const CommitWait& commit_wait_;
 };
 
 }  // namespace dyno

@@ -11,13 +11,13 @@ namespace dyno {
 
 bool log_flush(EntryWriter& entries, std::span<const TokenRange> held, Stamp stamp,
                std::string_view frame) {
-  Receipt* receipt = entries.receipt();
-  if (receipt == nullptr) return false;
+  CommitWait* commit_wait = entries.commit_wait();
+  if (commit_wait == nullptr) return false;
   std::vector<Delta> deltas;
   const bool is_read = read_frame(frame, &deltas).empty();
   DYNO_CHECK(is_read && !deltas.empty());
   RangeSet unlogged = intersected(flush_of(deltas.front()).ranges, held);
-  for (const SharedLeaderState& leader_state : receipt->leader_states()->all) {
+  for (const SharedLeaderState& leader_state : commit_wait->leader_states()->all) {
     const RangeSet part = intersected(unlogged, leader_state->group().ranges);
     if (part.empty()) continue;
     FrameWriter clipped;
@@ -25,7 +25,7 @@ bool log_flush(EntryWriter& entries, std::span<const TokenRange> held, Stamp sta
     entries.add_flush(*leader_state, stamp, clipped.finish());
     unlogged = without(unlogged, part);
   }
-  if (!unlogged.empty()) receipt->note_lasting_effect();
+  if (!unlogged.empty()) commit_wait->note_lasting_effect();
   return unlogged.empty();
 }
 

@@ -14,7 +14,7 @@ struct Written {
   JoinedFrames evictions;
   JoinedFrames logged;
   EntryWriter entries;
-  const Receipt* receipt = nullptr;
+  const CommitWait* commit_wait = nullptr;
   bool keeps_logged = false;
   bool is_evicting = false;
 };
@@ -66,16 +66,16 @@ void WrittenFrames::add_outcome(Token token, uint64_t ticket, std::string_view r
   written().entries.add_outcome(token, ticket, reply);
 }
 
-const Receipt* WrittenFrames::receipt() {
-  return written().receipt;
+const CommitWait* WrittenFrames::commit_wait() {
+  return written().commit_wait;
 }
 
-void WrittenFrames::AsLeader::use(Receipt* receipt, bool keeps_frames) {
-  written().receipt = receipt;
+void WrittenFrames::AsLeader::use(CommitWait* commit_wait, bool keeps_frames) {
+  written().commit_wait = commit_wait;
   Written& mine = written();
-  mine.entries.use(receipt);
+  mine.entries.use(commit_wait);
   mine.keeps_logged = keeps_frames;
-  draws_logged_stamps = receipt != nullptr;
+  draws_logged_stamps = commit_wait != nullptr;
 }
 
 std::vector<Frame> WrittenFrames::take() {

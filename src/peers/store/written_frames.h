@@ -20,14 +20,14 @@ namespace dyno {
 
 class WrittenFrames final : public FrameSink {
  public:
-  // While it lasts, this thread's commands run in the leader states of the receipt, unless that is
-  // null. What they publish waits in `messages`. `keeps_frames`: take() has their frames all the
+  // While it lasts, this thread's commands run in the leader states of the commit wait, unless that
+  // is null. What they publish waits in `messages`. `keeps_frames`: take() has their frames all the
   // same.
   class AsLeader {
    public:
-    AsLeader(HeldPublications* messages, Receipt* receipt, bool keeps_frames = false)
-        : is_on_(receipt != nullptr), messages_(messages, receipt, monotonic_us) {
-      if (is_on_) use(receipt, keeps_frames);
+    AsLeader(HeldPublications* messages, CommitWait* commit_wait, bool keeps_frames = false)
+        : is_on_(commit_wait != nullptr), messages_(messages, commit_wait, monotonic_us) {
+      if (is_on_) use(commit_wait, keeps_frames);
     }
     ~AsLeader() {
       if (is_on_) use(nullptr, false);
@@ -36,7 +36,7 @@ class WrittenFrames final : public FrameSink {
     AsLeader& operator=(const AsLeader&) = delete;
 
    private:
-    static void use(Receipt* receipt, bool keeps_frames);
+    static void use(CommitWait* commit_wait, bool keeps_frames);
 
     const bool is_on_;
     HeldPublications::Scope messages_;
@@ -53,7 +53,7 @@ class WrittenFrames final : public FrameSink {
   void commit(const std::function<void()>& store) override;
 
   // That of the innermost AsLeader of this thread; null if there is none.
-  [[nodiscard]] static const Receipt* receipt();
+  [[nodiscard]] static const CommitWait* commit_wait();
   // See EntryWriter::add_outcome().
   static void add_outcome(Token token, uint64_t ticket, std::string_view reply);
 

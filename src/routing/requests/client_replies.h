@@ -50,7 +50,7 @@ inline void hold_pipeline(Client& client, size_t until = 0) {
   led.is_speculative = false;
   led.level = level;
   led.tokens.assign(tokens.begin(), tokens.end());
-  led.receipt.begin(planner.leader_states());
+  led.commit_wait.begin(planner.leader_states());
   led.messages = &planner.logs().messages();
   return Take::kHere;
 }

@@ -14,7 +14,7 @@ HeldReplies::Held* HeldReplies::open_for(const Client& client) {
   Held& last = held_.back();
   const bool is_open = last.client == client.id && last.pending == client.pending.size() &&
                        last.place.get() == &client.pending.last() &&
-                       last.receipt.leader_states() == client.led.receipt.leader_states();
+                       last.commit_wait.leader_states() == client.led.commit_wait.leader_states();
   return is_open ? &last : nullptr;
 }
 
@@ -30,12 +30,13 @@ bool HeldReplies::hold(Client& client) {
   if (led.is_speculative) is_last_open_ = false;
   Held* held = open_for(client);
   // The commit of a write shows all that a lease would.
-  const bool needs_time = held == nullptr || led.tokens.size() != 1 || !led.receipt.has_written();
+  const bool needs_time =
+      held == nullptr || led.tokens.size() != 1 || !led.commit_wait.has_written();
   const int64_t now_us = needs_time ? monotonic_us() : held->since_us;
-  led.receipt.note_read(led.tokens, now_us);
+  led.commit_wait.note_read(led.tokens, now_us);
   if (held != nullptr) {
-    held->receipt.add(led.receipt);
-  } else if (led.receipt.empty()) {
+    held->commit_wait.add(led.commit_wait);
+  } else if (led.commit_wait.empty()) {
     if (!led.is_speculative) return false;
     replies_.settle(client.id, replies_.add_held(client), std::string(reply), /*is_counted=*/true);
     client.out.truncate(client.reply_begun);
@@ -43,7 +44,7 @@ bool HeldReplies::hold(Client& client) {
   } else {
     const int64_t deadline_us = now_us + config_.ring.timeout_ms.load() * kMicrosPerMs;
     ReplyPlace place = replies_.add_held(client);
-    held = &held_.emplace_back(Held{client.id, std::move(place), led.receipt, led.level, now_us,
+    held = &held_.emplace_back(Held{client.id, std::move(place), led.commit_wait, led.level, now_us,
                                     deadline_us, client.pending.size()});
     is_last_open_ = !led.is_speculative;
     watch_.note_added();
@@ -55,14 +56,15 @@ bool HeldReplies::hold(Client& client) {
   return true;
 }
 
-void HeldReplies::settle(Held& held, Receipt::Fate fate, int64_t now_us) {
+void HeldReplies::settle(Held& held, CommitWait::Outcome outcome, int64_t now_us) {
   replies_.bytes() -= static_cast<int64_t>(held.bytes.size());
   const auto writes = static_cast<uint64_t>(std::ranges::count(held.kinds, kWrite));
   const auto waited_us = static_cast<uint64_t>(now_us - held.since_us);
   in_flight_.times().add(true, held.level, waited_us, writes);
   in_flight_.times().add(false, held.level, waited_us, held.kinds.size() - writes);
-  if (fate != Receipt::Fate::kConfirmed) {
-    const bool may_have_effect = fate != Receipt::Fate::kVoid && held.receipt.has_written();
+  if (outcome != CommitWait::Outcome::kConfirmed) {
+    const bool may_have_effect =
+        outcome != CommitWait::Outcome::kVoid && held.commit_wait.has_written();
     held.bytes.clear();
     for (const char kind : held.kinds) {
       const std::string_view error =
@@ -80,9 +82,9 @@ void HeldReplies::release() {
   const int64_t now_us = monotonic_us();
   if (!watch_.is_due() && now_us < next_deadline_us()) return;
   std::erase_if(held_, [&](Held& held) {
-    const Receipt::Fate fate = held.receipt.fate();
-    const bool waits = fate == Receipt::Fate::kPending && now_us < held.deadline_us;
-    if (!waits) settle(held, fate, now_us);
+    const CommitWait::Outcome outcome = held.commit_wait.outcome();
+    const bool waits = outcome == CommitWait::Outcome::kPending && now_us < held.deadline_us;
+    if (!waits) settle(held, outcome, now_us);
     return !waits;
   });
 }

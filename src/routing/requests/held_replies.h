@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // The replies of commands that this node has run inline as a leader. Each is held until all that
-// its command has written or seen is committed (ring/consensus/proposals/receipt.h); most reads
+// its command has written or seen is committed (ring/consensus/proposals/commit_wait.h); most reads
 // need not wait. If that fails, or takes longer than ring.timeout, the client gets an error
 // instead.
 //
-// A client's further commands run meanwhile. Those of one turn share a place, and their fate.
+// A client's further commands run meanwhile. Those of one turn share a place, and their outcome.
 // Network thread only.
 #pragma once
 
@@ -14,7 +14,7 @@
 #include <string>
 #include <vector>
 
-#include "ring/consensus/proposals/receipt_watch.h"
+#include "ring/consensus/proposals/commit_wait_watch.h"
 #include "src/routing/requests/in_flight_requests.h"
 
 namespace dyno {
@@ -41,7 +41,7 @@ class HeldReplies {
   struct Held {
     uint64_t client = 0;
     ReplyPlace place;
-    Receipt receipt;
+    CommitWait commit_wait;
     Level level = Level::kDcQuorum;
     int64_t since_us = 0;
     int64_t deadline_us = 0;
@@ -54,12 +54,12 @@ class HeldReplies {
 
   // The place that the client's next reply may share, or null.
   [[nodiscard]] Held* open_for(const Client& client);
-  void settle(Held& held, Receipt::Fate fate, int64_t now_us);
+  void settle(Held& held, CommitWait::Outcome outcome, int64_t now_us);
 
   const Config& config_;
   ClientReplies& replies_;
   InFlightRequests& in_flight_;
-  ReceiptWatch watch_;
+  CommitWaitWatch watch_;
   std::vector<Held> held_;  // The oldest first.
   bool is_last_open_ = false;
 };

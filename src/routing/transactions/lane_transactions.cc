@@ -22,10 +22,11 @@ void LaneTransactions::look(int64_t now_us) {
   if (locks_.table().next_timeout() <= now_us) resolver_.handle_timeout();
   if (!executor_.has_deferred_waiters()) return;
   // The pops of a leader belong into its logs. Their replies wait for the marks.
-  Receipt receipt;
-  if (leaders() != nullptr) receipt.begin(leaders()->ending);
-  const bool leads = receipt.leader_states() != nullptr && !receipt.leader_states()->all.empty();
-  const WrittenFrames::AsLeader scope(&lane_.logs().messages(), leads ? &receipt : nullptr);
+  CommitWait commit_wait;
+  if (leaders() != nullptr) commit_wait.begin(leaders()->ending);
+  const bool leads =
+      commit_wait.leader_states() != nullptr && !commit_wait.leader_states()->all.empty();
+  const WrittenFrames::AsLeader scope(&lane_.logs().messages(), leads ? &commit_wait : nullptr);
   executor_.serve_deferred_waiters(unix_time_ms());
 }
 

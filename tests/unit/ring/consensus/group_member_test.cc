@@ -69,8 +69,8 @@ struct Restarted : LogParts {
     grant();
     grant();
   }
-  [[nodiscard]] Receipt::Fate fate_of_export() const {
-    return shared.receipt_for(group.ranges).fate();
+  [[nodiscard]] CommitWait::Outcome outcome_of_export() const {
+    return shared.commit_wait_for(group.ranges).outcome();
   }
 
   RegisterStore store{1};
@@ -88,11 +88,11 @@ TEST_CASE_FIXTURE(Restarted,
   win();
   acknowledge(2);
   CHECK((committed.empty() && member->serving() == nullptr));
-  CHECK(fate_of_export() == Receipt::Fate::kPending);
+  CHECK(outcome_of_export() == CommitWait::Outcome::kPending);
   CHECK(shared.limit_watermark(1, 1000) == 0);
   acknowledge(3);
   CHECK((committed.size() == 1 && member->serving() != nullptr));
-  CHECK(fate_of_export() == Receipt::Fate::kConfirmed);
+  CHECK(outcome_of_export() == CommitWait::Outcome::kConfirmed);
 }
 
 TEST_CASE_FIXTURE(Restarted,
@@ -105,7 +105,7 @@ TEST_CASE_FIXTURE(Restarted,
   const auto answer = take_one(outbox.to_links[kLink], MessageKind::kAppended).as<Appended>();
   CHECK((answer.is_accepted && answer.stored == 2 && !answer.is_whole));
   CHECK((!member->status().is_whole && !member->status().has_lost));
-  CHECK(fate_of_export() == Receipt::Fate::kVoid);
+  CHECK(outcome_of_export() == CommitWait::Outcome::kVoid);
 }
 
 TEST_CASE_FIXTURE(Restarted, "the log of a dirty member does not grow while it gets no copy") {
@@ -166,9 +166,9 @@ struct LastCopy : Restarted {
     acknowledge(3);
     const SharedLeaderState leader_state = member->serving();
     const std::vector tokens{token_of("a", 0)};
-    receipt.begin(std::make_shared<LeaderStates>(LeaderStates{{leader_state}}));
-    receipt.note_written(*leader_state,
-                         leader_state->write({tokens, 512, "a=2@512;", 0, kTicket, "+OK"}, [] {}));
+    commit_wait.begin(std::make_shared<LeaderStates>(LeaderStates{{leader_state}}));
+    commit_wait.note_written(
+        *leader_state, leader_state->write({tokens, 512, "a=2@512;", 0, kTicket, "+OK"}, [] {}));
     append = {.term = leader_state->term() + 1,
               .before = 3,
               .before_term = leader_state->term(),
@@ -183,7 +183,7 @@ struct LastCopy : Restarted {
     member->handle_append(now, kLink, 1, append);
     advance();
     for (int round = 0; round < 2; ++round) {
-      CHECK(receipt.fate() == Receipt::Fate::kPending);
+      CHECK(commit_wait.outcome() == CommitWait::Outcome::kPending);
       pass(Followers::kHeartbeatUs);
       advance();
       const LogStatus lacking{.round = take(outbox.to_nodes[1]).back().as<LogQuestion>().round};
@@ -193,7 +193,7 @@ struct LastCopy : Restarted {
   }
 
   static constexpr uint64_t kTicket = 77;
-  Receipt receipt;
+  CommitWait commit_wait;
   Append append;
 };
 
@@ -201,7 +201,7 @@ TEST_CASE_FIXTURE(LastCopy, "a lost write is never called void if its keys are k
   append.pieces.front().frames = "b=1@768;";
   depose();
   CHECK(store.registers["a"].value == "2");
-  CHECK(receipt.fate() == Receipt::Fate::kUnknown);
+  CHECK(commit_wait.outcome() == CommitWait::Outcome::kUnknown);
   CHECK(member->status().undo.doubted == 5);
 }
 
@@ -218,10 +218,10 @@ TEST_CASE_FIXTURE(LastCopy, "the last copy of a key goes through the log, with i
   grant();
   acknowledge(5, /*is_whole=*/false);
   advance();
-  CHECK((member->status().is_whole && receipt.fate() == Receipt::Fate::kUnknown));
+  CHECK((member->status().is_whole && commit_wait.outcome() == CommitWait::Outcome::kUnknown));
   acknowledge(5);
   CHECK(member->serving() == nullptr);
-  CHECK(fate_of_export() == Receipt::Fate::kPending);
+  CHECK(outcome_of_export() == CommitWait::Outcome::kPending);
   acknowledge(6);
   REQUIRE(member->serving() != nullptr);
   CHECK(committed.back()->frames == "a=2@512;");

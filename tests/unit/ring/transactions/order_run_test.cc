@@ -29,12 +29,12 @@ struct Locked {
     Outbox::Run run;
     run.leader_states = leader_states;
     run.keys = keys;
-    Receipt receipt;
-    receipt.begin(leader_states);
+    CommitWait commit_wait;
+    commit_wait.begin(leader_states);
     std::vector<Frame> frames;
     OrderRun running(order);
     REQUIRE(running.admit(place, /*is_late=*/false, &run) == OrderRun::Next::kConclude);
-    return read_verdict(running.conclude(place, run, "", &receipt, &frames)).verdict;
+    return read_verdict(running.conclude(place, run, "", &commit_wait, &frames)).verdict;
   }
 
   SharedLogs logs{1, /*is_durable=*/false};

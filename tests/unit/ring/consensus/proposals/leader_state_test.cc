@@ -11,7 +11,7 @@
 namespace dyno::leader_state_test {
 namespace {
 
-using enum Receipt::Fate;
+using enum CommitWait::Outcome;
 
 // Of two slots of one group, and of another group.
 constexpr Token kKey = 1;
@@ -23,14 +23,14 @@ constexpr int64_t kLeaseUs = 1000;
 struct Leading {
   Leading() { leader_state->extend_lease(kLeaseUs); }
 
-  [[nodiscard]] Receipt receipt() const {
-    Receipt made;
+  [[nodiscard]] CommitWait commit_wait() const {
+    CommitWait made;
     made.begin(leader_states);
     return made;
   }
-  Receipt write(const std::vector<Token>& tokens, Stamp stamp = 100,
-                const std::string& frame = "x") {
-    Receipt made = receipt();
+  CommitWait write(const std::vector<Token>& tokens, Stamp stamp = 100,
+                   const std::string& frame = "x") {
+    CommitWait made = commit_wait();
     writer.use(&made);
     for (const Token token : tokens) CHECK(writer.add(token, stamp, frame) == (token != kNotLed));
     int stored = 0;
@@ -39,8 +39,8 @@ struct Leading {
     writer.use(nullptr);
     return made;
   }
-  [[nodiscard]] Receipt read(const std::vector<Token>& tokens, int64_t now_us = 0) const {
-    Receipt made = receipt();
+  [[nodiscard]] CommitWait read(const std::vector<Token>& tokens, int64_t now_us = 0) const {
+    CommitWait made = commit_wait();
     made.note_read(tokens, now_us);
     return made;
   }
@@ -74,10 +74,10 @@ TEST_CASE_FIXTURE(Leading, "commands share an entry until it is taken or full, a
 }
 
 TEST_CASE_FIXTURE(Leading, "a write, and all that have seen it, wait for its commit") {
-  const std::vector<Receipt> receipts{write({kKey}), read({kKey}), read({})};
+  const std::vector<CommitWait> commit_waits{write({kKey}), read({kKey}), read({})};
   CHECK(read({kNeighbour}).empty());
-  Receipt::Fate of_write = kConfirmed;
-  Receipt::Fate of_reads = kConfirmed;
+  CommitWait::Outcome of_write = kConfirmed;
+  CommitWait::Outcome of_reads = kConfirmed;
   SUBCASE("it is outstanding") {
     of_write = of_reads = kPending;
     leader_state->step_down(0);
@@ -102,51 +102,51 @@ TEST_CASE_FIXTURE(Leading, "a write, and all that have seen it, wait for its com
     of_reads = kVoid;
     leader_state->lose_from(10, /*is_doubtful=*/true);
   }
-  CHECK(receipts[0].fate() == of_write);
-  CHECK((receipts[1].fate() == of_reads && receipts[2].fate() == of_reads));
+  CHECK(commit_waits[0].outcome() == of_write);
+  CHECK((commit_waits[1].outcome() == of_reads && commit_waits[2].outcome() == of_reads));
 }
 
 TEST_CASE_FIXTURE(Leading, "a read without a lease waits for one that covers it") {
   CHECK(read({kKey}, kLeaseUs - 1).empty());
-  const Receipt covered = read({kKey}, kLeaseUs);
-  const Receipt late = read({kKey}, 2 * kLeaseUs);
-  CHECK(covered.fate() == kPending);
+  const CommitWait covered = read({kKey}, kLeaseUs);
+  const CommitWait late = read({kKey}, 2 * kLeaseUs);
+  CHECK(covered.outcome() == kPending);
   leader_state->extend_lease(2 * kLeaseUs);
-  CHECK((covered.fate() == kConfirmed && late.fate() == kPending));
+  CHECK((covered.outcome() == kConfirmed && late.outcome() == kPending));
   leader_state->step_down(3 * kLeaseUs);
-  CHECK((covered.fate() == kConfirmed && late.fate() == kVoid));
+  CHECK((covered.outcome() == kConfirmed && late.outcome() == kVoid));
 }
 
 TEST_CASE_FIXTURE(Leading, "a leader that steps down returns the rest of its lease") {
   leader_state->step_down(10);
-  CHECK(read({kKey}, 10).fate() == kVoid);
+  CHECK(read({kKey}, 10).outcome() == kVoid);
 }
 
 TEST_CASE_FIXTURE(Leading, "the commit of a write stands for a lease") {
-  Receipt made = write({kKey});
+  CommitWait made = write({kKey});
   made.note_read(std::vector{kKey}, 2 * kLeaseUs);
   leader_state->commit(10);
-  CHECK(made.fate() == kConfirmed);
+  CHECK(made.outcome() == kConfirmed);
 }
 
 TEST_CASE_FIXTURE(Leading, "what is written after the end of a term is lost at once") {
-  const Receipt before = write({kKey});
+  const CommitWait before = write({kKey});
   CHECK(leader_state->end().size() == 1);
-  const Receipt late = write({kNeighbour});
-  CHECK((leader_state->is_lost(11) && !leader_state->note_undone() && late.fate() == kPending));
+  const CommitWait late = write({kNeighbour});
+  CHECK((leader_state->is_lost(11) && !leader_state->note_undone() && late.outcome() == kPending));
   undo(*leader_state);
-  CHECK(late.fate() == kVoid);
-  CHECK((before.fate() == kPending && !leader_state->is_decided()));
+  CHECK(late.outcome() == kVoid);
+  CHECK((before.outcome() == kPending && !leader_state->is_decided()));
   leader_state->commit(10);
-  CHECK((before.fate() == kConfirmed && leader_state->is_decided()));
+  CHECK((before.outcome() == kConfirmed && leader_state->is_decided()));
 }
 
 TEST_CASE_FIXTURE(Leading, "commands of which a part may last have an unknown outcome") {
-  Receipt made;
+  CommitWait made;
   SUBCASE("in another group") {
     made = write({kKey, kOther});
     other->commit(1);
-    CHECK(made.fate() == kPending);
+    CHECK(made.outcome() == kPending);
   }
   SUBCASE("in no log") {
     made = write({kKey, kNotLed});
@@ -158,23 +158,23 @@ TEST_CASE_FIXTURE(Leading, "commands of which a part may last have an unknown ou
     leader_state->commit(10);
   }
   leader_state->lose_from(leader_state->last(), /*is_doubtful=*/false);
-  CHECK(made.fate() == kUnknown);
+  CHECK(made.outcome() == kUnknown);
 }
 
 TEST_CASE_FIXTURE(Leading, "a flush marks all slots of its logs, and is void if they lose it") {
-  Receipt made = receipt();
+  CommitWait made = commit_wait();
   writer.use(&made);
   writer.add_flush(*leader_state, 100, "flush");
   writer.add_flush(*other, 100, "flush");
   writer.commit([] {});
   CHECK((leader_state->mark_of(kNeighbour) == 10 && other->mark_of(kOther) == 1));
   leader_state->lose_from(10, /*is_doubtful=*/false);
-  CHECK(made.fate() == kUnknown);
+  CHECK(made.outcome() == kUnknown);
   other->lose_from(1, /*is_doubtful=*/false);
   undo(*leader_state);
-  CHECK(made.fate() == kPending);
+  CHECK(made.outcome() == kPending);
   undo(*other);
-  CHECK(made.fate() == kVoid);
+  CHECK(made.outcome() == kVoid);
 }
 
 TEST_CASE_FIXTURE(Leading, "a pop that was served waits for the last write of its slot") {
@@ -182,14 +182,14 @@ TEST_CASE_FIXTURE(Leading, "a pop that was served waits for the last write of it
   leader_state->commit(10);
   leader_state->close_entry();
   write({kKey});
-  Receipt served = receipt();
+  CommitWait served = commit_wait();
   served.note_served(std::vector{kKey});
-  CHECK(served.fate() == kPending);
+  CHECK(served.outcome() == kPending);
   leader_state->lose_from(11, /*is_doubtful=*/false);
-  CHECK(served.fate() == kUnknown);
+  CHECK(served.outcome() == kUnknown);
 }
 
-TEST_CASE_FIXTURE(Leading, "without a receipt, frames are for the streams") {
+TEST_CASE_FIXTURE(Leading, "without a commit wait, frames are for the streams") {
   CHECK((!writer.add(kKey, 100, "x") && writer.empty()));
 }
 

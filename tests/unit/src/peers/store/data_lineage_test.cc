@@ -42,9 +42,9 @@ TEST_CASE("a node keeps the keys that it has written past the logs, and no other
   f.node("SADD" + tag + "mixed old");
   const Stamp known_by_all = f.node.replica.clock().last();
   {
-    Receipt receipt;
+    CommitWait commit_wait;
     HeldPublications messages;
-    const WrittenFrames::AsLeader scope(&messages, &receipt);
+    const WrittenFrames::AsLeader scope(&messages, &commit_wait);
     f.node("RPUSH" + tag + "queue a b");
     f.node("INCR" + tag + "count");
     f.node("SADD" + tag + "mixed logged");

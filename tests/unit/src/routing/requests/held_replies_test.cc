@@ -21,11 +21,12 @@ struct Rig : RoutingRig {
     LedCommand& led = sender.led;
     led.only_reads = !writes;
     led.tokens = {token};
-    led.receipt.begin(leader_states);
+    led.commit_wait.begin(leader_states);
     sender.reply_begun = sender.out.view().size();
     sender.out.append(reply);
     if (writes) {
-      led.receipt.note_written(*leader_state, leader_state->write({led.tokens, 100, "x"}, [] {}));
+      led.commit_wait.note_written(*leader_state,
+                                   leader_state->write({led.tokens, 100, "x"}, [] {}));
     }
     return held.hold(sender);
   }

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "ring/consensus/proposals/receipt.h"
+#include "ring/consensus/proposals/commit_wait.h"
 
 #include <algorithm>
 
@@ -9,39 +9,39 @@
 
 namespace dyno {
 
-Receipt::Claim& Receipt::claim_on(LeaderState& leader_state) {
+CommitWait::Claim& CommitWait::claim_on(LeaderState& leader_state) {
   const auto found = std::ranges::find(claims_, &leader_state, &Claim::leader_state);
   return found != claims_.end() ? *found
                                 : claims_.emplace_back(Claim{.leader_state = &leader_state});
 }
 
-bool Receipt::has_written() const {
+bool CommitWait::has_written() const {
   return has_lasting_effect_ || std::ranges::any_of(claims_, [](const Claim& claim) {
            return claim.first_written != LeaderState::kNoIndex;
          });
 }
 
-void Receipt::note_written(LeaderState& leader_state, uint64_t index) {
+void CommitWait::note_written(LeaderState& leader_state, uint64_t index) {
   if (is_planted(PlantedFault::kRepliesUncommitted)) return;
   Claim& claim = claim_on(leader_state);
   claim.first_written = std::min(claim.first_written, index);
   claim.index = std::max(claim.index, index);
 }
 
-void Receipt::note_seen(LeaderState& leader_state, uint64_t index) {
+void CommitWait::note_seen(LeaderState& leader_state, uint64_t index) {
   if (leader_state.is_committed(index) || is_planted(PlantedFault::kRepliesUncommitted)) return;
   Claim& claim = claim_on(leader_state);
   claim.index = std::max(claim.index, index);
 }
 
-void Receipt::note_read(LeaderState& leader_state, uint64_t index, int64_t now_us) {
+void CommitWait::note_read(LeaderState& leader_state, uint64_t index, int64_t now_us) {
   note_seen(leader_state, index);
   if (leader_state.has_lease_at(now_us) || is_planted(PlantedFault::kReadsWithoutLease)) return;
   Claim& claim = claim_on(leader_state);
   claim.read_us = std::max(claim.read_us, now_us);
 }
 
-void Receipt::note_read(std::span<const Token> tokens, int64_t now_us) {
+void CommitWait::note_read(std::span<const Token> tokens, int64_t now_us) {
   if (tokens.empty()) {
     for (const SharedLeaderState& each : leader_states_->all)
       note_read(*each, each->last(), now_us);
@@ -52,7 +52,7 @@ void Receipt::note_read(std::span<const Token> tokens, int64_t now_us) {
   }
 }
 
-void Receipt::note_served(std::span<const Token> tokens) {
+void CommitWait::note_served(std::span<const Token> tokens) {
   for (const Token token : tokens) {
     LeaderState* leader_state = leader_states_->of(token);
     if (leader_state == nullptr) continue;
@@ -64,7 +64,7 @@ void Receipt::note_served(std::span<const Token> tokens) {
   }
 }
 
-void Receipt::add(const Receipt& other) {
+void CommitWait::add(const CommitWait& other) {
   DYNO_CHECK(other.leader_states_ == leader_states_ && other.intents_.empty());
   has_lasting_effect_ |= other.has_lasting_effect_;
   for (const Claim& each : other.claims_) {
@@ -75,7 +75,7 @@ void Receipt::add(const Receipt& other) {
   }
 }
 
-Receipt::Fate Receipt::fate() const {
+CommitWait::Outcome CommitWait::outcome() const {
   bool is_pending = false;
   bool awaits_undo = false;
   bool has_failed = has_seen_dirty_;
@@ -102,9 +102,9 @@ Receipt::Fate Receipt::fate() const {
                   (has_entry && intent->leader_state().is_lost(intent->index()));
     is_pending |= !has_entry || !intent->leader_state().is_committed(intent->index());
   }
-  if (has_failed && may_have_effect) return Fate::kUnknown;
-  if (has_failed) return awaits_undo ? Fate::kPending : Fate::kVoid;
-  return is_pending ? Fate::kPending : Fate::kConfirmed;
+  if (has_failed && may_have_effect) return Outcome::kUnknown;
+  if (has_failed) return awaits_undo ? Outcome::kPending : Outcome::kVoid;
+  return is_pending ? Outcome::kPending : Outcome::kConfirmed;
 }
 
 }  // namespace dyno

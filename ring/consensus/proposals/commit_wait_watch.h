@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Tells a lane's thread when the receipts that it waits for are worth another look, and has it
+// Tells a lane's thread when the commit waits that it waits for are worth another look, and has it
 // woken for that.
 #pragma once
 
@@ -11,9 +11,9 @@
 
 namespace dyno {
 
-class ReceiptWatch {
+class CommitWaitWatch {
  public:
-  ReceiptWatch(SharedLogs& logs, uint16_t lane) : logs_(logs), lane_(lane) {}
+  CommitWaitWatch(SharedLogs& logs, uint16_t lane) : logs_(logs), lane_(lane) {}
 
   // There is a further one.
   void note_added() { has_new_ = true; }

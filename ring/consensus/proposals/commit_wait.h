@@ -18,9 +18,9 @@ class BeforeImages;
 class WriteIntent;
 class Participant;
 
-class Receipt {
+class CommitWait {
  public:
-  enum class Fate : uint8_t {
+  enum class Outcome : uint8_t {
     kPending,
     kConfirmed,
     kVoid,     // The commands have had no effect, and their replies may be wrong.
@@ -70,9 +70,9 @@ class Receipt {
   // Some entry so far may have written for them, as for a pop that has waited.
   void note_served(std::span<const Token> tokens);
   // REQUIRES: the same leader states.
-  void add(const Receipt& other);
+  void add(const CommitWait& other);
 
-  [[nodiscard]] Fate fate() const;
+  [[nodiscard]] Outcome outcome() const;
 
  private:
   struct Claim {
