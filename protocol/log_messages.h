@@ -28,12 +28,12 @@ struct EntryPiece {
   uint64_t offset = 0;  // The bytes of `frames` and `records` in the earlier pieces.
   bool is_last = true;
   std::string_view frames;
-  std::string_view outcomes = {};  // In the last piece.
+  std::string_view replies = {};  // In the last piece.
   std::string_view records = {};
   uint64_t frame_bytes = 0;  // Of all its pieces.
 
   void visit(auto& codec) {
-    codec(term, stamp, seal, offset, is_last, frames, outcomes, records, frame_bytes);
+    codec(term, stamp, seal, offset, is_last, frames, replies, records, frame_bytes);
   }
 };
 

@@ -64,14 +64,14 @@ struct Inquiry {
   void visit(auto& codec) { codec(is_inquiry); }
 };
 // Extension of a write for a leader, by which its successor tells what has become of it.
-inline constexpr uint8_t kTicketTag = 132;
-struct Ticket {
-  uint64_t id = 0;  // 0: there is none.
+inline constexpr uint8_t kRequestIdTag = 132;
+struct RequestId {
+  uint64_t number = 0;  // 0: there is none.
   uint64_t group = 0;
   uint64_t term = 0;   // It runs in no other.
   uint64_t after = 0;  // This entry was committed before the write was first sent.
   bool is_repeated = false;
-  void visit(auto& codec) { codec(id, group, term, after, is_repeated); }
+  void visit(auto& codec) { codec(number, group, term, after, is_repeated); }
 };
 // Extension of a read that a follower may answer under its read lease.
 inline constexpr uint8_t kLeasedTag = 133;
@@ -79,8 +79,8 @@ struct Leased {
   bool may_use_lease = false;
   void visit(auto& codec) { codec(may_use_lease); }
 };
-// Extension of a read, a Ticket: in the place of its command's reply, it wants that of the blocking
-// pop which had this ticket.
+// Extension of a read, a RequestId: in the place of its command's reply, it wants that of the
+// blocking pop which had this request ID.
 inline constexpr uint8_t kRecallTag = 140;
 enum class Outcome : uint8_t {
   kDone = 0,        // The reply is the command's own.

@@ -464,7 +464,7 @@ void GroupMember::lead(Now now, const Facts& facts) {
   if (serving_ == nullptr) return;
   // Its keys have all that any leader has committed, and nothing that one has lost.
   DYNO_CHECK(serving_->is_leading() && commit_ >= serving_->first() && applier_.is_clean());
-  if (!std::exchange(has_inherited_, true)) serving_->inherit(applier_.outcomes());
+  if (!std::exchange(has_inherited_, true)) serving_->inherit(applier_.reply_table());
   served_ = serving_;
 }
 
@@ -541,7 +541,7 @@ void GroupMember::propose_suffix() {
     (void)leader_state_->write({.tokens = tokens,
                                 .stamp = entry->stamp,
                                 .frames = entry->frames,
-                                .outcomes = entry->outcomes,
+                                .replies = entry->replies,
                                 .records = entry->records},
                                [] {});
   }

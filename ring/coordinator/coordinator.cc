@@ -43,7 +43,7 @@ Coordinator::Coordinator(const Topology& topology, NodeIndex self, uint16_t lane
       operations_(options),
       replies_(operations_, log, outbox),
       forwarder_(replicas_, outbox, counts_),
-      tickets_(lane, replicas_),
+      retries_(lane, replicas_),
       primaries_(lane, replicas_, operations_, clock, options.locks, outbox),
       moving_locks_(replicas_, options.locks),
       drain_(lane, replicas_, operations_, moving_locks_, clock, outbox),
@@ -127,11 +127,11 @@ NextStep Coordinator::route(Now now, Operation& op) {
   if (has_one_runner(op)) return route_to_runner(now, op);
   if (op.forward.is_in_doubt()) return op.conclude_unknown();
   if (op.requester.is_client) {
-    op.request.ticket = {};
+    op.request.request_id = {};
     if (const std::optional<GroupId> group = deciding_group(op.request.context)) {
-      (void)tickets_.issue(now, op, op.request.only_node);
+      (void)retries_.issue(now, op, op.request.only_node);
       // After a flush, its key can be of another group, whose log knows nothing of it.
-      if (op.request.ticket.group != *group) op.request.ticket = {};
+      if (op.request.request_id.group != *group) op.request.request_id = {};
     }
   }
   if (!op.requester.is_client) {
@@ -162,13 +162,13 @@ std::optional<NextStep> Coordinator::route_to_lease(Now now, Operation& op) {
 NextStep Coordinator::route_to_runner(Now now, Operation& op) {
   const std::variant<NodeIndex, NextStep> way = primaries_.route(now, op);
   const auto* node = std::get_if<NodeIndex>(&way);
-  const Tickets::Way with_ticket = node != nullptr && op.requester.is_client
-                                       ? tickets_.issue(now, op, *node)
-                                       : Tickets::Way::kGo;
-  if (node != nullptr && with_ticket == Tickets::Way::kGo) return dispatch(now, op, *node);
+  const WriteRetries::Way retry_way = node != nullptr && op.requester.is_client
+                                          ? retries_.issue(now, op, *node)
+                                          : WriteRetries::Way::kGo;
+  if (node != nullptr && retry_way == WriteRetries::Way::kGo) return dispatch(now, op, *node);
   throttle_.leave(op);
   if (node == nullptr) return std::get<NextStep>(way);
-  return with_ticket == Tickets::Way::kWait ? primaries_.park(now, op) : op.conclude_unknown();
+  return retry_way == WriteRetries::Way::kWait ? primaries_.park(now, op) : op.conclude_unknown();
 }
 
 NextStep Coordinator::try_elsewhere(Now now, Operation& op) {
@@ -186,7 +186,7 @@ NextStep Coordinator::try_elsewhere(Now now, Operation& op) {
       return primaries_.park(now, op);
     }
     const bool may_repeat = op.request.only_node == kNoNode || op.forward.is_in_doubt();
-    if (op.request.ticket.id != 0 && may_repeat) return NextStep::kRoute;
+    if (op.request.request_id.number != 0 && may_repeat) return NextStep::kRoute;
     const NodeIndex node = replicas_.next_node(op.request, op.tokens, op.forward.tried);
     if (node != kNoNode) return dispatch(now, op, node);
   }
@@ -233,8 +233,8 @@ NextStep Coordinator::dispatch(Now now, Operation& op, NodeIndex node) {
   if (!throttle_.admit(now, op, node)) return NextStep::kWait;
   if (is_here) return begin_here(now, op);
   forwarder_.send(now, op, node);
-  if (op.request.ticket.id != 0) {
-    operations_.wake_at(op, op.hedge_us = now.mono_us + Tickets::kLookAfterUs);
+  if (op.request.request_id.number != 0) {
+    operations_.wake_at(op, op.hedge_us = now.mono_us + WriteRetries::kLookAfterUs);
   }
   return NextStep::kWait;
 }
@@ -242,8 +242,8 @@ NextStep Coordinator::dispatch(Now now, Operation& op, NodeIndex node) {
 NextStep Coordinator::begin_here(Now now, Operation& op) {
   const Request& request = op.request;
   const LevelRule& rule = replicas_.rule(request.level);
-  if (request.is_recall) return tickets_.recall(op, pop_replies_);
-  if (const std::optional<NextStep> step = tickets_.redeem(op)) return *step;
+  if (request.is_recall) return retries_.recall(op, pop_replies_);
+  if (const std::optional<NextStep> step = retries_.deduplicate(op)) return *step;
   op.write.has_lock_order = has_lock_order(request.context);
   // The layout has switched since it was planned.
   if (!op.write.has_lock_order && request.only_node == kNoNode &&
@@ -287,12 +287,12 @@ void Coordinator::run(Operation& op) {
   run.write = op.request.write;
   run.leader_states = op.commit_wait.leader_states();
   run.lease = op.lease;
-  run.ticket = op.request.ticket.id;
+  run.request_id = op.request.request_id.number;
   run.has_come_late = op.request.has_come_late;
-  if (op.request.can_be_recalled()) pop_replies_.begin(run.link, op.request.ticket);
+  if (op.request.can_be_recalled()) pop_replies_.begin(run.link, op.request.request_id);
   // The sender of a repeated write would take a refusal for an unknown outcome.
   run.may_go_back =
-      run.lease != nullptr || (run.leader_states != nullptr && !op.request.ticket.is_repeated);
+      run.lease != nullptr || (run.leader_states != nullptr && !op.request.request_id.is_repeated);
   run.runs_all_keys =
       !rule.has_leader() || replicas_.sole_runner(op.request.level) == replicas_.self();
   if (!op.requester.is_client) run.begins_by_us = op.request.deadline_us;
@@ -330,9 +330,9 @@ void Coordinator::hand_back(Now now, uint64_t run) {
 }
 
 void Coordinator::keep_reply(Now now, const Operation& op, bool has_taken) {
-  if (!has_taken) return pop_replies_.end(op.request.ticket);
+  if (!has_taken) return pop_replies_.end(op.request.request_id);
   const uint64_t index = op.commit_wait.leader_states()->of(op.tokens.front())->last();
-  pop_replies_.keep(now, op.requester.link, op.request.ticket, index, op.reply);
+  pop_replies_.keep(now, op.requester.link, op.request.request_id, index, op.reply);
 }
 
 void Coordinator::ran(Now now, uint64_t run, Ran result) {
@@ -370,7 +370,7 @@ void Coordinator::ran(Now now, uint64_t run, Ran result) {
                        : op.conclude(Outcome::kNotApplied, replicas_.refusal_for(op.tokens)));
   }
   if (result.commit_wait.leader_states() != nullptr) op.commit_wait.add(result.commit_wait);
-  Tickets::note_reply(op);
+  WriteRetries::note_reply(op);
   if (is_led && result.was_served) op.commit_wait.note_served(op.tokens);
   if (is_led && !has_waited) {
     op.commit_wait.note_read(result.uses_any_key ? std::span<const Token>() : op.tokens,
@@ -607,9 +607,10 @@ NextStep Coordinator::hedge(Now now, Operation& op) {
   if (op.phase() == Operation::Phase::kParked) return NextStep::kRoute;
   if (op.phase() != Operation::Phase::kForwarded) return NextStep::kWait;
   if (op.request.runs_once()) {
-    if (op.request.ticket.id == 0) return NextStep::kWait;
-    if (tickets_.abandon(now, op)) return NextStep::kTryElsewhere;
-    const int64_t look_us = op.request.is_withdrawable ? Tickets::kLookOfPopUs : Tickets::kLookUs;
+    if (op.request.request_id.number == 0) return NextStep::kWait;
+    if (retries_.abandon(now, op)) return NextStep::kTryElsewhere;
+    const int64_t look_us =
+        op.request.is_withdrawable ? WriteRetries::kLookOfPopUs : WriteRetries::kLookUs;
     operations_.wake_at(op, op.hedge_us = now.mono_us + look_us);
     return NextStep::kWait;
   }

@@ -11,7 +11,7 @@
 //   ReplySender         answers, and their wait for the log
 //   Forwarder           requests that run at another node
 //   PopReplies          what blocking pops have taken, for nodes that miss the reply
-//   Tickets             writes whose leader fails meanwhile
+//   WriteRetries        writes whose leader fails meanwhile
 //   PrimaryRouter       requests that meet the change of a primary or a leader
 //   MovingLocks         locks on keys that get another owner
 //   EpochDrain          requests that outlast an epoch
@@ -47,7 +47,7 @@
 #include "ring/coordinator/primary_router.h"
 #include "ring/coordinator/replica_selector.h"
 #include "ring/coordinator/reply_sender.h"
-#include "ring/coordinator/tickets.h"
+#include "ring/coordinator/write_retries.h"
 #include "ring/coordinator/write_throttle.h"
 
 namespace dyno {
@@ -218,7 +218,7 @@ class Coordinator {
   ReplySender replies_;
   Forwarder forwarder_;
   PopReplies pop_replies_;
-  Tickets tickets_;
+  WriteRetries retries_;
   PrimaryRouter primaries_;
   MovingLocks moving_locks_;
   EpochDrain drain_;

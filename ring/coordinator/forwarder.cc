@@ -39,8 +39,8 @@ void Forwarder::send(Now now, Operation& op, NodeIndex node) {
   if (inquiry.is_inquiry) append_extension(kInquiryTag, inquiry, &extensions);
   Leased leased{op.request.may_use_lease};
   if (leased.may_use_lease) append_extension(kLeasedTag, leased, &extensions);
-  if (op.request.ticket.id != 0) {
-    append_extension(op.request.is_recall ? kRecallTag : kTicketTag, op.request.ticket,
+  if (op.request.request_id.number != 0) {
+    append_extension(op.request.is_recall ? kRecallTag : kRequestIdTag, op.request.request_id,
                      &extensions);
   }
   const std::optional<int64_t> epoch_ms = replicas_.view().nodes[node].epoch_ms;
@@ -98,8 +98,8 @@ NextStep Forwarder::lose(Now now, Operation& op, NodeIndex node) const {
     op.forward.maybe_applied = false;
     return op.conclude(Outcome::kNotApplied, replicas_.refusal_for(op.tokens));
   }
-  if (op.request.ticket.id != 0) {
-    op.forward.doubt(now, op.request.ticket.term);
+  if (op.request.request_id.number != 0) {
+    op.forward.doubt(now, op.request.request_id.term);
   } else if (op.request.runs_once() && !is_planted(PlantedFault::kRetriesWrites)) {
     return op.conclude_unknown();
   }
@@ -125,9 +125,10 @@ Request Forwarder::request_of(Now now, const Forward& forward) const {
     request.is_inquiry =
         read_extension(forward.extensions, kInquiryTag, &marked) && marked.is_inquiry;
   }
-  const uint8_t ticket_tag = request.write ? kTicketTag : kRecallTag;
-  if (!read_extension(forward.extensions, ticket_tag, &request.ticket)) request.ticket = {};
-  request.is_recall = !request.write && request.ticket.id != 0;
+  const uint8_t request_id_tag = request.write ? kRequestIdTag : kRecallTag;
+  if (!read_extension(forward.extensions, request_id_tag, &request.request_id))
+    request.request_id = {};
+  request.is_recall = !request.write && request.request_id.number != 0;
   if (Withdrawable marked; read_extension(forward.extensions, kWithdrawableTag, &marked)) {
     request.is_withdrawable = marked.is_withdrawable;
   }

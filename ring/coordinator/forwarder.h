@@ -3,7 +3,7 @@
 // Requests that run at another node: both ends of the message, and what follows from its reply, or
 // from the lack of one. A node never forwards a request that was forwarded to it. A request that is
 // not repeatable is tried at another node only if it was certainly not applied, or has a
-// ticket (tickets.h).
+// request ID (write_retries.h).
 #pragma once
 
 #include <string>

@@ -15,6 +15,6 @@ ring_sources += files(
   'primary_router.cc',
   'replica_selector.cc',
   'reply_sender.cc',
-  'tickets.cc',
+  'write_retries.cc',
   'write_throttle.cc',
 )

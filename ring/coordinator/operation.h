@@ -52,7 +52,7 @@ struct Requester {
 // Of a read or a write that was sent to other nodes (forwarder.h).
 struct ForwardState {
   void reset();
-  // See tickets.h.
+  // See write_retries.h.
   void doubt(Now now, uint64_t term) {
     maybe_applied = true;
     doubted_term = term;

@@ -15,19 +15,20 @@ constexpr size_t kPopOverheadBytes = 128;
 
 }  // namespace
 
-void PopReplies::begin(LinkId link, const Ticket& ticket) {
+void PopReplies::begin(LinkId link, const RequestId& request_id) {
   links_.try_emplace(link);
-  running_.insert({ticket.id, ticket.term});
+  running_.insert({request_id.number, request_id.term});
 }
 
-void PopReplies::keep(Now now, LinkId link, const Ticket& ticket, uint64_t index,
+void PopReplies::keep(Now now, LinkId link, const RequestId& request_id, uint64_t index,
                       std::string_view reply) {
-  end(ticket);
+  end(request_id);
   OfLink& of = links_[link];
   if (!of.has_ended) drop_until(of, now.mono_us - kPopOvertakenUs);
   while (of.bytes > kPopBytesOfLinkMax) drop_first(of);
-  of.replies.push_back(replies_.emplace(
-      Name{ticket.id, ticket.term}, Kept{ticket.group, index, now.mono_us, std::string(reply)}));
+  of.replies.push_back(
+      replies_.emplace(Name{request_id.number, request_id.term},
+                       Kept{request_id.group, index, now.mono_us, std::string(reply)}));
   of.bytes += kPopOverheadBytes + reply.size();
 }
 
@@ -69,15 +70,15 @@ void PopReplies::drop_first(OfLink& link) {
   link.replies.pop_front();
 }
 
-PopReplies::Found PopReplies::find(LinkId link, const Ticket& ticket) const {
-  const Name name{ticket.id, ticket.term};
+PopReplies::Found PopReplies::find(LinkId link, const RequestId& request_id) const {
+  const Name name{request_id.number, request_id.term};
   if (running_.contains(name)) return {Found::kRunning};
   if (const auto kept = replies_.find(name); kept != replies_.end()) {
     return {Found::kTaken, kept->second.index, kept->second.reply};
   }
   const auto may_have_had_it = [&](const Dropped& dropped) {
-    const auto last = dropped.find(ticket.group);
-    return last != dropped.end() && last->second > ticket.after;
+    const auto last = dropped.find(request_id.group);
+    return last != dropped.end() && last->second > request_id.after;
   };
   bool is_forgotten = may_have_had_it(of_former_links_);
   for (const auto& [id, of] : links_) {

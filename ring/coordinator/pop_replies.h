@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // The replies of the blocking pops that have lately taken something at this lane. A node that has
-// missed one asks for it again (Tickets::recall()). The log's table of replies cannot tell that: it
-// answers only for earlier terms.
+// missed one asks for it again (WriteRetries::recall()). The log's table of replies cannot tell
+// that: it answers only for earlier terms.
 //
 // Each link has its own replies, so the pops of other nodes do not push out those of one that is
 // cut off.
@@ -32,19 +32,20 @@ class PopReplies {
   };
 
   // `link` is 0 for this node's own clients.
-  void begin(LinkId link, const Ticket& ticket);
+  void begin(LinkId link, const RequestId& request_id);
   // It has run, and taken nothing.
-  void end(const Ticket& ticket) { running_.erase({ticket.id, ticket.term}); }
+  void end(const RequestId& request_id) { running_.erase({request_id.number, request_id.term}); }
   // It has run, and its write is in no entry after `index`.
-  void keep(Now now, LinkId link, const Ticket& ticket, uint64_t index, std::string_view reply);
+  void keep(Now now, LinkId link, const RequestId& request_id, uint64_t index,
+            std::string_view reply);
   void link_ended(LinkId link);
   void drop_old(Now now);
 
   // REQUIRES: the pop came on `link`, or on a link that has ended.
-  [[nodiscard]] Found find(LinkId link, const Ticket& ticket) const;
+  [[nodiscard]] Found find(LinkId link, const RequestId& request_id) const;
 
  private:
-  using Name = std::pair<uint64_t, uint64_t>;  // A ticket's id and term.
+  using Name = std::pair<uint64_t, uint64_t>;  // A request ID's id and term.
   // By group: the last entry whose reply was dropped.
   using Dropped = std::map<uint64_t, uint64_t>;
   struct Kept {

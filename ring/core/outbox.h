@@ -40,7 +40,7 @@ struct Outbox {
     std::shared_ptr<const LeaderStates> leader_states;
     // Not null: each of its commands needs this lease, or else all go back.
     std::shared_ptr<ReadLease> lease;
-    uint64_t ticket = 0;         // For CommitWait::begin().
+    uint64_t request_id = 0;     // For CommitWait::begin().
     bool runs_all_keys = true;   // Otherwise some keys that this node holds have another leader.
     bool may_go_back = false;    // See Coordinator::hand_back().
     bool has_come_late = false;  // See Request.
@@ -61,7 +61,7 @@ struct Outbox {
     Outcome outcome = Outcome::kDone;
     std::string bytes;
     NodeIndex writer = kNoNode;
-    // With kMovedError: the request, which has not run. With kUnknown: a pop that has a ticket.
+    // With kMovedError: the request, which has not run. With kUnknown: a pop that has a request ID.
     std::shared_ptr<Request> returned = {};
     Quiet quiet = {};
     bool was_served = false;  // It has waited for its element.

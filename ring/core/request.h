@@ -69,7 +69,8 @@ struct Request {
   bool is_withdrawable = false;
   // It was on its way for longer than kLastPopsUs, and so does not run if it is withdrawn.
   bool has_come_late = false;
-  // A read that asks for the reply of the blocking pop which had `ticket`: see Tickets::recall().
+  // A read that asks for the reply of the blocking pop which had `request_id`: see
+  // WriteRetries::recall().
   bool is_recall = false;
   // It asks `only_node` about itself, which answers even while it leaves or is on standby.
   bool is_inquiry = false;
@@ -85,9 +86,9 @@ struct Request {
   std::vector<RequestKey> keys;  // At least one.
   std::string context;           // What the command needs to know of its session.
   std::string command;
-  Ticket ticket = {};  // The coordinator gives it one.
+  RequestId request_id = {};  // The coordinator gives it one.
 
-  [[nodiscard]] bool can_be_recalled() const { return is_withdrawable && ticket.id != 0; }
+  [[nodiscard]] bool can_be_recalled() const { return is_withdrawable && request_id.number != 0; }
   // A write for one node only is a flush. Its key merely leads there.
   [[nodiscard]] bool is_flush() const { return write && only_node != kNoNode && !is_under_locks; }
 };

@@ -62,7 +62,7 @@ std::vector<SharedIntent> OrderRun::end(const Place& place, const Outbox::Run& r
   bool releases = order_.verb == LockOrder::Verb::kDecide;
   if (releases) {
     const WriteIntent::Commit decision{
-        .participants = order_.participants, .ticket = run.ticket, .now_us = place.now_us};
+        .participants = order_.participants, .request_id = run.request_id, .now_us = place.now_us};
     if (SharedIntent intent = participant_->decide(decision, commit_wait))
       committed = {std::move(intent)};
   } else if (order_.verb == LockOrder::Verb::kPrepare) {

@@ -48,7 +48,7 @@ std::vector<std::string_view> undoing_of_pop(const CommandSpec& spec, Args args,
 void PopRecovery::recall(const Request& pop, Told told) {
   Request request;
   request.is_recall = true;
-  request.ticket = pop.ticket;
+  request.request_id = pop.request_id;
   request.level = pop.level;
   request.keys = {pop.keys.front()};
   // A leader of peer protocol 2 knows no recalls, and runs this command instead.

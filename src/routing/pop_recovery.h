@@ -31,7 +31,7 @@ class PopRecovery {
   PopRecovery(InFlightRequests& in_flight, Alarms& alarms)
       : in_flight_(in_flight), alarms_(alarms) {}
 
-  // REQUIRES: `pop` has a ticket, and its outcome is unknown.
+  // REQUIRES: `pop` has a request ID, and its outcome is unknown.
   void recall(const Request& pop, Told told);
   // `pop` has the keys, the database and the level. False if there is nothing to put back.
   bool put_back(const RoutedRequest& pop, const CommandSpec& spec, Args args,

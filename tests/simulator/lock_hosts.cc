@@ -175,7 +175,7 @@ void LockHosts::run(NodeIndex node, uint16_t lane, Outbox::Run wanted,
     });
   }
   Coordinator::Ran ran{order || next == OrderRun::Next::kRun ? "" : "-TRYAGAIN late\r\n"};
-  ran.commit_wait.begin(wanted.leader_states, wanted.ticket);
+  ran.commit_wait.begin(wanted.leader_states, wanted.request_id);
   if (next == OrderRun::Next::kConclude || (order && order->order().prepares)) {
     wanted.command.clear();
   } else {

@@ -98,11 +98,12 @@ void NodeEngine::run(Session& session, Args args, Reply& reply, CommitWait* comm
   use_leader_states(entries_, nullptr);
 }
 
-void NodeEngine::prepare_wait(bool takes_only_local, uint64_t ticket, std::function<void()> wake) {
+void NodeEngine::prepare_wait(bool takes_only_local, uint64_t request_id,
+                              std::function<void()> wake) {
   Session& session = node_.client.session();
   session.takes_only_local = takes_only_local;
-  session.note_reply = [this, ticket](Token token, std::string_view reply) {
-    if (ticket != 0) entries_.add_outcome(token, ticket, reply);
+  session.note_reply = [this, request_id](Token token, std::string_view reply) {
+    if (request_id != 0) entries_.add_reply(token, request_id, reply);
   };
   session.wake = [wake = std::move(wake)](const std::shared_ptr<Waiter>&) { wake(); };
 }

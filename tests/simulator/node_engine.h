@@ -58,7 +58,7 @@ class NodeEngine final : private FrameSink {
   [[nodiscard]] Executor& executor() { return node_.client.executor(); }
   [[nodiscard]] Replica& replica() { return node_.replica; }
   // For the next request, which may block. wake() is called when another one has served it.
-  void prepare_wait(bool takes_only_local, uint64_t ticket, std::function<void()> wake);
+  void prepare_wait(bool takes_only_local, uint64_t request_id, std::function<void()> wake);
   // Null unless the last request has blocked.
   [[nodiscard]] std::shared_ptr<Waiter> take_waiter() {
     return std::move(node_.client.session().waiter);

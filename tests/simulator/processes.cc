@@ -405,9 +405,10 @@ void World::run_command(NodeIndex node, uint16_t lane, const Outbox::Run& run, u
   if (lock_hosts_ && lock_hosts_->take_run(node, lane, run)) return;
   if (routed_ && !parse_uint64(run.context)) return routed_->at(node).run(lane, run);
   const uint64_t id = std::stoull(run.context);
-  if (ledger_.ops.at(id).blocks()) prepare_wait(node, id, run.leader_states != nullptr, run.ticket);
+  if (ledger_.ops.at(id).blocks())
+    prepare_wait(node, id, run.leader_states != nullptr, run.request_id);
   CommitWait commit_wait;
-  commit_wait.begin(run.leader_states, run.ticket);
+  commit_wait.begin(run.leader_states, run.request_id);
   auto reply = run_op(node, id, run.command, &commit_wait, &frames);
   if (begin_wait(node, id, {lane, run.run, run.link})) return;
   if (reply) {

@@ -301,7 +301,7 @@ void RoutedNode::run(uint16_t lane, Outbox::Run wanted, std::optional<OrderRun> 
     });
   }
   Coordinator::Ran ran;
-  ran.commit_wait.begin(wanted.leader_states, wanted.ticket);
+  ran.commit_wait.begin(wanted.leader_states, wanted.request_id);
   if (next == Next::kRun) {
     SessionFacts facts = decode_session_facts(wanted.context).value();
     if (order && order->order().runs_prepared()) facts.watched.clear();

@@ -12,8 +12,8 @@
 
 namespace dyno::simulator {
 
-void World::prepare_wait(NodeIndex node, uint64_t id, bool is_quorum, uint64_t ticket) {
-  processes_[node].engine->prepare_wait(is_quorum, ticket, [this, node, id] {
+void World::prepare_wait(NodeIndex node, uint64_t id, bool is_quorum, uint64_t request_id) {
+  processes_[node].engine->prepare_wait(is_quorum, request_id, [this, node, id] {
     processes_[node].last_served = id;
     Op& op = ledger_.ops.at(id);
     if (op.is_quorum())

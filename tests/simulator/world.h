@@ -423,7 +423,7 @@ class World {
   [[nodiscard]] bool are_logs_sound() const;
 
   // Waits.
-  void prepare_wait(NodeIndex node, uint64_t id, bool is_quorum, uint64_t ticket = 0);
+  void prepare_wait(NodeIndex node, uint64_t id, bool is_quorum, uint64_t request_id = 0);
   // False if the request that has just run does not wait.
   [[nodiscard]] bool begin_wait(NodeIndex node, uint64_t id, Wait wait);
   void leave_later(const Op& op, uint16_t lane);

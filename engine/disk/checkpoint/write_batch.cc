@@ -19,11 +19,11 @@ struct EntryItemHead {
   uint32_t seal = 0;
   bool is_own = false;
   uint64_t frame_bytes = 0;
-  uint64_t outcome_bytes = 0;
+  uint64_t reply_bytes = 0;
   uint64_t record_bytes = 0;
 
   void visit(auto& codec) {
-    codec(id, stamp, seal, is_own, frame_bytes, outcome_bytes, record_bytes);
+    codec(id, stamp, seal, is_own, frame_bytes, reply_bytes, record_bytes);
   }
 };
 
@@ -168,8 +168,8 @@ std::vector<std::string_view> WriteBatch::encode(const LiveEntries& entries,
       logged.set(kept->id(), &entry);
       add_item(ItemKind::kEntry,
                EntryItemHead{kept->id(), entry.stamp, entry.seal, entry.is_own, entry.frames.size(),
-                             entry.outcomes.size(), entry.records.size()});
-      parts.insert(parts.end(), {entry.frames, entry.outcomes, entry.records});
+                             entry.replies.size(), entry.records.size()});
+      parts.insert(parts.end(), {entry.frames, entry.replies, entry.records});
     } else if (const auto* erased = std::get_if<EntryId>(&each.what)) {
       logged.set(*erased, nullptr);
       add_item(ItemKind::kErasedEntry, *erased);
@@ -255,7 +255,7 @@ class WriteBatch::Decoder {
     logged_.set(head.id, entry.get());
     batch_.put_entry({head.id.group, entry});
     return take_bytes(head.frame_bytes, &entry->frames) &&
-           take_bytes(head.outcome_bytes, &entry->outcomes) &&
+           take_bytes(head.reply_bytes, &entry->replies) &&
            take_bytes(head.record_bytes, &entry->records);
   }
 

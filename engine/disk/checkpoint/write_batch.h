@@ -6,7 +6,7 @@
 //   payload := item*
 //   item    := change                   of one record (record.h); its first byte is 0 or 1
 //            | frame                    a write, as replicas get it (delta.h)
-//            | 2 id stamp:u64 seal:u32 is_own:u8 sizes:u64{3} frames outcomes records
+//            | 2 id stamp:u64 seal:u32 is_own:u8 sizes:u64{3} frames replies records
 //                                       an entry of a group's log
 //            | 3 id                     that entry is erased
 //            | 4 id offset:u64 size:u64 those frames of that entry are applied to the keys

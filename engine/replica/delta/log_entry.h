@@ -26,7 +26,7 @@ struct LogEntry {
   // Its records may have withheld writes of this node, and so name keys that are dirty.
   [[nodiscard]] bool may_name_keys() const { return is_own && !records.empty(); }
   [[nodiscard]] size_t byte_count() const {
-    return frames.size() + outcomes.size() + records.size();
+    return frames.size() + replies.size() + records.size();
   }
 
   uint64_t term = 0;
@@ -34,9 +34,9 @@ struct LogEntry {
   Stamp stamp = 0;    // The oldest in `frames` and `records`.
   uint32_t seal = 0;  // Not 0: the group ends here, for the layout of RingDocument::switched.
   std::string frames;
-  bool is_own = false;        // This node has run the commands, so its keys may have their writes.
-  std::string outcomes = {};  // Of those that other nodes have sent: see outcomes.h.
-  std::string records = {};   // Of transactions over several groups: see transaction_records.h.
+  bool is_own = false;       // This node has run the commands, so its keys may have their writes.
+  std::string replies = {};  // Of those that other nodes have sent: see reply_table.h.
+  std::string records = {};  // Of transactions over several groups: see transaction_records.h.
 };
 using SharedEntry = std::shared_ptr<const LogEntry>;
 

@@ -72,7 +72,7 @@ std::vector<SharedEntry> LogApplier::apply(Now now, uint64_t commit) {
     if (!is_in_keys && !merge(now, *entry, &merged_bytes_, &bytes_left)) break;
     merged_bytes_ = 0;
     note_seal(entry->seal);
-    outcomes_.add(*entry);
+    recent_replies_.add(*entry);
     if (entry->is_own && !entry->frames.empty()) own.push_back(entry);
   }
   return own;
@@ -102,7 +102,7 @@ void LogApplier::soil(std::string_view frames) {
 }
 
 void LogApplier::salvage(SharedEntry entry) {
-  outcomes_.doubt_before(entry->index);
+  recent_replies_.doubt_before(entry->index);
   rejected_.push_back({std::move(entry), /*is_salvaged=*/true});
   due_us_ = 0;
 }
@@ -154,7 +154,7 @@ bool LogApplier::clean_keys(Now now) {
   // Their writes take effect after all, and are joined with what the others have left.
   for (Rejected& each : rejected_) each.is_salvaged |= !store_.has_flush(each.entry->frames);
   has_kept_ = true;
-  outcomes_.doubt_before(log_.last() + 1);
+  recent_replies_.doubt_before(log_.last() + 1);
   catch_up_.lack(slots.get(), applied_, /*has_lost=*/true);
   return true;
 }

@@ -13,7 +13,7 @@
 #include "ring/consensus/apply/catch_up.h"
 #include "ring/consensus/apply/dirty_keys.h"
 #include "ring/consensus/log/entry_log.h"
-#include "ring/consensus/log/outcomes.h"
+#include "ring/consensus/log/reply_table.h"
 #include "ring/core/entry_store.h"
 #include "ring/core/machine.h"
 
@@ -27,12 +27,14 @@ class LogApplier {
 
   [[nodiscard]] uint64_t applied() const { return applied_; }
   [[nodiscard]] uint32_t seal() const { return seal_; }
-  [[nodiscard]] std::shared_ptr<const Outcomes> outcomes() const {
-    return outcomes_.share(applied_);
+  [[nodiscard]] std::shared_ptr<const ReplyTable> reply_table() const {
+    return recent_replies_.share(applied_);
   }
   // The keys may get writes that the log lacks, and that were sent before this entry.
-  void doubt_before(uint64_t index) { outcomes_.doubt_before(index); }
-  [[nodiscard]] UndoStatus undo_status() const { return {suffix_term(), outcomes_.doubted()}; }
+  void doubt_before(uint64_t index) { recent_replies_.doubt_before(index); }
+  [[nodiscard]] UndoStatus undo_status() const {
+    return {suffix_term(), recent_replies_.doubted()};
+  }
   // The keys have the log up to there, or will get it from other nodes. They may lack the own
   // entries that it has now.
   void begin_at(uint64_t applied, uint32_t seal);
@@ -119,7 +121,7 @@ class LogApplier {
   Stamp rejected_stamp_ = UINT64_MAX;
   bool has_suffix_ = true;  // Nothing but those entries has made the keys dirty.
   bool has_kept_ = false;
-  RecentOutcomes outcomes_;
+  RecentReplies recent_replies_;
   int64_t due_us_ = kNever;
 };
 

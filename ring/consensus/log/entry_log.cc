@@ -48,7 +48,7 @@ void EntryLog::append(SharedEntry entry) {
   DYNO_CHECK(entry->index == last() + 1 && entry->term >= last_term());
   if (entry->term != last_term()) history_.push_back({entry->term, entry->index});
   uint64_t bytes = bytes_through(last()) + allocated_bytes(sizeof(LogEntry)) + sizeof(Held);
-  for (const std::string* part : {&entry->frames, &entry->outcomes, &entry->records}) {
+  for (const std::string* part : {&entry->frames, &entry->replies, &entry->records}) {
     bytes += allocated_bytes(part->capacity() + 1);
   }
   held_.push_back({std::move(entry), bytes});

@@ -28,9 +28,9 @@ class CommitWait {
   };
 
   // Forgets all claims. The commands are about to run in these leader states.
-  // `ticket`: see Ticket::id.
-  void begin(const SharedLeaderStates& leader_states, uint64_t ticket = 0) {
-    ticket_ = ticket;
+  // `request_id`: see RequestId::number.
+  void begin(const SharedLeaderStates& leader_states, uint64_t request_id = 0) {
+    request_id_ = request_id;
     if (leader_states_ != leader_states) leader_states_ = leader_states;
     claims_.clear();
     intents_.clear();
@@ -39,8 +39,8 @@ class CommitWait {
     has_lasting_effect_ = has_seen_dirty_ = false;
   }
   [[nodiscard]] const SharedLeaderStates& leader_states() const { return leader_states_; }
-  // Not 0: the next write is the first of a request with this ticket.
-  [[nodiscard]] uint64_t take_ticket() { return std::exchange(ticket_, 0); }
+  // Not 0: the next write is the first of a request with this request ID.
+  [[nodiscard]] uint64_t take_request_id() { return std::exchange(request_id_, 0); }
   // Not null: what the commands write and publish is withheld, in the intents of this one.
   [[nodiscard]] Participant* participant() const { return participant_; }
   void withhold_in(Participant* participant) { participant_ = participant; }
@@ -89,7 +89,7 @@ class CommitWait {
   std::vector<std::shared_ptr<const WriteIntent>> intents_;
   Participant* participant_ = nullptr;
   std::shared_ptr<BeforeImages> images_;
-  uint64_t ticket_ = 0;
+  uint64_t request_id_ = 0;
   bool has_lasting_effect_ = false;
   bool has_seen_dirty_ = false;
 };

@@ -5,7 +5,7 @@
 #include <span>
 #include <utility>
 
-#include "ring/consensus/log/outcomes.h"
+#include "ring/consensus/log/reply_table.h"
 #include "ring/consensus/proposals/participant.h"
 
 namespace dyno {
@@ -40,27 +40,27 @@ bool EntryWriter::add(Token token, Stamp stamp, std::string_view frame) {
   return true;
 }
 
-void EntryWriter::add_outcome(Token token, uint64_t ticket, std::string_view reply) {
+void EntryWriter::add_reply(Token token, uint64_t request_id, std::string_view reply) {
   if (commit_wait_ == nullptr) return;
-  if (reply.size() > kOutcomeReplyBytesMax) reply = {};
-  append_outcome(ticket, reply,
-                 &outcomes_.emplace_back(commit_wait_->leader_states()->of(token), "").second);
+  if (reply.size() > kLoggedReplyBytesMax) reply = {};
+  append_logged_reply(request_id, reply,
+                      &replies_.emplace_back(commit_wait_->leader_states()->of(token), "").second);
 }
 
 void EntryWriter::write_from(size_t first, const std::function<void()>& store) {
   Part& part = parts_[first];
-  std::string outcomes;
-  for (const auto& [leader_state, outcome] : outcomes_) {
-    if (leader_state == part.leader_state) outcomes += outcome;
+  std::string replies;
+  for (const auto& [leader_state, reply] : replies_) {
+    if (leader_state == part.leader_state) replies += reply;
   }
   LeaderState::Written written{.tokens = part.has_flush ? std::span<const Token>() : part.tokens,
                                .stamp = part.stamp,
                                .frames = part.frames,
-                               .outcomes = outcomes,
+                               .replies = replies,
                                .spare_frames = &part.frames};
   const auto write = [&](const std::function<void()>& then) {
     if (part.intent != nullptr) return part.intent->write(written, images_, then);
-    written.ticket = commit_wait_->take_ticket();
+    written.request_id = commit_wait_->take_request_id();
     commit_wait_->note_written(*part.leader_state, part.leader_state->write(written, then));
   };
   first + 1 == count_ ? write(store) : write([&] { write_from(first + 1, store); });
@@ -91,7 +91,7 @@ void EntryWriter::commit(const std::function<void()>& store) {
     if (part.frames.capacity() > kKeptBytes) (void)std::exchange(part, {});
   }
   count_ = 0;
-  outcomes_.clear();
+  replies_.clear();
 }
 
 }  // namespace dyno

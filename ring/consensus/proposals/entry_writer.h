@@ -24,7 +24,7 @@ class EntryWriter {
         [[unlikely]]
       keep_images_of(commit_wait);
     commit_wait_ = commit_wait;
-    outcomes_.clear();
+    replies_.clear();
   }
   [[nodiscard]] CommitWait* commit_wait() const { return commit_wait_; }
 
@@ -37,9 +37,9 @@ class EntryWriter {
   void add_flush(LeaderState& leader_state, Stamp stamp, std::string_view frame) {
     add_to(leader_state, stamp, frame).has_flush = true;
   }
-  // The command serves a pop that has waited with this ticket. The entry that has what the pop
+  // The command serves a pop that has waited with this request ID. The entry that has what the pop
   // takes then has its reply.
-  void add_outcome(Token token, uint64_t ticket, std::string_view reply);
+  void add_reply(Token token, uint64_t request_id, std::string_view reply);
   [[nodiscard]] bool empty() const { return count_ == 0; }
   // The command has ended, and still has its slots. See LeaderState::write() for `store`.
   void commit(const std::function<void()>& store);
@@ -62,7 +62,7 @@ class EntryWriter {
   std::shared_ptr<BeforeImages> images_;  // They listen to this thread.
   std::vector<Part> parts_;  // The first `count_` are in use; the others keep their memory.
   size_t count_ = 0;
-  std::vector<std::pair<const LeaderState*, std::string>> outcomes_;
+  std::vector<std::pair<const LeaderState*, std::string>> replies_;
 };
 
 }  // namespace dyno

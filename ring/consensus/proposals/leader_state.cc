@@ -37,7 +37,7 @@ void LeaderState::mark(uint64_t index, std::span<const Token> tokens) {
 uint64_t LeaderState::write(const Written& written, const std::function<void()>& store) {
   const std::lock_guard lock(mutex_);
   const size_t bytes =
-      open_ == nullptr ? 0 : open_->frames.size() + open_->outcomes.size() + open_->records.size();
+      open_ == nullptr ? 0 : open_->frames.size() + open_->replies.size() + open_->records.size();
   // Large frames are not copied, neither now nor when the entry grows.
   const bool is_large = written.frames.size() >= kFullEntryBytes;
   if (bytes >= kFullEntryBytes || is_large || written.is_apart) close_locked();
@@ -59,8 +59,9 @@ uint64_t LeaderState::write(const Written& written, const std::function<void()>&
     open_->frames += written.frames;
   }
   open_->records += written.records;
-  open_->outcomes += written.outcomes;
-  if (written.ticket != 0) append_outcome(written.ticket, written.reply, &open_->outcomes);
+  open_->replies += written.replies;
+  if (written.request_id != 0)
+    append_logged_reply(written.request_id, written.reply, &open_->replies);
   if (!written.frames.empty()) mark(open_->index, written.tokens);
   const EntrySource source({{group_.id, term_, open_->index}, offset},
                            std::string_view(open_->frames).substr(offset));

@@ -23,7 +23,7 @@
 
 #include "ring/consensus/log/entry_log.h"
 #include "ring/consensus/log/groups.h"
-#include "ring/consensus/log/outcomes.h"
+#include "ring/consensus/log/reply_table.h"
 
 namespace dyno {
 
@@ -48,9 +48,9 @@ class LeaderState {
     Stamp stamp = 0;                // The oldest; 0: none.
     std::string_view frames;
     uint32_t seal = 0;
-    uint64_t ticket = 0;  // Not 0: see append_outcome().
+    uint64_t request_id = 0;  // Not 0: see append_logged_reply().
     std::string_view reply = {};
-    std::string_view outcomes = {};  // Of other requests.
+    std::string_view replies = {};  // Of other requests.
     std::string_view records = {};
     bool is_apart = false;  // It gets an entry of its own.
     // Unless null, the string of `frames`, which the entry may take instead of copying it.
@@ -90,7 +90,7 @@ class LeaderState {
   [[nodiscard]] bool is_full() const { return uncommitted_bytes_.load() > kUncommittedBytesMax; }
   [[nodiscard]] bool has_backlog() const { return uncommitted_bytes_.load() > kBacklogBytes; }
   // Of the writes that were sent to earlier leaders. REQUIRES: it has served.
-  [[nodiscard]] const Outcomes& outcomes() const { return *outcomes_; }
+  [[nodiscard]] const ReplyTable& reply_table() const { return *reply_table_; }
 
   // Returns the index of the entry. `store` puts the same writes on disk, which must neither
   // have them without their entry, nor count that as applied without them.
@@ -105,7 +105,7 @@ class LeaderState {
   // Marks the slots of an entry that an earlier process has written.
   void restore(uint64_t index, std::span<const Token> tokens);
   // Before it first serves.
-  void inherit(std::shared_ptr<const Outcomes> outcomes) { outcomes_ = std::move(outcomes); }
+  void inherit(std::shared_ptr<const ReplyTable> table) { reply_table_ = std::move(table); }
   void commit(uint64_t index) { commit_.store(std::max(commit_.load(), index)); }
   void set_uncommitted_bytes(uint64_t bytes) { uncommitted_bytes_.store(bytes); }
   void lose_from(uint64_t index, bool is_doubtful);
@@ -128,7 +128,7 @@ class LeaderState {
   const uint64_t first_;
   Keeper& keeper_;
   std::weak_ptr<LeaderState> self_;
-  std::shared_ptr<const Outcomes> outcomes_;
+  std::shared_ptr<const ReplyTable> reply_table_;
   std::atomic<uint64_t> commit_;
   std::atomic<uint64_t> lost_from_{kNoIndex};
   std::atomic<uint64_t> undone_from_{kNoIndex};

@@ -87,7 +87,7 @@ bool WriteIntent::commit(Commit commit) {
   index_ = leader_state_->write({.tokens = tokens_,
                                  .stamp = stamp_,
                                  .frames = frames_,
-                                 .ticket = commit.ticket,
+                                 .request_id = commit.request_id,
                                  .records = records,
                                  .is_apart = is_inherited_},
                                 [this] {

@@ -51,7 +51,7 @@ class WriteIntent {
   struct Commit {
     State from = State::kPrepared;
     std::vector<GroupTerm> participants = {};  // If it decides for others.
-    uint64_t ticket = 0;                       // See LeaderState::Written.
+    uint64_t request_id = 0;                   // See LeaderState::Written.
     int64_t now_us = 0;
   };
 

@@ -116,8 +116,8 @@ void Followers::add_pieces(Follower& follower, Append* message) const {
     const uint64_t end = follower.offset + piece.frames.size() + piece.records.size();
     piece.is_last = end == entry.frames.size() + entry.records.size();
     piece.frame_bytes = entry.frames.size();
-    if (piece.is_last) piece.outcomes = entry.outcomes;
-    const uint64_t size = kPieceHeadBytes + end - follower.offset + piece.outcomes.size();
+    if (piece.is_last) piece.replies = entry.replies;
+    const uint64_t size = kPieceHeadBytes + end - follower.offset + piece.replies.size();
     message->pieces.push_back(piece);
     follower.offset = piece.is_last ? 0 : end;
     follower.next += piece.is_last ? 1 : 0;

@@ -65,7 +65,7 @@ bool LogReceiver::add_pieces(const Append& message, uint64_t* commit, Changes* c
       append_frames(piece, &partial_->frames);
       partial_->records += piece.records;
       if (piece.is_last) {
-        partial_->outcomes = piece.outcomes;
+        partial_->replies = piece.replies;
         truncate(index - 1, commit, changes);
         DYNO_CHECK(log_.last() == index - 1);
         log_.append(std::exchange(partial_, nullptr));

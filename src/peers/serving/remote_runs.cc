@@ -323,7 +323,7 @@ void RemoteRuns::try_current(bool is_late) {
   } else {
     // A part of a transaction has its keys locked.
     session.given_up_us = job.order ? kNever : job.run.begins_by_us;
-    made.commit_wait.begin(job.run.leader_states, job.run.ticket);
+    made.commit_wait.begin(job.run.leader_states, job.run.request_id);
     if (job.order) job.order->begin(&made.commit_wait);
     const RunningPart part(job.order ? &job.order->order().id : nullptr, made.commit_wait);
     const WrittenFrames::AsLeader scope(
@@ -507,9 +507,9 @@ void RemoteRuns::prepare(Client& session, const SessionFacts& facts, const Outbo
   session.part_of =
       facts.part_of.empty() ? nullptr : node_.context.executor.commands().find_name(facts.part_of);
   session.note_reply = nullptr;
-  if (run.ticket != 0) {
-    session.note_reply = [ticket = run.ticket](Token token, std::string_view reply) {
-      WrittenFrames::add_outcome(token, ticket, reply);
+  if (run.request_id != 0) {
+    session.note_reply = [request_id = run.request_id](Token token, std::string_view reply) {
+      WrittenFrames::add_reply(token, request_id, reply);
     };
   }
   session.wake = [this, id = run.run](const std::shared_ptr<Waiter>& waiter) {

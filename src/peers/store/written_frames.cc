@@ -62,8 +62,8 @@ void WrittenFrames::commit(const std::function<void()>& store) {
   written().entries.commit(store);
 }
 
-void WrittenFrames::add_outcome(Token token, uint64_t ticket, std::string_view reply) {
-  written().entries.add_outcome(token, ticket, reply);
+void WrittenFrames::add_reply(Token token, uint64_t request_id, std::string_view reply) {
+  written().entries.add_reply(token, request_id, reply);
 }
 
 const CommitWait* WrittenFrames::commit_wait() {

@@ -54,8 +54,8 @@ class WrittenFrames final : public FrameSink {
 
   // That of the innermost AsLeader of this thread; null if there is none.
   [[nodiscard]] static const CommitWait* commit_wait();
-  // See EntryWriter::add_outcome().
-  static void add_outcome(Token token, uint64_t ticket, std::string_view reply);
+  // See EntryWriter::add_reply().
+  static void add_reply(Token token, uint64_t request_id, std::string_view reply);
 
   // The calling thread's frames, joined (ring/replication/joined_frames.h). Evictions come first,
   // in frames of their own.

@@ -21,7 +21,7 @@ struct OldPieceName {
 };
 
 struct OldEntry : LogEntry {
-  void visit(auto& codec) { codec(stamp, seal, is_own, frames, outcomes, records); }
+  void visit(auto& codec) { codec(stamp, seal, is_own, frames, replies, records); }
 };
 
 }  // namespace

@@ -2,7 +2,7 @@
 //
 // Up to disk format 5, the entries of the groups' logs were records beside those of the keys:
 //
-//   "log:" group:u64 term:u64 index:u64   stamp:u64 seal:u32 is_own:bool frames outcomes records
+//   "log:" group:u64 term:u64 index:u64   stamp:u64 seal:u32 is_own:bool frames replies records
 //   the same, is_records:bool number:u32  a piece of a large entry's frames or records
 #pragma once
 

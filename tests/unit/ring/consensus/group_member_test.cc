@@ -168,7 +168,7 @@ struct LastCopy : Restarted {
     const std::vector tokens{token_of("a", 0)};
     commit_wait.begin(std::make_shared<LeaderStates>(LeaderStates{{leader_state}}));
     commit_wait.note_written(
-        *leader_state, leader_state->write({tokens, 512, "a=2@512;", 0, kTicket, "+OK"}, [] {}));
+        *leader_state, leader_state->write({tokens, 512, "a=2@512;", 0, kRequestId, "+OK"}, [] {}));
     append = {.term = leader_state->term() + 1,
               .before = 3,
               .before_term = leader_state->term(),
@@ -192,7 +192,7 @@ struct LastCopy : Restarted {
     }
   }
 
-  static constexpr uint64_t kTicket = 77;
+  static constexpr uint64_t kRequestId = 77;
   CommitWait commit_wait;
   Append append;
 };
@@ -225,7 +225,7 @@ TEST_CASE_FIXTURE(LastCopy, "the last copy of a key goes through the log, with i
   acknowledge(6);
   REQUIRE(member->serving() != nullptr);
   CHECK(committed.back()->frames == "a=2@512;");
-  CHECK(member->serving()->outcomes().find(kTicket, 3).reply == "+OK");
+  CHECK(member->serving()->reply_table().find(kRequestId, 3).reply == "+OK");
 }
 
 TEST_CASE_FIXTURE(Restarted,

@@ -601,7 +601,7 @@ TEST_CASE("entries, and the records that pass with them, outlast checkpoints and
     REQUIRE((entries.size() == 1 && entries[0].id() == EntryId{7, 1, 2}));
     const LogEntry& entry = *entries[0].entry;
     CHECK((entry.stamp == 3 && entry.seal == 4 && entry.is_own));
-    CHECK(entry.frames + entry.outcomes + entry.records == "for");
+    CHECK(entry.frames + entry.replies + entry.records == "for");
   }
 }
 

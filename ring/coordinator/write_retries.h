@@ -1,12 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Lets a write survive the leader that it was forwarded to. It goes with a Ticket, which binds it
-// to one term, and under which the log has its reply (ring/consensus/log/outcomes.h). If the leader
-// does not answer, the write is *in doubt*, and goes to the leader of a later term. That one
+// Lets a write survive the leader that it was forwarded to. It goes with a RequestId, which binds
+// it to one term, and under which the log has its reply (ring/consensus/log/reply_table.h). If the
+// leader does not answer, the write is *in doubt*, and goes to the leader of a later term. That one
 // returns the reply from its log, or runs the write, which no earlier term can commit any more.
 //
 // The reply of a pop that has waited is logged by the command that serves it (EntryWriter). A
-// pop has a ticket at its own node too, since its reply can be recalled after it has got UNKNOWN.
+// pop has a request ID at its own node too, since its reply can be recalled after it has got
+// UNKNOWN.
 #pragma once
 
 #include <optional>
@@ -17,7 +18,7 @@
 
 namespace dyno {
 
-class Tickets {
+class WriteRetries {
  public:
   // A write looks for a later term so long after it was sent, and then so often.
   static constexpr int64_t kLookAfterUs = 300 * kMicrosPerMs;
@@ -26,7 +27,7 @@ class Tickets {
 
   enum class Way : uint8_t { kGo, kWait, kGiveUp };
 
-  Tickets(uint16_t lane, const ReplicaSelector& replicas) : lane_(lane), replicas_(replicas) {}
+  WriteRetries(uint16_t lane, const ReplicaSelector& replicas) : lane_(lane), replicas_(replicas) {}
 
   // A client's request is about to go to `node`, which may be this one.
   [[nodiscard]] Way issue(Now now, Operation& op, NodeIndex node) const;
@@ -34,7 +35,7 @@ class Tickets {
   [[nodiscard]] bool abandon(Now now, Operation& op) const;
 
   // At the leader. Nothing: it is to run.
-  [[nodiscard]] std::optional<NextStep> redeem(Operation& op) const;
+  [[nodiscard]] std::optional<NextStep> deduplicate(Operation& op) const;
   // At the leader, for Request::is_recall. The reply is the pop's own, kWithdrawnError if it has
   // taken nothing and never will, or kUnknownOutcomeError. It is refused if it is too soon to tell.
   NextStep recall(Operation& op, const PopReplies& pops) const;

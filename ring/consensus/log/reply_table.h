@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// What has become of the writes that other nodes sent to earlier leaders, by Ticket::id
-// (ring/coordinator/tickets.h). The first entry with frames of such a write names it, and the same
-// or a later one has its reply.
+// What has become of the writes that other nodes sent to earlier leaders, by RequestId::number
+// (ring/coordinator/write_retries.h). The first entry with frames of such a write names it, and the
+// same or a later one has its reply.
 #pragma once
 
 #include <algorithm>
@@ -19,25 +19,25 @@
 namespace dyno {
 
 // Longer replies are not kept.
-inline constexpr size_t kOutcomeReplyBytesMax = size_t{16} << 10;
-// Appends to LogEntry::outcomes. Without a reply, the write has begun.
-void append_outcome(uint64_t ticket, std::string_view reply, std::string* outcomes);
+inline constexpr size_t kLoggedReplyBytesMax = size_t{16} << 10;
+// Appends to LogEntry::replies. Without a reply, the write has begun.
+void append_logged_reply(uint64_t request_id, std::string_view reply, std::string* replies);
 
 // Constant once made.
-class Outcomes {
+class ReplyTable {
  public:
   struct Found {
     enum Kind : uint8_t { kNotApplied, kDone, kUnknown } kind = kUnknown;
     std::string_view reply = {};
   };
 
-  // `bytes`: LogEntry::outcomes of all committed entries that follow the entry `after`.
-  Outcomes(uint64_t after, std::string bytes);
-  Outcomes(const Outcomes&) = delete;
-  Outcomes& operator=(const Outcomes&) = delete;
+  // `bytes`: LogEntry::replies of all committed entries that follow the entry `after`.
+  ReplyTable(uint64_t after, std::string bytes);
+  ReplyTable(const ReplyTable&) = delete;
+  ReplyTable& operator=(const ReplyTable&) = delete;
 
   // The write is in no entry up to `after`.
-  [[nodiscard]] Found find(uint64_t ticket, uint64_t after) const;
+  [[nodiscard]] Found find(uint64_t request_id, uint64_t after) const;
 
  private:
   const uint64_t after_;
@@ -46,14 +46,14 @@ class Outcomes {
 };
 
 // Those of the latest entries that a member has applied.
-class RecentOutcomes {
+class RecentReplies {
  public:
   void add(const LogEntry& entry);
   // Writes that were sent before this entry may have taken effect, although the log lacks them.
   void doubt_before(uint64_t index) { doubted_ = std::max(doubted_, index); }
   [[nodiscard]] uint64_t doubted() const { return doubted_; }
   // REQUIRES: the member has applied the log up to `applied`.
-  [[nodiscard]] std::shared_ptr<const Outcomes> share(uint64_t applied) const;
+  [[nodiscard]] std::shared_ptr<const ReplyTable> share(uint64_t applied) const;
 
  private:
   struct Chunk {
