@@ -55,13 +55,13 @@ struct Append {
   std::vector<TermStart> history;
   std::vector<EntryPiece> pieces;
   // The leader and all who have elected it have lost keys, so the receiver may have the last copy.
-  bool is_bereft = false;
+  bool majority_has_lost_state = false;
   int64_t reads_until_us =
       0;  // The end of the receiver's read lease, on its clock; 0: it has none.
 
   void visit(auto& codec) {
     codec(term, sent_us, serial, before, before_term, commit, seal, last, unix_ms);
-    codec(settled, history, pieces, is_bereft, reads_until_us);
+    codec(settled, history, pieces, majority_has_lost_state, reads_until_us);
   }
 };
 
@@ -74,12 +74,12 @@ struct Appended {
   uint64_t stored = 0;             // If not accepted: the last index of the follower's log,
   std::vector<TermStart> history;  // and its terms.
   uint64_t applied = 0;
-  bool is_whole = false;
+  bool is_caught_up = false;
   uint16_t rank = 0;
   int64_t reads_asked_us = 0;  // Not 0: it asks for a read lease, at this time on its clock.
 
   void visit(auto& codec) {
-    codec(term, sent_us, serial, is_accepted, stored, history, applied, is_whole, rank);
+    codec(term, sent_us, serial, is_accepted, stored, history, applied, is_caught_up, rank);
     codec(reads_asked_us);
   }
 };
@@ -135,15 +135,15 @@ struct LogStatus {
   uint64_t round = 0;
   uint64_t term = 0;
   bool has_forgotten = false;
-  bool is_whole = false;  // Its keys have all that was written up to `applied`.
-  bool has_lost = false;  // They lack something that they have had.
+  bool is_caught_up = false;  // Its keys have all that was written up to `applied`.
+  bool has_lost = false;      // They lack something that they have had.
   uint64_t applied = 0;
   uint32_t seal = 0;    // The last that it has applied.
   uint64_t losses = 0;  // Changes when its keys lose something, and with its process.
   UndoStatus undo = {};
 
   void visit(auto& codec) {
-    codec(round, term, has_forgotten, is_whole, has_lost, applied, seal, losses);
+    codec(round, term, has_forgotten, is_caught_up, has_lost, applied, seal, losses);
   }
 };
 

@@ -139,7 +139,7 @@ void Consensus::find_groups(Now now, const std::vector<Group>& before, bool is_n
         members_.contains(group.id) &&
         (before.empty() || std::ranges::count(before, group.id, &Group::id) != 0);
     const auto kept = kept_.find(group.id);
-    // It stays whole, or a restart of all members would leave none to replace dirty keys.
+    // It stays caught up, or a restart of all members would leave none to replace dirty keys.
     const bool is_resumed = kept != kept_.end() && kept->second.state.seal == 0;
     add_member(now, group, is_new);
     KeyCatchUp& catch_up = members_.at(group.id)->catch_up();
@@ -147,9 +147,9 @@ void Consensus::find_groups(Now now, const std::vector<Group>& before, bool is_n
     std::erase_if(former, [&](const Group& each) { return !intersect(each.ranges, group.ranges); });
     if (former.empty()) {
       catch_up.forget_former();
-    } else if (is_resumed && catch_up.is_whole()) {
+    } else if (is_resumed && catch_up.is_caught_up()) {
       catch_up.remember_former(std::move(former));
-    } else if (!has_served || !catch_up.is_whole()) {
+    } else if (!has_served || !catch_up.is_caught_up()) {
       catch_up.succeed(std::move(former));
     }
   }
@@ -208,7 +208,7 @@ bool Consensus::is_settled() const {
            const LogStatus status = each.second->status();
            const bool is_sealed =
                !has_ended(each.first) || status.seal >= topology_.document().switched;
-           return (status.is_whole && is_sealed) || !may_elect(each.second->group());
+           return (status.is_caught_up && is_sealed) || !may_elect(each.second->group());
          });
 }
 

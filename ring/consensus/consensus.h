@@ -80,7 +80,7 @@ class Consensus {
   // Takes the states of all nodes from a new view, and adds the leaders. Returns whether a leader
   // state has stopped serving.
   [[nodiscard]] bool decide(View* view, uint16_t own_rank);
-  // It is whole in all its groups, and those that have ended are sealed.
+  // It is caught up in all its groups, and those that have ended are sealed.
   [[nodiscard]] bool is_settled() const;
   // Likewise, and it remembers its votes: the group can do without another member.
   [[nodiscard]] bool is_sound() const;

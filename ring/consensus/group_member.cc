@@ -59,7 +59,7 @@ Election::Kept GroupMember::restore(KeptLog* kept, bool is_new) {
   const KeptState& state = kept->state;
   commit_ = state.applied;
   applier_.begin_at(state.applied, state.seal);
-  if (!state.is_whole) catch_up_.lack(nullptr, state.applied, state.has_lost);
+  if (!state.is_caught_up) catch_up_.lack(nullptr, state.applied, state.has_lost);
   if (!state.keeps_suffix) applier_.break_suffix();
   restore_leader_states();
   if (!withheld.empty() && !is_planted(PlantedFault::kRestartKeepsIntents)) {
@@ -138,7 +138,8 @@ void GroupMember::handle_append(Now now, LinkId link, NodeIndex from, const Appe
   const bool is_refounded = changes.reset_at && *changes.reset_at < commit;
   if (is_refounded) dirty_.keep();
   // Also if nothing is removed: a command may still write in the leader state that has just ended.
-  drop(std::move(changes.removed), applied, /*salvages=*/is_refounded || message.is_bereft);
+  drop(std::move(changes.removed), applied,
+       /*salvages=*/is_refounded || message.majority_has_lost_state);
   if (changes.has_all && applier_.applied() >= message.commit) applier_.note_seal(message.seal);
   if (changes.has_all) election_.note_whole_log();
   if (log_.last() >= message.last && log_.last_term() == message.term) leader_ms_ = message.unix_ms;
@@ -197,7 +198,7 @@ void GroupMember::handle_vote(Now now, NodeIndex from, const Vote& vote) {
 
 void GroupMember::handle_status(Now now, NodeIndex from, GroupId group, const LogStatus& status) {
   // It may pull that member's keys, with writes that no log has.
-  if (group == group_.id && !is_whole()) {
+  if (group == group_.id && !is_caught_up()) {
     applier_.doubt_before(std::min(status.undo.doubted, log_.last() + 1));
   }
   dirty_.handle_status(from, group, status);
@@ -237,7 +238,7 @@ void GroupMember::take_part(Now now) {
     has_transferee_ = false;
     leader_state_->step_down(now.mono_us);
     ended_term_ = leader_state_->term();
-    has_told_whole_ = false;
+    has_told_caught_up_ = false;
     has_moved_ = true;
   }
   if (followers_ || !election_.leads()) return;
@@ -352,7 +353,7 @@ bool GroupMember::is_clean() const {
 const Followers::Follower* GroupMember::find_transferee(Now now) const {
   const Followers::Follower* transferee = nullptr;
   for (const Followers::Follower& each : followers_->all()) {
-    const bool is_fit = each.is_whole && each.rank != LogLinks::kNoRank &&
+    const bool is_fit = each.is_caught_up && each.rank != LogLinks::kNoRank &&
                         links_.peers[each.node].is_linked && !links_.topology.is_gone(each.node) &&
                         now.mono_us - each.heard_us < kTransfereeSilenceUs &&
                         each.applied >= log_.base() &&
@@ -364,9 +365,9 @@ const Followers::Follower* GroupMember::find_transferee(Now now) const {
 
 const Followers::Follower* GroupMember::find_proposer() const {
   const auto found = std::ranges::find_if(followers_->all(), [](const Followers::Follower& each) {
-    return !each.is_whole && each.rank == LogLinks::kMustLead;
+    return !each.is_caught_up && each.rank == LogLinks::kMustLead;
   });
-  return found == followers_->all().end() || is_whole() ? nullptr : &*found;
+  return found == followers_->all().end() || is_caught_up() ? nullptr : &*found;
 }
 
 uint16_t GroupMember::rank_as_transferee() const {
@@ -382,7 +383,7 @@ uint16_t GroupMember::rank_as_transferee() const {
 void GroupMember::hand_over(Now now, const Facts& facts) {
   const Followers::Follower* transferee = find_transferee(now);
   has_transferee_ = transferee != nullptr;
-  const uint16_t rank = is_whole() ? links_.peers[links_.self].rank : LogLinks::kNoRank;
+  const uint16_t rank = is_caught_up() ? links_.peers[links_.self].rank : LogLinks::kNoRank;
   if (const Followers::Follower* proposer = find_proposer(); proposer != nullptr && !handover_) {
     handover_ = {proposer->node, now.mono_us + kHandoverUs};
   }
@@ -431,7 +432,7 @@ bool GroupMember::has_witness() const {
 }
 
 bool GroupMember::is_established() const {
-  return is_whole() && applier_.applied() >= inherited_through_ && has_witness();
+  return is_caught_up() && applier_.applied() >= inherited_through_ && has_witness();
 }
 
 void GroupMember::lead(Now now, const Facts& facts) {
@@ -443,9 +444,9 @@ void GroupMember::lead(Now now, const Facts& facts) {
   // Locks that were granted in an earlier term have not kept out the other leaders.
   const bool is_ready = is_established() && facts.is_filled && !facts.has_ended &&
                         (served_ == nullptr || served_ == leader_state_);
-  settled_[group_.place_of(links_.self)] = is_whole() ? applier_.applied() : 0;
+  settled_[group_.place_of(links_.self)] = is_caught_up() ? applier_.applied() : 0;
   for (const Followers::Follower& each : followers_->all()) {
-    settled_[group_.place_of(each.node)] = each.is_whole ? each.applied : 0;
+    settled_[group_.place_of(each.node)] = each.is_caught_up ? each.applied : 0;
   }
   const bool keeps_lease = !handover_ || !handover_->is_for_cut;
   if (const int64_t lease_us = followers_->lease_us();
@@ -455,9 +456,11 @@ void GroupMember::lead(Now now, const Facts& facts) {
   }
   leader_state_->set_uncommitted_bytes(log_.bytes_between(commit_, log_.last()));
   const int64_t clock_ms = std::max(now.unix_ms, stamp_ms(context_.clock.clock()));
-  const bool is_bereft = catch_up_.lacks_committed() && term_with_keys_ != leader_state_->term();
-  if (is_bereft) applier_.doubt_before(leader_state_->first());
-  followers_->send({now.mono_us, clock_ms}, commit_, settled_, applier_.seal(), is_bereft);
+  const bool majority_has_lost_state =
+      catch_up_.lacks_committed() && term_with_keys_ != leader_state_->term();
+  if (majority_has_lost_state) applier_.doubt_before(leader_state_->first());
+  followers_->send({now.mono_us, clock_ms}, commit_, settled_, applier_.seal(),
+                   majority_has_lost_state);
   hand_over(now, facts);
   serving_ = is_ready && followers_ && !handover_ ? leader_state_ : nullptr;
   if (followers_) followers_->allow_reads(serving_ != nullptr);
@@ -471,7 +474,7 @@ void GroupMember::lead(Now now, const Facts& facts) {
 // --- A turn -------------------------------------------------------------------------------------
 
 void GroupMember::advance(Now now, const Facts& facts, std::vector<SharedEntry>* committed) {
-  const bool may_serve = is_whole() && links_.peers[links_.self].rank != LogLinks::kNoRank;
+  const bool may_serve = is_caught_up() && links_.peers[links_.self].rank != LogLinks::kNoRank;
   if (!facts.is_announced && facts.is_idle && serving_ == nullptr) served_ = nullptr;
   election_.handle_timeout(now, may_serve);
   take_part(now);
@@ -497,7 +500,7 @@ void GroupMember::advance(Now now, const Facts& facts, std::vector<SharedEntry>*
   note_cleaned();
   // The answer to the leader asks whether the disk has it.
   if (cleaned_term_ != was_cleaned) save(now);
-  if (!catch_up_.is_whole()) {
+  if (!catch_up_.is_caught_up()) {
     const bool has_log =
         !election_.kept().has_forgotten && !applier_.has_rejected() && !facts.awaits_former;
     catch_up_.advance(now, {election_.leads(), has_log && facts.is_filled, facts.former});
@@ -564,7 +567,7 @@ void GroupMember::keep_read_lease(Now now, const Facts& facts) {
   const bool has_led = served_ != nullptr || !leader_states_.empty() || applier_.has_rejected() ||
                        cleanup_.has_deposed();
   const bool is_sound = facts.may_read && facts.is_filled && !facts.has_ended && !has_led &&
-                        catch_up_.is_whole() && log_.last_term() == election_.term() &&
+                        catch_up_.is_caught_up() && log_.last_term() == election_.term() &&
                         links_.peers[links_.self].rank != LogLinks::kNoRank;
   const int64_t clock_ms = std::max(now.unix_ms, stamp_ms(context_.clock.clock()));
   reads_.advance(now, {is_sound, election_.term(), applier_.applied(),
@@ -578,7 +581,7 @@ void GroupMember::save(Now now) {
                  .applied = applier_.applied(),
                  .history = log_.history(),
                  .seal = applier_.seal(),
-                 .is_whole = catch_up_.is_whole(),
+                 .is_caught_up = catch_up_.is_caught_up(),
                  .has_lost = catch_up_.has_lost(),
                  .cleaned_term = cleaned_term_,
                  .keeps_suffix = applier_.keeps_suffix()},
@@ -604,14 +607,14 @@ void GroupMember::answer_leader(Now now) {
   // The leader relies on it as a witness, so no late command, intent or restart may soil its keys.
   // A disk that fails later confirms nothing, but keeps what it had.
   const bool has_cleaned =
-      cleaned_term_ == ended_term_ && (has_told_whole_ || records_.has_cleaned());
-  const bool is_whole =
-      this->is_whole() && served_ == nullptr && !cleanup_.has_deposed() && has_cleaned;
-  if (std::exchange(has_told_whole_, is_whole) != is_whole) receiver_.hurry();
+      cleaned_term_ == ended_term_ && (has_told_caught_up_ || records_.has_cleaned());
+  const bool is_caught_up =
+      this->is_caught_up() && served_ == nullptr && !cleanup_.has_deposed() && has_cleaned;
+  if (std::exchange(has_told_caught_up_, is_caught_up) != is_caught_up) receiver_.hurry();
   std::optional<Appended> answer = receiver_.take_answer(stored, applier_.applied());
   // It has promised nothing to a leader since it has voted for another.
   if (!answer || answer->term != election_.term()) return;
-  answer->is_whole = is_whole;
+  answer->is_caught_up = is_caught_up;
   answer->rank = rank_as_transferee();
   answer->reads_asked_us = reads_.ask(now);
   answered_us_ = now.mono_us;
@@ -628,11 +631,11 @@ uint64_t GroupMember::settled_by_all() const {
   return least;
 }
 
-// A witness that had to skip entries would no longer be whole.
+// A witness that had to skip entries would no longer be caught up.
 uint64_t GroupMember::settled_by_witness() const {
   if (followers_) return followers_->witnessed();
-  // A whole member is the leader's witness itself.
-  const NodeIndex doubted = is_whole() && is_clean() ? links_.self : leader_;
+  // A caught-up member is the leader's witness itself.
+  const NodeIndex doubted = is_caught_up() && is_clean() ? links_.self : leader_;
   uint64_t most = 0;
   for (size_t i = 0; i < settled_.size(); ++i) {
     const NodeIndex node = group_.members[i];
@@ -699,7 +702,7 @@ int64_t GroupMember::expiry_limit_ms(Now now) const {
 LogStatus GroupMember::status() const {
   return {.term = election_.term(),
           .has_forgotten = election_.kept().has_forgotten,
-          .is_whole = is_whole(),
+          .is_caught_up = is_caught_up(),
           .has_lost = catch_up_.has_lost(),
           .applied = applier_.applied(),
           .seal = applier_.seal(),
@@ -728,7 +731,7 @@ std::string GroupMember::describe() const {
   if (!open_.all().empty()) text += ", " + std::to_string(open_.all().size()) + " transactions";
   if (applier_.seal() != 0) text += ", sealed";
   if (election_.kept().has_forgotten) text += ", has forgotten";
-  if (!catch_up_.is_whole()) text += catch_up_.has_lost() ? ", has lost keys" : ", lacks keys";
+  if (!catch_up_.is_caught_up()) text += catch_up_.has_lost() ? ", has lost keys" : ", lacks keys";
   if (!dirty_.empty()) text += ", has dirty keys";
   if (followers_ && !has_witness()) text += ", has no witness";
   return text + "\n";

@@ -13,7 +13,7 @@
 //   LeaseHolder   as a follower: whether reads are answered from them
 //   OpenTransactions, TransactionResolver, IntentCleanup    transactions over several groups
 //
-// A leader serves once it is whole, has applied the first entry of its term, and has a witness
+// A leader serves once it is caught up, has applied the first entry of its term, and has a witness
 // (followers.h). It hands over to a
 // member with a better rank: it stops serving, and once its commands have ended and that member has
 // the whole log, it returns its lease.
@@ -147,7 +147,9 @@ class GroupMember {
     Vote vote;
   };
 
-  [[nodiscard]] bool is_whole() const { return catch_up_.is_whole() && applier_.is_clean(); }
+  [[nodiscard]] bool is_caught_up() const {
+    return catch_up_.is_caught_up() && applier_.is_clean();
+  }
   [[nodiscard]] Election::Kept restore(KeptLog* kept, bool is_new);
   void restore_leader_states();
   // Follows what the election has decided.
@@ -223,7 +225,7 @@ class GroupMember {
   std::vector<uint64_t> settled_;       // See Append.
   NodeIndex leader_ = kNoNode;          // The last from which it has got those.
   LinkId leader_link_ = 0;
-  bool has_told_whole_ = false;
+  bool has_told_caught_up_ = false;
   int64_t answered_us_ = 0;
   int64_t leader_ms_ = INT64_MIN;  // The log has all that the leader had at this time.
   std::vector<HeldVote> votes_;

@@ -84,8 +84,8 @@ enum class PlantedFault : uint8_t {
   kIgnoresSeal,          // A new group serves before the former one has ended.
   kKeepsRejected,        // A deposed leader keeps the writes that were not committed.
   kForgetsBeforeCopy,    // Or forgets their keys before it has their copies.
-  kKeepsLastCopies,      // Or, if no member is whole, keeps them without the log.
-  kServesAlone,          // A leader serves although no other member is whole.
+  kKeepsLastCopies,      // Or, if no member is caught up, keeps them without the log.
+  kServesAlone,          // A leader serves although no other member is caught up.
   kDecidesUnprepared,    // A transaction is decided although a participant has not prepared it.
   kInheritsNoLocks,      // A new leader leaves the keys of prepared transactions unlocked.
   kForgetsDecisions,     // A decision is forgotten before all participants have finished.

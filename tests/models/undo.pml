@@ -4,12 +4,12 @@
  * scripts/models checks it.
  *
  * A leader runs a write before its entry is committed. If a later leader's log lacks the entry, the
- * key is dirty until a copy from a whole member has replaced it. A member's log is the number of
+ * key is dirty until a copy from a caught-up member has replaced it. A member's log is the number of
  * committed writes in it, the term of its last entry, and perhaps one write of its own: with three
  * members, an entry is committed once a follower has it together with an entry of the leader's term.
  * A key is the set of committed writes that it has. Any step may be put off for ever, which is a cut.
  *
- * With LOSS, one member loses its key once. If none is whole then, the last one that has served
+ * With LOSS, one member loses its key once. If none is caught up then, the last one that has served
  * proposes its write again.
  *
  * Planted mistakes: ANY_PROPOSES, SERVES_ALONE, TRIMS_PAST_WITNESS, TRIMS_WHEN_DEPOSED, COPIES_FROM_ANY
@@ -47,9 +47,9 @@ byte wrote_in[MEMBERS], wrote_after[MEMBERS];  /* Of the write that is its own, 
 
 #define THROUGH(n) ((2 << (n)) - 1)
 #define BETWEEN(a, b) (THROUGH(b) & ~THROUGH(a))
-#define IS_WHOLE(m) (!is_dirty[m] && !lacks[m])
-#define IS_CLEAN(m) (IS_WHOLE(m) && !has_own[m])
-#define IS_NONE_WHOLE (!IS_WHOLE(0) && !IS_WHOLE(1) && !IS_WHOLE(2))
+#define IS_CAUGHT_UP(m) (!is_dirty[m] && !lacks[m])
+#define IS_CLEAN(m) (IS_CAUGHT_UP(m) && !has_own[m])
+#define IS_NONE_CAUGHT_UP (!IS_CAUGHT_UP(0) && !IS_CAUGHT_UP(1) && !IS_CAUGHT_UP(2))
 #define LENGTH(m) (stored[m] + has_own[m])
 #define IS_UP_TO_DATE(a, b) \
   (last_term[a] > last_term[b] || last_term[a] == last_term[b] && LENGTH(a) >= LENGTH(b))
@@ -63,7 +63,7 @@ byte wrote_in[MEMBERS], wrote_after[MEMBERS];  /* Of the write that is its own, 
 #if defined(TRIMS_PAST_WITNESS) || defined(FORGETS_AT_ONCE)
 #define TRIMS_ALL(m) true
 #elif defined(TRIMS_WHEN_DEPOSED)
-#define TRIMS_ALL(m) (leads[m] == 0 && IS_WHOLE(m))
+#define TRIMS_ALL(m) (leads[m] == 0 && IS_CAUGHT_UP(m))
 #else
 #define TRIMS_ALL(m) false
 #endif
@@ -128,13 +128,13 @@ active [MEMBERS * (MEMBERS - 1)] proctype pair() {
        key[other] = key[other] | BETWEEN(stored[other], stored[me]);
        stored[other] = stored[me]; last_term[other] = leads[me]; is_ready[me] = true;
        if
-       :: IS_WHOLE(other) -> witness[me] = other; witnessed[me] = stored[other]
-       :: !IS_WHOLE(other) && witness[me] == other -> witness[me] = NONE; witnessed[me] = 0
+       :: IS_CAUGHT_UP(other) -> witness[me] = other; witnessed[me] = stored[other]
+       :: !IS_CAUGHT_UP(other) && witness[me] == other -> witness[me] = NONE; witnessed[me] = 0
        :: else
        fi;
        if
        :: witness[me] != other -> witnessed[other] = witnessed[me]
-       :: witness[me] == other && IS_WHOLE(me) -> witnessed[other] = stored[me]
+       :: witness[me] == other && IS_CAUGHT_UP(me) -> witnessed[other] = stored[me]
        :: else
        fi
      }
@@ -173,7 +173,7 @@ active [MEMBERS * (MEMBERS - 1)] proctype pair() {
        !has_lost -> has_lost = true; step_down(me); forget_write(me); key[me] = 0; lacks[me] = true
      }
   :: d_step {  /* No client has seen a key without this write since it was run. */
-       is_ready[me] && IS_NONE_WHOLE && IS_LATEST(me) ->
+       is_ready[me] && IS_NONE_CAUGHT_UP && IS_LATEST(me) ->
        assert(wrote_in[me] >= served);
        is_dirty[me] = false; copy[me] = NONE; copied_at[me] = 0;
        has_own[me] = true; wrote_in[me] = leads[me]
@@ -183,7 +183,7 @@ active [MEMBERS * (MEMBERS - 1)] proctype pair() {
 #ifdef LOSS
        SUFFIX(0) + SUFFIX(1) + SUFFIX(2) == 0 &&
 #endif
-       is_ready[me] && IS_NONE_WHOLE ->
+       is_ready[me] && IS_NONE_CAUGHT_UP ->
        key[me] = key[0] | key[1] | key[2]; lacks[me] = false;
 #if defined(LOSS)
        assert(!is_dirty[0] && !is_dirty[1] && !is_dirty[2] && key[me] == THROUGH(writes))

@@ -60,8 +60,9 @@ void Hunter::rest() {
 void Hunter::look_at(NodeIndex node) {
   World::Process& process = world_.processes_[node];
   const Consensus& consensus = process.steward->consensus();
-  const bool is_whole = consensus.is_settled();
-  if (std::exchange(process.was_whole, is_whole) && !is_whole) notice(Cue::kCatchUp, node);
+  const bool is_caught_up = consensus.is_settled();
+  if (std::exchange(process.was_caught_up, is_caught_up) && !is_caught_up)
+    notice(Cue::kCatchUp, node);
   const SharedLeaderStates& serving = process.steward->view()->leaders->serving;
   if (std::exchange(process.served, serving) != serving && serving->of(token_) != nullptr) {
     notice(Cue::kTakeOver, node);

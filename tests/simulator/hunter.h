@@ -25,7 +25,7 @@ enum class Cue : uint8_t {
   kTakeOver,  // It begins to serve as the leader.
   kCommit,    // It has written an entry.
   kUndo,      // It learns that one of its entries is lost.
-  kCatchUp,   // Its keys are no longer whole.
+  kCatchUp,   // Its keys are no longer caught up.
 };
 
 class Hunter {

@@ -41,7 +41,7 @@ void World::start(NodeIndex node) {
   trace(1, node);
   note("", "node " + std::to_string(node) + " starts");
   process.states.clear();
-  process.was_whole = true;
+  process.was_caught_up = true;
   process.has_published = process.has_published && !process.disk.is_empty();
   upset();
   make_engine(node);

@@ -148,7 +148,7 @@ class World {
     bool is_passed_over = false;           // It was given up or has dropped its data, likewise.
     std::map<uint32_t, LogPosition> kept;  // By incarnation: what the disk has of that process.
     // As the hunter has last seen it.
-    bool was_whole = true;
+    bool was_caught_up = true;
     uint64_t proposals = 0;
     SharedLeaderStates served;
     uint64_t life = 0;  // Counts starts and crashes; events meant for another life are dropped.

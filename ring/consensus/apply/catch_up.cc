@@ -26,7 +26,7 @@ void KeyCatchUp::succeed(std::vector<Group> former) {
 }
 
 void KeyCatchUp::forget_former() {
-  if (std::exchange(former_, {}).empty() || is_whole()) return;
+  if (std::exchange(former_, {}).empty() || is_caught_up()) return;
   lack(nullptr, needed_, /*has_lost=*/true);
 }
 
@@ -43,7 +43,7 @@ void KeyCatchUp::ask(Now now) {
 
 bool KeyCatchUp::add_former(const Facts& facts, Sources* sources) const {
   const auto is_final = [this](const LogStatus* status) {
-    return status != nullptr && status->is_whole &&
+    return status != nullptr && status->is_caught_up &&
            (status->seal >= links_.topology.document().switched ||
             is_planted(PlantedFault::kIgnoresSeal));
   };
@@ -69,10 +69,10 @@ bool KeyCatchUp::add_former(const Facts& facts, Sources* sources) const {
   return true;
 }
 
-bool KeyCatchUp::add_whole(Sources* sources) const {
+bool KeyCatchUp::add_caught_up(Sources* sources) const {
   for (const NodeIndex node : group_.members) {
     const LogStatus* status = poll_.of(node, group_.id);
-    if (status == nullptr || !status->is_whole || status->applied < needed_) continue;
+    if (status == nullptr || !status->is_caught_up || status->applied < needed_) continue;
     if (links_.peers[node].is_distrusted || repair_.defers(node)) continue;
     *sources = {{node, group_.id, status->losses}};
     return true;
@@ -101,7 +101,7 @@ std::optional<KeyCatchUp::Sources> KeyCatchUp::choose(const Facts& facts) const 
   Sources sources;
   const bool has_former = add_former(facts, &sources);
   const bool lacks_only_former = !has_lost_ && needed_ == 0 && !former_.empty();
-  if ((has_former && lacks_only_former) || add_whole(&sources) ||
+  if ((has_former && lacks_only_former) || add_caught_up(&sources) ||
       (has_former && facts.leads && add_all(&sources))) {
     return sources;
   }
@@ -121,7 +121,7 @@ void KeyCatchUp::check() {
 }
 
 void KeyCatchUp::advance(Now now, const Facts& facts) {
-  if (is_whole()) return;
+  if (is_caught_up()) return;
   if (step_ == Step::kAsking && facts.may_pull) {
     if (std::optional<Sources> chosen = choose(facts)) {
       sources_ = std::move(*chosen);
@@ -144,7 +144,7 @@ void KeyCatchUp::advance(Now now, const Facts& facts) {
     begin_round(Step::kChecking);
   }
   if (step_ == Step::kChecking) check();
-  if (!is_whole()) ask(now);
+  if (!is_caught_up()) ask(now);
 }
 
 }  // namespace dyno

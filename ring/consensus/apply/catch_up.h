@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Whether a member's keys are *whole*: they have all that was written up to the entry that it has
-// applied. They are not when its log has skipped entries, when it has undone a flush, when it has
-// restarted without its data, and in a new group. It still stores entries and votes, but runs no
-// commands until it has pulled what differs from one of these, in this order:
+// Whether a member's keys are *caught up*: they have all that was written up to the entry that it
+// has applied. They are not when its log has skipped entries, when it has undone a flush, when it
+// has restarted without its data, and in a new group. It still stores entries and votes, but runs
+// no commands until it has pulled what differs from one of these, in this order:
 //
-//   the former groups   of its ranges, each from a whole member that has applied its seal
-//   a whole member      that has applied enough
+//   the former groups   of its ranges, each from a caught-up member that has applied its seal
+//   a caught-up member      that has applied enough
 //   all that are up     only as the leader, and if they are all members or a majority that has lost
 //                       nothing
 //
@@ -41,10 +41,12 @@ class KeyCatchUp {
   // `draw` tells this process from others.
   KeyCatchUp(const Group& group, const LogLinks& links, AntiEntropy& repair, uint64_t draw);
 
-  [[nodiscard]] bool is_whole() const { return slots_.empty(); }
+  [[nodiscard]] bool is_caught_up() const { return slots_.empty(); }
   [[nodiscard]] bool has_lost() const { return has_lost_; }
   // That, or its log has skipped entries whose writes it has yet to pull.
-  [[nodiscard]] bool lacks_committed() const { return has_lost_ || (!is_whole() && needed_ != 0); }
+  [[nodiscard]] bool lacks_committed() const {
+    return has_lost_ || (!is_caught_up() && needed_ != 0);
+  }
   [[nodiscard]] uint64_t losses() const { return losses_; }
   // The slots may lack something of the entries up to `index`. Null: all of the group.
   void lack(const SlotSet* slots, uint64_t index, bool has_lost);
@@ -61,7 +63,9 @@ class KeyCatchUp {
   }
   // Goes on as far as it can.
   void advance(Now now, const Facts& facts);
-  [[nodiscard]] int64_t next_timeout() const { return is_whole() ? kNever : poll_.next_timeout(); }
+  [[nodiscard]] int64_t next_timeout() const {
+    return is_caught_up() ? kNever : poll_.next_timeout();
+  }
 
  private:
   enum class Step : uint8_t { kAsking, kPulling, kChecking };
@@ -77,7 +81,7 @@ class KeyCatchUp {
   void ask(Now now);
   // Each is false if there are none yet.
   [[nodiscard]] bool add_former(const Facts& facts, Sources* sources) const;
-  [[nodiscard]] bool add_whole(Sources* sources) const;
+  [[nodiscard]] bool add_caught_up(Sources* sources) const;
   [[nodiscard]] bool add_all(Sources* sources) const;
   [[nodiscard]] std::optional<Sources> choose(const Facts& facts) const;
   void check();

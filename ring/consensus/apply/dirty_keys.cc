@@ -55,14 +55,14 @@ void DirtyKeys::choose(const Facts& facts) {
     const LogStatus* status = poll_.of(node, group_.id);
     const bool is_away = !links_.peers[node].is_linked && !links_.peers[node].is_given_up;
     const bool is_ahead = status != nullptr && status->undo.suffix_term > facts.suffix_term;
-    if (is_away || is_ahead || (status != nullptr && status->is_whole)) {
+    if (is_away || is_ahead || (status != nullptr && status->is_caught_up)) {
       must_propose_since_us_ = kNever;
     }
     if (status == nullptr) {
       has_hope |= !links_.peers[node].is_given_up;
     } else if (is_ahead && is_usable(node)) {
       has_hope = true;
-    } else if (!status->is_whole || !is_usable(node)) {
+    } else if (!status->is_caught_up || !is_usable(node)) {
       useless[node] = status->losses;
     } else if (status->applied < facts.base || repair_.defers(node) || !links_.peers[node].is_up) {
       has_hope = true;
@@ -96,7 +96,8 @@ void DirtyKeys::await_copy(Now now) {
   }
 }
 
-// The members answer at different times. But one that has been whole in between has further losses.
+// The members answer at different times. But one that has been caught up in between has further
+// losses.
 void DirtyKeys::check(Now now, const Facts& facts) {
   bool has_all = true;
   bool may_propose = facts.suffix_term != 0 && !is_planted(PlantedFault::kKeepsLastCopies);
@@ -105,11 +106,11 @@ void DirtyKeys::check(Now now, const Facts& facts) {
     if (!links_.peers[node].is_linked) return begin(Step::kAsking);
     has_all &= status != nullptr;
     if (status == nullptr) continue;
-    const bool is_source = status->is_whole && is_usable(node);
+    const bool is_source = status->is_caught_up && is_usable(node);
     const bool holds = copy_ == nullptr ? !is_source : is_source && source_applied_ >= facts.base;
     const bool is_ahead = status->undo.suffix_term > facts.suffix_term && is_usable(node);
     if (!holds || is_ahead || status->losses != losses) return begin(Step::kAsking);
-    may_propose &= !status->is_whole;
+    may_propose &= !status->is_caught_up;
   }
   if (!has_all) return;
   must_propose_since_us_ = std::min(must_propose_since_us_, now.mono_us);

@@ -2,20 +2,20 @@
 //
 // A member's keys that have writes which were not committed. A leader runs a command before its
 // entry is committed, so it has such *dirty* keys when a later leader's log lacks that entry. A
-// merge cannot be taken back, so the keys are replaced by copies from a whole member:
+// merge cannot be taken back, so the keys are replaced by copies from a caught-up member:
 //
-//   ask     until a whole member has applied all that this one's log has trimmed
+//   ask     until a caught-up member has applied all that this one's log has trimmed
 //   copy    its states of the keys, which are set aside (ring/repair/pull/key_copy.h)
-//   check   that it has stayed whole meanwhile
+//   check   that it has stayed caught up meanwhile
 //   swap    only now are the keys forgotten, and the copies merged
 //
 // Entries are applied meanwhile, since the leader may need this member to commit what the copy
 // waits for. LogApplier merges those again that the copy may lack.
 //
-// A leader serves only while another member is whole (followers.h), so there is such a member
-// unless it has lost its data. If all members answer twice that they are not whole, the dirty keys
-// may be the last copies. The keys of the last leader that has served are then still those of a
-// log: the committed one, followed by its rejected entries, its *suffix*. That member takes the
+// A leader serves only while another member is caught up (followers.h), so there is such a member
+// unless it has lost its data. If all members answer twice that they are not caught up, the dirty
+// keys may be the last copies. The keys of the last leader that has served are then still those of
+// a log: the committed one, followed by its rejected entries, its *suffix*. That member takes the
 // lead, and proposes the suffix again. Only if no member can are the dirty keys *kept* as they are.
 // So no client hears that a write has had no effect before its keys are replaced
 // (LeaderState::is_undone).
@@ -64,7 +64,7 @@ class DirtyKeys {
   // Goes on as far as it can. After another outcome than kWaits there are none. A flush is taken
   // back in either case, and leaves no key. REQUIRES: !empty().
   [[nodiscard]] Outcome advance(Now now, const Facts& facts);
-  // No member is whole, and this one has the latest suffix.
+  // No member is caught up, and this one has the latest suffix.
   [[nodiscard]] bool must_propose() const { return must_propose_since_us_ != kNever; }
   // The log has their writes again. REQUIRES: must_propose().
   void note_proposed();

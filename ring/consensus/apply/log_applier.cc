@@ -117,7 +117,7 @@ std::vector<SharedEntry> LogApplier::rejected() const {
 
 std::vector<SharedEntry> LogApplier::suffix() const {
   if (dirty_.empty() || !has_suffix_ || will_replay() || dirty_.has_forgotten() ||
-      !catch_up_.is_whole())
+      !catch_up_.is_caught_up())
     return {};
   std::vector<SharedEntry> entries;
   for (const auto& [entry, is_salvaged] : rejected_) {
@@ -148,7 +148,7 @@ bool LogApplier::clean_keys(Now now) {
   remerged_bytes_ = 0;
   if (outcome == DirtyKeys::Outcome::kReplaced) {
     // A flush that is undone takes along what has been applied since.
-    if (!catch_up_.is_whole()) catch_up_.lack(slots.get(), applied_, /*has_lost=*/false);
+    if (!catch_up_.is_caught_up()) catch_up_.lack(slots.get(), applied_, /*has_lost=*/false);
     return true;
   }
   // Their writes take effect after all, and are joined with what the others have left.
@@ -161,7 +161,7 @@ bool LogApplier::clean_keys(Now now) {
 
 bool LogApplier::replay(Now now) {
   if (replayed_ < log_.base()) {
-    // The log has skipped entries since, so the keys are not whole anyway.
+    // The log has skipped entries since, so the keys are not caught up anyway.
     replayed_ = log_.base();
     remerged_bytes_ = 0;
   }

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Ends the transactions that a group's log has open, if their coordinators do not. One for each
-// leader state, from when the leader is whole, has a witness, and has applied its first entry.
+// leader state, from when the leader is caught up, has a witness, and has applied its first entry.
 //
 //   written, of an earlier term   ends at once: nobody can prepare it any more
 //   prepared                        keeps its keys locked, and asks the decider

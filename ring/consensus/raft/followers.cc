@@ -67,9 +67,9 @@ void Followers::handle_appended(Now now, NodeIndex from, const Appended& answer)
   follower.reads.note_answered(answer.serial);
   if (answer.serial <= follower.rewound_serial) return;
   follower.is_matched = answer.is_accepted;
-  follower.is_whole = answer.is_accepted && answer.is_whole;
-  if (!answer.is_whole) follower.witnessed = 0;
-  const bool may_read = allows_reads_ && follower.is_whole && !links_.topology.is_gone(from);
+  follower.is_caught_up = answer.is_accepted && answer.is_caught_up;
+  if (!answer.is_caught_up) follower.witnessed = 0;
+  const bool may_read = allows_reads_ && follower.is_caught_up && !links_.topology.is_gone(from);
   if (may_read ? follower.reads.grant(now, answer.reads_asked_us, lease_us())
                : follower.reads.revoke()) {
     follower.due_us = std::min(follower.due_us, now.mono_us);
@@ -77,7 +77,7 @@ void Followers::handle_appended(Now now, NodeIndex from, const Appended& answer)
   if (answer.is_accepted) {
     follower.stored = std::min(answer.stored, log_.last());
     follower.applied = std::min(answer.applied, log_.last());
-    if (answer.is_whole) follower.witnessed = follower.stored;
+    if (answer.is_caught_up) follower.witnessed = follower.stored;
     return;
   }
   const uint64_t next =
@@ -127,7 +127,7 @@ void Followers::add_pieces(Follower& follower, Append* message) const {
 }
 
 void Followers::send(Now now, uint64_t commit, const std::vector<uint64_t>& settled, uint32_t seal,
-                     bool is_bereft) {
+                     bool majority_has_lost_state) {
   DYNO_CHECK(commit <= log_.last() && log_.last_term() <= term_);
   for (Follower& each : followers_) {
     // A leader's log only grows.
@@ -141,7 +141,7 @@ void Followers::send(Now now, uint64_t commit, const std::vector<uint64_t>& sett
       message.last = log_.last();
       message.unix_ms = now.unix_ms;
       message.settled = settled;
-      message.is_bereft = is_bereft;
+      message.majority_has_lost_state = majority_has_lost_state;
       const bool begins_anew = each.next <= log_.base();
       if (begins_anew) {
         each.next = log_.base() + 1;

@@ -7,9 +7,9 @@
 // is on its way, or while it has much to merge. One that lacks trimmed entries is told to begin
 // after them, and copies what differs (catch_up.h).
 //
-// A leader that is deposed gets its dirty keys back from a whole member (dirty_keys.h). So it runs
-// commands only while it has a *witness*: a follower that has been whole in this term, and that the
-// log can still bring up to date. No member trims what the witness lacks.
+// A leader that is deposed gets its dirty keys back from a caught-up member (dirty_keys.h). So it
+// runs commands only while it has a *witness*: a follower that has been caught up in this term, and
+// that the log can still bring up to date. No member trims what the witness lacks.
 #pragma once
 
 #include <cstdint>
@@ -35,9 +35,10 @@ class Followers {
     bool is_matched = false;
     uint64_t stored = 0;
     uint64_t applied = 0;
-    bool is_whole = false;
-    uint64_t witnessed = 0;  // What it had stored when it last said that it was whole, unless it
-                             // has denied that since.
+    bool is_caught_up = false;
+    uint64_t witnessed =
+        0;  // What it had stored when it last said that it was caught up, unless it
+            // has denied that since.
     uint16_t rank = LogLinks::kNoRank;
     int64_t heard_us = 0;
     int64_t busy_us = 0;              // The same, or when its silence was last explained.
@@ -63,7 +64,7 @@ class Followers {
   void handle_appended(Now now, NodeIndex from, const Appended& answer);
   // Sends what is due. The last three: see Append.
   void send(Now now, uint64_t commit, const std::vector<uint64_t>& settled, uint32_t seal = 0,
-            bool is_bereft = false);
+            bool majority_has_lost_state = false);
   [[nodiscard]] int64_t next_timeout() const;
 
   // Whether they may have read leases. At first they may not.

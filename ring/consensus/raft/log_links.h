@@ -26,8 +26,8 @@ struct LogPeer {
 struct LogLinks {
   // Of a node that is not to lead. Otherwise the smallest rank is preferred.
   static constexpr uint16_t kNoRank = UINT16_MAX;
-  // In place of its rank, a follower that is not whole tells this if it must lead for any member to
-  // become whole (dirty_keys.h).
+  // In place of its rank, a follower that is not caught up tells this if it must lead for any
+  // member to become caught up (dirty_keys.h).
   static constexpr uint16_t kMustLead = kNoRank - 1;
   // Each node that cannot reach a member weighs more than any order of the racks.
   static constexpr size_t kRanksPerCut = 2 * (kRacksMax + 1);

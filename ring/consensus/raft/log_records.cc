@@ -97,7 +97,7 @@ std::vector<SharedEntry> LogRecords::restore(KeptLog* kept, EntryLog* log) {
   last_written_ = stored_ = log->last();
   if (log->last() < state.last || state.survival != disk_->survival()) {
     state.election.has_forgotten = state.has_lost = true;
-    state.is_whole = false;
+    state.is_caught_up = false;
   }
   saved_.election.has_forgotten = state.election.has_forgotten;
   saved_.cleaned_term = state.cleaned_term;

@@ -55,14 +55,14 @@ struct KeptState {
   uint64_t last = 0;  // A restart that lacks an entry up to here has forgotten.
   std::vector<TermStart> history;
   uint32_t seal = 0;
-  bool is_whole = false;
+  bool is_caught_up = false;
   bool has_lost = true;
   // The keys have nothing that this member has written up to this term, and not committed.
   uint64_t cleaned_term = 0;
   bool keeps_suffix = true;  // See LogApplier.
 
   void visit(auto& codec) {
-    codec(election, survival, applied, last, history, seal, is_whole, has_lost);
+    codec(election, survival, applied, last, history, seal, is_caught_up, has_lost);
   }
   friend bool operator==(const KeptState&, const KeptState&) = default;
 };

@@ -27,7 +27,7 @@ struct Restarted : LogParts {
                   .applied = 1,
                   .last = 2,
                   .history = log.history(),
-                  .is_whole = true,
+                  .is_caught_up = true,
                   .has_lost = false},
                  {log.at(2)}};
     member = std::make_unique<GroupMember>(now, group, context, &kept, /*is_new=*/false);
@@ -53,14 +53,14 @@ struct Restarted : LogParts {
     advance();
   }
   // Node 1 answers the last message.
-  void acknowledge(uint64_t stored, bool is_whole = true, uint16_t rank = LogLinks::kNoRank) {
+  void acknowledge(uint64_t stored, bool is_caught_up = true, uint16_t rank = LogLinks::kNoRank) {
     pass(Followers::kHeartbeatUs);
     advance();
     const Message last = take_last(MessageKind::kAppend);
     const auto append = last.as<Append>();
     member->handle_appended(
         now, 1,
-        {append.term, append.sent_us, append.serial, true, stored, {}, stored, is_whole, rank});
+        {append.term, append.sent_us, append.serial, true, stored, {}, stored, is_caught_up, rank});
     advance();
   }
   void win() {
@@ -103,8 +103,8 @@ TEST_CASE_FIXTURE(Restarted,
   advance();
   CHECK((store.registers.size() == 1 && committed.empty() && member->undone() == 0));
   const auto answer = take_one(outbox.to_links[kLink], MessageKind::kAppended).as<Appended>();
-  CHECK((answer.is_accepted && answer.stored == 2 && !answer.is_whole));
-  CHECK((!member->status().is_whole && !member->status().has_lost));
+  CHECK((answer.is_accepted && answer.stored == 2 && !answer.is_caught_up));
+  CHECK((!member->status().is_caught_up && !member->status().has_lost));
   CHECK(outcome_of_export() == CommitWait::Outcome::kVoid);
 }
 
@@ -129,20 +129,20 @@ TEST_CASE_FIXTURE(Restarted, "a restart does not undo a transaction that was und
   std::string records;
   TransactionRecord{.kind = TransactionRecord::Kind::kWrote, .stamp = 256, .frames = "a=1@256;"}
       .append_to(&records);
-  const auto is_whole_after = [&](uint64_t cleaned_term) {
+  const auto is_caught_up_after = [&](uint64_t cleaned_term) {
     KeptLog kept{{.election = {2, 0, false},
                   .survival = disk.mark,
                   .applied = 2,
                   .last = 2,
                   .history = log.history(),
-                  .is_whole = true,
+                  .is_caught_up = true,
                   .has_lost = false,
                   .cleaned_term = cleaned_term},
                  {std::make_shared<LogEntry>(
                      LogEntry{.term = 2, .index = 2, .is_own = true, .records = records})}};
-    return GroupMember(now, group, context, &kept, /*is_new=*/false).status().is_whole;
+    return GroupMember(now, group, context, &kept, /*is_new=*/false).status().is_caught_up;
   };
-  CHECK((!is_whole_after(1) && is_whole_after(2)));
+  CHECK((!is_caught_up_after(1) && is_caught_up_after(2)));
 }
 
 TEST_CASE_FIXTURE(Restarted,
@@ -152,14 +152,14 @@ TEST_CASE_FIXTURE(Restarted,
       now, kLink, 1,
       {.term = 3, .before = 2, .before_term = 2, .commit = 3, .pieces = {{.term = 3}}});
   for (int turns = 0; turns < 3; ++turns) advance();
-  for (const Message& each : take(outbox.to_links[kLink])) CHECK(!each.as<Appended>().is_whole);
+  for (const Message& each : take(outbox.to_links[kLink])) CHECK(!each.as<Appended>().is_caught_up);
   disk.synced = disk.end();
   advance();
-  CHECK(take(outbox.to_links[kLink]).back().as<Appended>().is_whole);
+  CHECK(take(outbox.to_links[kLink]).back().as<Appended>().is_caught_up);
   CHECK(read_logs(disk.stored()).at(group.id).state.cleaned_term == 2);
 }
 
-// It has served, and node 1 replaces its last entry. No other member is whole.
+// It has served, and node 1 replaces its last entry. No other member is caught up.
 struct LastCopy : Restarted {
   LastCopy() {
     win();
@@ -216,9 +216,9 @@ TEST_CASE_FIXTURE(LastCopy, "the last copy of a key goes through the log, with i
   outbox.to_nodes.clear();
   advance();
   grant();
-  acknowledge(5, /*is_whole=*/false);
+  acknowledge(5, /*is_caught_up=*/false);
   advance();
-  CHECK((member->status().is_whole && commit_wait.outcome() == CommitWait::Outcome::kUnknown));
+  CHECK((member->status().is_caught_up && commit_wait.outcome() == CommitWait::Outcome::kUnknown));
   acknowledge(5);
   CHECK(member->serving() == nullptr);
   CHECK(outcome_of_export() == CommitWait::Outcome::kPending);
@@ -229,10 +229,10 @@ TEST_CASE_FIXTURE(LastCopy, "the last copy of a key goes through the log, with i
 }
 
 TEST_CASE_FIXTURE(Restarted,
-                  "a leader that is not whole hands over to the member with the suffix") {
+                  "a leader that is not caught up hands over to the member with the suffix") {
   win();
   member->lose_keys();
-  acknowledge(3, /*is_whole=*/false, LogLinks::kMustLead);
+  acknowledge(3, /*is_caught_up=*/false, LogLinks::kMustLead);
   CHECK(take_last(MessageKind::kTimeoutNow).as<TimeoutNow>().term != 0);
 }
 
@@ -248,14 +248,14 @@ TEST_CASE_FIXTURE(Restarted, "no transaction is called absent while a suffix may
   CHECK(is_answered(true));
 }
 
-TEST_CASE_FIXTURE(Restarted, "a leader serves only beside a whole follower") {
+TEST_CASE_FIXTURE(Restarted, "a leader serves only beside a caught-up follower") {
   win();
-  acknowledge(3, /*is_whole=*/false);
+  acknowledge(3, /*is_caught_up=*/false);
   CHECK((committed.size() == 1 && member->serving() == nullptr));
   SUBCASE("until that denies it") {
     acknowledge(3);
     CHECK(member->serving() != nullptr);
-    acknowledge(3, /*is_whole=*/false);
+    acknowledge(3, /*is_caught_up=*/false);
     CHECK(member->serving() == nullptr);
   }
   SUBCASE("unless that mistake is planted") {
@@ -327,10 +327,10 @@ TEST_CASE_FIXTURE(Restarted, "what an undecided transaction has written is dirty
                 .applied = 2,
                 .last = 2,
                 .history = log.history(),
-                .is_whole = true,
+                .is_caught_up = true,
                 .has_lost = false},
                {std::make_shared<LogEntry>(std::move(entry))}};
-  CHECK_FALSE(GroupMember(now, group, context, &kept, /*is_new=*/false).status().is_whole);
+  CHECK_FALSE(GroupMember(now, group, context, &kept, /*is_new=*/false).status().is_caught_up);
 }
 
 }  // namespace

@@ -75,43 +75,43 @@ struct Keys : LogParts {
 };
 
 TEST_CASE_FIXTURE(
-    Keys, "it pulls from a whole member that has applied enough, and lost nothing meanwhile") {
+    Keys, "it pulls from a caught-up member that has applied enough, and lost nothing meanwhile") {
   lose(5);
-  LogStatus whole{.is_whole = true, .applied = 5};
-  CHECK(!catch_up.handle_status(2, group.id, whole));
-  CHECK(hear({{1, {.is_whole = true, .applied = 4}}, {2, {.applied = 9}}}).empty());
-  CHECK(hear({{2, whole}}) == Nodes{2});
-  ++whole.losses;
-  CHECK(hear({{2, whole}}).empty());
-  CHECK(!catch_up.is_whole());
-  CHECK(hear({{2, whole}}) == Nodes{2});
-  CHECK(hear({{2, whole}}).empty());
-  CHECK((catch_up.is_whole() && !catch_up.has_lost()));
+  LogStatus caught_up{.is_caught_up = true, .applied = 5};
+  CHECK(!catch_up.handle_status(2, group.id, caught_up));
+  CHECK(hear({{1, {.is_caught_up = true, .applied = 4}}, {2, {.applied = 9}}}).empty());
+  CHECK(hear({{2, caught_up}}) == Nodes{2});
+  ++caught_up.losses;
+  CHECK(hear({{2, caught_up}}).empty());
+  CHECK(!catch_up.is_caught_up());
+  CHECK(hear({{2, caught_up}}) == Nodes{2});
+  CHECK(hear({{2, caught_up}}).empty());
+  CHECK((catch_up.is_caught_up() && !catch_up.has_lost()));
 }
 
 TEST_CASE_FIXTURE(Keys, "it does not wait for a member from which nothing may be pulled yet") {
   lose(0);
   repair.allow(1, false);
-  const LogStatus whole{.is_whole = true};
-  CHECK(hear({{1, whole}}).empty());
-  CHECK(hear({{1, whole}, {2, whole}}) == Nodes{2});
+  const LogStatus caught_up{.is_caught_up = true};
+  CHECK(hear({{1, caught_up}}).empty());
+  CHECK(hear({{1, caught_up}, {2, caught_up}}) == Nodes{2});
 }
 
 TEST_CASE_FIXTURE(Keys, "it chooses anew when its source goes, and not before it has a log") {
   lose(0);
   facts.may_pull = false;
-  CHECK(hear({{2, {.is_whole = true}}}).empty());
+  CHECK(hear({{2, {.is_caught_up = true}}}).empty());
   facts.may_pull = true;
   catch_up.advance(now, facts);
   CHECK(serve_pull(2));
   links.peers[2].is_up = false;
   catch_up.advance(now, facts);
-  CHECK(hear({{1, {.is_whole = true}}}) == Nodes{1});
+  CHECK(hear({{1, {.is_caught_up = true}}}) == Nodes{1});
 }
 
 TEST_CASE_FIXTURE(
     Keys,
-    "if nobody is whole, the leader pulls from all, or from a majority that has lost nothing") {
+    "if nobody is caught up, the leader pulls from all, or from a majority that has lost nothing") {
   facts.leads = true;
   SUBCASE("all") {
     lose(0);
@@ -125,11 +125,11 @@ TEST_CASE_FIXTURE(
   }
 }
 
-TEST_CASE_FIXTURE(Keys, "a new group gets its keys from a whole member of the former one") {
+TEST_CASE_FIXTURE(Keys, "a new group gets its keys from a caught-up member of the former one") {
   catch_up.succeed({{.id = 77, .members = {1, 2}, .ranges = group.ranges}});
   facts.leads = true;
   CHECK(hear({{1, {}}, {2, {}}}).empty());
-  CHECK(hear({{1, {}}, {2, {.is_whole = true}}}, 77) == Nodes{2});
+  CHECK(hear({{1, {}}, {2, {.is_caught_up = true}}}, 77) == Nodes{2});
 }
 
 TEST_CASE_FIXTURE(Keys, "a member of the former group is no source before it has applied the seal" *
@@ -138,8 +138,9 @@ TEST_CASE_FIXTURE(Keys, "a member of the former group is no source before it has
   document.switched = document.epoch = 5;
   topology = Topology(std::make_shared<const RingDocument>(document));
   catch_up.succeed({{.id = 77, .members = {1, 2}, .ranges = group.ranges}});
-  CHECK(hear({{1, {.is_whole = true}}, {2, {.is_whole = true, .seal = 4}}}, 77).empty());
-  CHECK(hear({{1, {.is_whole = true}}, {2, {.is_whole = true, .seal = 5}}}, 77) == Nodes{2});
+  CHECK(hear({{1, {.is_caught_up = true}}, {2, {.is_caught_up = true, .seal = 4}}}, 77).empty());
+  CHECK(hear({{1, {.is_caught_up = true}}, {2, {.is_caught_up = true, .seal = 5}}}, 77) ==
+        Nodes{2});
 }
 
 TEST_CASE_FIXTURE(Keys, "committed entries are merged in order, but not the member's own") {

@@ -13,7 +13,7 @@
 namespace dyno::dirty_keys_test {
 namespace {
 
-constexpr LogStatus kWhole{.is_whole = true, .applied = 1};
+constexpr LogStatus kCaughtUp{.is_caught_up = true, .applied = 1};
 
 // Its first entry is committed, and the second has left its log. The others have the first.
 struct Deposed : LogParts {
@@ -78,15 +78,15 @@ struct Deposed : LogParts {
 };
 
 TEST_CASE_FIXTURE(Deposed,
-                  "keys are replaced when their copy is here, and its source still whole") {
+                  "keys are replaced when their copy is here, and its source still caught up") {
   hear({{2, {}}});
   CHECK(!serve_copy(2));
-  hear({{1, kWhole}});
+  hear({{1, kCaughtUp}});
   CHECK(serve_copy(1));
   CHECK((keys() == "a=lost b=lost " && !applier.is_clean()));
-  hear({{1, kWhole}});
+  hear({{1, kCaughtUp}});
   CHECK((keys() == "a=kept " && applier.is_clean() && undone == 1 && committed.empty()));
-  CHECK((catch_up.is_whole() && !repair.damage().undone.empty()));
+  CHECK((catch_up.is_caught_up() && !repair.damage().undone.empty()));
 }
 
 TEST_CASE_FIXTURE(Deposed, "the planted mistake forgets them at once") {
@@ -99,10 +99,10 @@ TEST_CASE_FIXTURE(Deposed, "the planted mistake forgets them at once") {
 
 TEST_CASE_FIXTURE(Deposed,
                   "a copy does not count if its source has lost keys meanwhile, or is gone") {
-  hear({{1, kWhole}});
+  hear({{1, kCaughtUp}});
   REQUIRE(serve_copy(1));
   SUBCASE("lost") {
-    hear({{1, {.is_whole = true, .applied = 1, .losses = 1}}});
+    hear({{1, {.is_caught_up = true, .applied = 1, .losses = 1}}});
   }
   SUBCASE("gone") {
     links.peers[1].is_linked = false;
@@ -112,30 +112,30 @@ TEST_CASE_FIXTURE(Deposed,
 }
 
 TEST_CASE_FIXTURE(Deposed, "entries are applied meanwhile, and again if the copy lacks them") {
-  hear({{1, kWhole}});
+  hear({{1, kCaughtUp}});
   REQUIRE(serve_copy(1));
   append_entry(log, 2, "a=later@300;c=later@300;");
   (void)applier.apply(now, 2);
   CHECK((applier.applied() == 2 && keys() == "a=lost b=lost c=later "));
-  hear({{1, kWhole}});
+  hear({{1, kCaughtUp}});
   CHECK(keys() == "a=later c=later ");
 }
 
 TEST_CASE_FIXTURE(Deposed, "a member that lacks trimmed entries is waited for, and gives no copy") {
   log.trim(1);
-  for (int i = 0; i < 3; ++i) hear({{1, {.is_whole = true}}, {2, {}}});
+  for (int i = 0; i < 3; ++i) hear({{1, {.is_caught_up = true}}, {2, {}}});
   CHECK((!serve_copy(1) && !applier.is_clean()));
 }
 
 TEST_CASE_FIXTURE(Deposed, "a late write gets a copy of its own key, too") {
-  hear({{1, kWhole}});
+  hear({{1, kCaughtUp}});
   REQUIRE(serve_copy(1));
   (void)store.apply_state("c=lost@768;");
   applier.reject("c=lost@768;", /*is_stored=*/true);
-  hear({{1, kWhole}});
+  hear({{1, kCaughtUp}});
   CHECK(keys() == "a=lost b=lost c=lost ");
   REQUIRE(serve_copy(1));
-  hear({{1, kWhole}});
+  hear({{1, kCaughtUp}});
   CHECK(keys() == "a=kept ");
 }
 
@@ -145,7 +145,7 @@ TEST_CASE_FIXTURE(Deposed,
   for (int i = 0; i < 3; ++i) hear({{1, {}}});
   hear({{2, {}}});
   CHECK(!applier.is_clean());
-  SUBCASE("one has been whole in between") {
+  SUBCASE("one has been caught up in between") {
     hear({{1, {}}, {2, {.losses = 1}}});
     CHECK(!applier.is_clean());
   }
@@ -161,8 +161,8 @@ TEST_CASE_FIXTURE(Deposed, "if no write has followed, they are to be proposed ag
   CHECK(applier.undo_status().suffix_term == 1);
   for (int i = 0; i < 2; ++i) hear({{1, {}}, {2, {}}});
   REQUIRE((dirty.must_propose() && !applier.is_clean() && applier.suffix().size() == 1));
-  SUBCASE("not if a member is whole after all") {
-    hear({{1, kWhole}});
+  SUBCASE("not if a member is caught up after all") {
+    hear({{1, kCaughtUp}});
     CHECK(!dirty.must_propose());
   }
   SUBCASE("a later suffix is waited for, however long") {
@@ -186,12 +186,12 @@ TEST_CASE_FIXTURE(Deposed, "a suffix is in the order of its entries") {
 }
 
 TEST_CASE_FIXTURE(Deposed, "the disk hears that there is no suffix before a key is forgotten") {
-  hear({{1, kWhole}});
+  hear({{1, kCaughtUp}});
   CHECK(applier.keeps_suffix());
   REQUIRE(serve_copy(1));
   turn();
   CHECK((keys() == "a=lost b=lost " && !applier.keeps_suffix()));
-  hear({{1, kWhole}});
+  hear({{1, kCaughtUp}});
   CHECK((keys() == "a=kept " && applier.keeps_suffix()));
 }
 

@@ -38,7 +38,7 @@ struct Saving {
   ModelRecordDisk disk;
   EntryLog log;
   LogRecords records{kGroup, log, &disk};
-  KeptState state{.election = {2, 1, false}, .is_whole = true, .has_lost = false};
+  KeptState state{.election = {2, 1, false}, .is_caught_up = true, .has_lost = false};
 };
 
 TEST_CASE_FIXTURE(Saving, "votes and entries count when the disk has them, and then survive") {
@@ -50,7 +50,7 @@ TEST_CASE_FIXTURE(Saving, "votes and entries count when the disk has them, and t
   disk.synced = disk.end();
   CHECK((records.stored() == 2 && records.has_vote()));
   const Restarted next(disk);
-  CHECK((next.kept.state.election == state.election && next.kept.state.is_whole));
+  CHECK((next.kept.state.election == state.election && next.kept.state.is_caught_up));
   REQUIRE((next.log.history() == log.history() && next.log.last() == 2));
   CHECK((next.log.at(2)->frames == "b" && next.strays.empty()));
 }
@@ -91,7 +91,7 @@ TEST_CASE_FIXTURE(Saving, "a disk that may have lost something keeps no promises
     records.erase(*log.at(2));
   }
   const Restarted next(disk);
-  CHECK((next.has_forgotten() && next.kept.state.has_lost && !next.kept.state.is_whole));
+  CHECK((next.has_forgotten() && next.kept.state.has_lost && !next.kept.state.is_caught_up));
 }
 
 TEST_CASE_FIXTURE(Saving, "an own entry that has left the log is found until it is erased") {

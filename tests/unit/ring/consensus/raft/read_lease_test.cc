@@ -45,7 +45,7 @@ struct Reader : LogParts {
     holder.advance(now, {true, kTerm, applied, expired_ms});
     std::optional<Appended> answer = receiver.take_answer(copy.last(), applied);
     if (!answer) return;
-    answer->is_whole = true;
+    answer->is_caught_up = true;
     answer->reads_asked_us = holder.ask(now);
     followers.handle_appended(now, 1, *answer);
   }
