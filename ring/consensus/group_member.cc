@@ -84,7 +84,7 @@ void GroupMember::restore_leader_states() {
   for (uint64_t index = log_.base() + 1; index <= log_.last(); ++index) {
     const LogEntry& entry = *log_.at(index);
     if (!entry.is_own || entry.frames.empty()) continue;
-    owed_.add(entry);
+    unsettled_.add(entry);
     if (index <= commit_) continue;
     if (leader_states_.empty() || leader_states_.back()->term() != entry.term) {
       leader_states_.push_back(LeaderState::begin(group_, entry.term, index, context_.shared));
@@ -130,7 +130,7 @@ void GroupMember::handle_append(Now now, LinkId link, NodeIndex from, const Appe
   if (changes.reset_at) {
     const uint64_t kept = std::min(applied, *changes.reset_at);
     records_.truncate(kept);
-    owed_.truncate(*changes.reset_at);
+    unsettled_.truncate(*changes.reset_at);
     open_.begin_anew();
     applier_.begin_at(std::max(log_.base(), kept), applier_.seal());
     catch_up_.lack(nullptr, applier_.applied(), /*has_lost=*/false);
@@ -151,7 +151,7 @@ void GroupMember::drop(std::vector<SharedEntry> removed, uint64_t applied, bool 
   DYNO_CHECK(!followers_);
   for (SharedEntry& entry : removed) {
     records_.truncate(entry->index - 1);
-    owed_.truncate(entry->index - 1);
+    unsettled_.truncate(entry->index - 1);
     if (entry->index > applied && salvages) {
       applier_.salvage(std::move(entry));
     } else if (entry->index > applied && entry->is_own) {
@@ -266,7 +266,7 @@ void GroupMember::end_term() {
 void GroupMember::append_own(std::vector<SharedEntry> entries) {
   for (SharedEntry& entry : entries) {
     DYNO_CHECK(entry->is_own);
-    owed_.add(*entry);
+    unsettled_.add(*entry);
     log_.append(std::move(entry));
   }
 }
@@ -511,7 +511,7 @@ void GroupMember::advance(Now now, const Facts& facts, std::vector<SharedEntry>*
   save(now);
   send_votes();
   log_.trim(std::max(log_.base(), trimmed()));
-  owed_.settle(std::min(settled_by_all(), applier_.applied()));
+  unsettled_.settle(std::min(settled_by_all(), applier_.applied()));
   DYNO_CHECK(log_.base() <= applier_.applied() && applier_.applied() <= commit_);
   DYNO_CHECK(followers_.has_value() == election_.leads());
 }
@@ -671,14 +671,14 @@ int64_t GroupMember::next_timeout() const {
 // --- What others see ----------------------------------------------------------------------------
 
 void GroupMember::summarize(SharedLogs::Summary* summary) const {
-  summary->unshipped = std::min({summary->unshipped, owed_.oldest_after(applier_.applied()),
+  summary->unshipped = std::min({summary->unshipped, unsettled_.oldest_after(applier_.applied()),
                                  open_.oldest_stamp(), applier_.rejected_stamp()});
   for (size_t i = 0; i < settled_.size(); ++i) {
-    const Stamp oldest = owed_.oldest_after(settled_[i]);
+    const Stamp oldest = unsettled_.oldest_after(settled_[i]);
     const NodeIndex node = group_.members[i];
-    if (oldest == OwedWrites::kNone || node == links_.self) continue;
-    Stamp& owed = summary->owed.try_emplace(node, oldest).first->second;
-    owed = std::min(owed, oldest);
+    if (oldest == UnsettledStamps::kNone || node == links_.self) continue;
+    Stamp& unsettled = summary->unsettled.try_emplace(node, oldest).first->second;
+    unsettled = std::min(unsettled, oldest);
   }
   if (!dirty_.empty()) summary->dirty.push_back(dirty_.slots());
   summary->undecided.insert(summary->undecided.end(), leader_states_.begin(), leader_states_.end());

@@ -28,7 +28,7 @@
 #include "ring/consensus/apply/intent_cleanup.h"
 #include "ring/consensus/apply/log_applier.h"
 #include "ring/consensus/apply/transaction_resolver.h"
-#include "ring/consensus/log/owed_writes.h"
+#include "ring/consensus/log/unsettled_stamps.h"
 #include "ring/consensus/proposals/shared_logs.h"
 #include "ring/consensus/raft/election.h"
 #include "ring/consensus/raft/followers.h"
@@ -200,7 +200,7 @@ class GroupMember {
   KeyCatchUp catch_up_;
   DirtyKeys dirty_;
   LogApplier applier_;
-  OwedWrites owed_;
+  UnsettledStamps unsettled_;
   OpenTransactions open_{log_};
   LeaseHolder reads_{log_, open_, context_.store};
   IntentCleanup cleanup_;

@@ -185,8 +185,9 @@ std::optional<ChainWriter::Parent> Backups::find_parent() const {
     std::optional<ChainTip> tip = ChainTip::read(*folder);
     if (!chain->damage.empty() || !tip || tip->mark.detail != rule) continue;
     if (best && best->tip.mark.unix_ms >= tip->mark.unix_ms) continue;
-    const Chain sequel{.folder = *folder, .sequel = Sequel{folder->filename(), tip->mark}};
-    if (auto line = sequel.ancestors(&ignored)) best = {std::move(*line), std::move(*tip)};
+    const Chain incremental{.folder = *folder,
+                            .incremental = IncrementalBackup{folder->filename(), tip->mark}};
+    if (auto line = incremental.ancestors(&ignored)) best = {std::move(*line), std::move(*tip)};
   }
   const bool is_small =
       best && best->line.size() == 1 && best->line[0].base.size + best->tip.mark.size < kWorthBytes;
@@ -276,7 +277,7 @@ void Backups::remove_expired() const {
       context_.log.write(error ? LogLevel::kWarning : LogLevel::kNotice,
                          error ? "an old backup cannot be removed" : "an old backup was removed",
                          {{"folder", *folder}});
-    } else if (chain && chain->sequel) {
+    } else if (chain && chain->incremental) {
       for (const Chain& each : chain->ancestors(&ignored).value_or(std::vector<Chain>()))
         needed.insert(each.folder);
     } else if (chain && chain->has_seconds() && chain->first_second() <= kept_from_s) {

@@ -77,7 +77,7 @@ std::string Chain::new_name(int64_t unix_ms) {
 }
 
 std::string ChainMark::file() const {
-  if (kind == Kind::kSequel) return "sequel";
+  if (kind == Kind::kIncremental) return "sequel";
   const std::string number = std::to_string(detail);
   return kind == Kind::kUsers ? "users." + number + ".acl" : "indexes." + number + ".resp";
 }
@@ -95,7 +95,7 @@ std::string check_marked(const std::filesystem::path& path, const ChainMark& mar
   return checksum == mark.checksum ? "" : path.string() + ": it is damaged: wrong checksum";
 }
 
-std::string Sequel::bytes() const {
+std::string IncrementalBackup::bytes() const {
   std::vector<std::string> texts = {parent,
                                     from.line(),
                                     kept.to_string(),
@@ -108,7 +108,7 @@ std::string Sequel::bytes() const {
   return request;
 }
 
-std::optional<Sequel> Sequel::of(std::string_view bytes) {
+std::optional<IncrementalBackup> IncrementalBackup::of(std::string_view bytes) {
   const auto elements = elements_of_reply(bytes);
   if (!elements || elements->size() < 6) return std::nullopt;
   std::vector<std::string_view> words;
@@ -121,11 +121,12 @@ std::optional<Sequel> Sequel::of(std::string_view bytes) {
       hash > static_cast<uint64_t>(TokenHash::kDynomite)) {
     return std::nullopt;
   }
-  Sequel sequel{std::string(words[0]), *mark, SlotDigests::Slots(words[2].data(), kSlotCount),
-                HashRule(*seed, static_cast<TokenHash>(hash))};
-  sequel.rule.tag_marks = words[5];
-  sequel.rule.groups.assign(words.begin() + 6, words.end());
-  return sequel;
+  IncrementalBackup incremental{std::string(words[0]), *mark,
+                                SlotDigests::Slots(words[2].data(), kSlotCount),
+                                HashRule(*seed, static_cast<TokenHash>(hash))};
+  incremental.rule.tag_marks = words[5];
+  incremental.rule.groups.assign(words.begin() + 6, words.end());
+  return incremental;
 }
 
 int64_t ChainTip::detail_of(const HashRule& rule) {
@@ -177,8 +178,8 @@ std::optional<Chain> Chain::read(const std::filesystem::path& folder, uint64_t b
   while (chain.damage.empty() && file.fill()) {
     for (size_t end = 0; (end = file.unread().find('\n')) != std::string_view::npos;) {
       const std::optional<ChainMark> mark = ChainMark::of(file.unread().substr(0, end));
-      const bool is_first =
-          mark && (mark->kind == ChainMark::Kind::kBase || mark->kind == ChainMark::Kind::kSequel);
+      const bool is_first = mark && (mark->kind == ChainMark::Kind::kBase ||
+                                     mark->kind == ChainMark::Kind::kIncremental);
       if (++lines; !mark || (lines == 1) != is_first) {
         chain.damage = path.string() + ": line " + std::to_string(lines) + " is damaged";
         break;
@@ -193,11 +194,11 @@ std::optional<Chain> Chain::read(const std::filesystem::path& folder, uint64_t b
       tail->unix_ms / 1000 > chain.last_second()) {
     chain.marks.push_back(*tail);
   }
-  if (chain.base.kind != ChainMark::Kind::kSequel) return chain;
+  if (chain.base.kind != ChainMark::Kind::kIncremental) return chain;
   std::string bytes;
   std::string error = check_marked(folder / chain.base.file(), chain.base, &bytes);
-  if (error.empty()) chain.sequel = Sequel::of(bytes);
-  if (chain.sequel) return chain;
+  if (error.empty()) chain.incremental = IncrementalBackup::of(bytes);
+  if (chain.incremental) return chain;
   if (error.empty()) error = (folder / chain.base.file()).string() + ": it is malformed";
   return Chain{.folder = folder, .damage = error, .tail_ms = chain.tail_ms};
 }
@@ -216,15 +217,15 @@ std::optional<std::vector<Chain>> Chain::ancestors(std::string* error) const {
     std::error_code unknown;
     return std::filesystem::file_size(path, unknown) < size || unknown;
   };
-  for (const Chain* child = this; child->sequel; child = &line.front()) {
-    const std::filesystem::path path = folder.parent_path() / child->sequel->parent;
+  for (const Chain* child = this; child->incremental; child = &line.front()) {
+    const std::filesystem::path path = folder.parent_path() / child->incremental->parent;
     std::optional<Chain> parent = read(path, kFirstLinesBytes);
     if (!parent || std::ranges::count(line, path, &Chain::folder) != 0) {
       return refuse(path.string() + ", which is missing");
     }
     if (parent->base.unix_ms == 0) return refuse(parent->damage);
-    if (lacks(path / kCommandsFile, child->sequel->from.size) ||
-        (!parent->sequel && lacks(path / kBaseFile, parent->base.size))) {
+    if (lacks(path / kCommandsFile, child->incremental->from.size) ||
+        (!parent->incremental && lacks(path / kBaseFile, parent->base.size))) {
       return refuse(path.string() + ", which is incomplete");
     }
     line.insert(line.begin(), std::move(*parent));

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // A *chain* is a folder in backup.path: an append-only directory of Redis, with an RDB file of one
-// instant and the commands since, and an index of the points that can be restored. A *sequel* is a
-// chain that builds on an earlier one, in place of an RDB file. These formats are stored, and never
-// change.
+// instant and the commands since, and an index of the points that can be restored. An *incremental
+// backup* is a chain that builds on an earlier one, in place of an RDB file. These formats are
+// stored, and never change.
 //
 //   index := (kind " " unix_ms " " size " " checksum " " detail " " crc "\n")*       in decimal
 //
@@ -16,9 +16,10 @@
 //   users    since when             the file users.DETAIL.acl    a number
 //   indexes  likewise               indexes.DETAIL.resp          a number
 //
-// The first line is a base or a sequel. Checksums are CRC-64, and `crc` is that of the line before
-// it. The index is written once the RDB file has been read back, and a line once the disk has what
-// it names. For a writer that crashes, the file `tail` begins with an `end`, which is overwritten.
+// The first line is a base or an incremental backup. Checksums are CRC-64, and `crc` is that of the
+// line before it. The index is written once the RDB file has been read back, and a line once the
+// disk has what it names. For a writer that crashes, the file `tail` begins with an `end`, which is
+// overwritten.
 #pragma once
 
 #include <cstdint>
@@ -34,10 +35,10 @@
 namespace dyno {
 
 struct ChainMark {
-  enum class Kind : uint8_t { kBase, kSecond, kFlush, kUsers, kIndexes, kSequel, kEnd };
+  enum class Kind : uint8_t { kBase, kSecond, kFlush, kUsers, kIndexes, kIncremental, kEnd };
 
   [[nodiscard]] std::string line() const;
-  // For kUsers, kIndexes and kSequel.
+  // For kUsers, kIndexes and kIncremental.
   [[nodiscard]] std::string file() const;
   // Without the line feed. Nothing if it is damaged.
   [[nodiscard]] static std::optional<ChainMark> of(std::string_view line);
@@ -50,10 +51,10 @@ struct ChainMark {
 };
 
 // The file of that name: a request of RESP with these members as its words. The parent's keys in
-// the kept slots, as they are at `from`, come before the sequel's commands.
-struct Sequel {
+// the kept slots, as they are at `from`, come before the incremental backup's commands.
+struct IncrementalBackup {
   [[nodiscard]] std::string bytes() const;
-  [[nodiscard]] static std::optional<Sequel> of(std::string_view bytes);
+  [[nodiscard]] static std::optional<IncrementalBackup> of(std::string_view bytes);
 
   std::string parent;  // Its folder's name.
   ChainMark from = {};
@@ -61,8 +62,8 @@ struct Sequel {
   HashRule rule{0};              // Seed, hash, tag marks, and each group.
 };
 
-// The file `digests`, which is overwritten as the chain grows: where a sequel may begin. No restore
-// needs it.
+// The file `digests`, which is overwritten as the chain grows: where an incremental backup may
+// begin. No restore needs it.
 //
 //   digests := line SlotDigests crc:u64            an `end`, whose detail tells the hash rule
 struct ChainTip {
@@ -103,7 +104,7 @@ struct Chain {
   // Its last instant. Null if that is the end of a second, or not known.
   [[nodiscard]] const ChainMark* end() const;
   // The instant of the RDB file that it builds on.
-  [[nodiscard]] int64_t full_ms() const { return sequel ? base.detail : base.unix_ms; }
+  [[nodiscard]] int64_t full_ms() const { return incremental ? base.detail : base.unix_ms; }
   // The first lines of the chains that it builds on, the one with the RDB file first. Nothing, with
   // `error` set, if one is missing or too short.
   [[nodiscard]] std::optional<std::vector<Chain>> ancestors(std::string* error) const;
@@ -111,7 +112,7 @@ struct Chain {
   std::filesystem::path folder;
   ChainMark base = {};
   std::vector<ChainMark> marks = {};  // The others, up to any damage.
-  std::optional<Sequel> sequel = {};
+  std::optional<IncrementalBackup> incremental = {};
   std::string damage = {};
   std::optional<int64_t> tail_ms = {};  // It has ended then or a moment later, whatever the damage.
 };

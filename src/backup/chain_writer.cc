@@ -216,7 +216,7 @@ std::string ChainWriter::write_base(ChainMark* first) {
                               Chain::kCommandsFile + " seq 1 type i\n");
 }
 
-std::string ChainWriter::write_sequel(ChainMark* first) {
+std::string ChainWriter::write_incremental(ChainMark* first) {
   std::string error = feed_->reach_instant(
       [this](int64_t, std::string_view changes) { return append_changes(changes); });
   if (!error.empty()) return error;
@@ -227,10 +227,11 @@ std::string ChainWriter::write_sequel(ChainMark* first) {
   catalog_error_ = note_catalog(instant_ms);
   const Chain& parent = parent_->line.back();
   const std::string bytes =
-      Sequel{parent.folder.filename(), parent_->tip.mark, feed_->feed().digests().kept(),
-             context_.executor.keyspace().hash_rule()}
+      IncrementalBackup{parent.folder.filename(), parent_->tip.mark, feed_->feed().digests().kept(),
+                        context_.executor.keyspace().hash_rule()}
           .bytes();
-  *first = {ChainMark::Kind::kSequel, instant_ms, bytes.size(), crc64(bytes), parent.full_ms()};
+  *first = {ChainMark::Kind::kIncremental, instant_ms, bytes.size(), crc64(bytes),
+            parent.full_ms()};
   full_ms_.store(parent.full_ms());
   return write_chain_file(folder_ / first->file(), bytes);
 }
@@ -243,7 +244,7 @@ std::string ChainWriter::begin() {
   }
   commands_.emplace(folder_ / Chain::kCommandsFile, FileSink::Open::kEmptied);
   ChainMark first;
-  std::string error = parent_ ? write_sequel(&first) : write_base(&first);
+  std::string error = parent_ ? write_incremental(&first) : write_base(&first);
   if (error.empty()) error = catalog_error_;
   if (error.empty() && !commands_->sync()) error = commands_->error();
   if (error.empty()) error = write_tip();

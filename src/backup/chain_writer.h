@@ -31,7 +31,7 @@ class ChainWriter {
     bool is_of_ring = false;  // As by a failover or a flush, and not by the directory.
     bool is_flushed = false;
   };
-  // What a sequel builds on.
+  // What an incremental backup builds on.
   struct Parent {
     std::vector<Chain> line;  // The parent comes after its ancestors.
     ChainTip tip;
@@ -57,7 +57,7 @@ class ChainWriter {
   // These return the error.
   [[nodiscard]] std::string begin();
   [[nodiscard]] std::string write_base(ChainMark* first);
-  [[nodiscard]] std::string write_sequel(ChainMark* first);
+  [[nodiscard]] std::string write_incremental(ChainMark* first);
   [[nodiscard]] std::string add(int64_t unix_ms, std::string_view changes);
   [[nodiscard]] std::string append_changes(std::string_view changes);
   [[nodiscard]] std::string note_catalog(int64_t unix_ms);

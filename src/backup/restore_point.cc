@@ -55,11 +55,12 @@ RestorePoint::RestorePoint(const Chain& chain, ChainMark end, int64_t until_ms)
   const Chain* link = &chain;
   SlotDigests::Slots slots = ~SlotDigests::Slots();
   for (auto parent = earlier.rbegin();; link = &*parent++) {
-    parts_.insert(parts_.begin(), {link->folder, link->sequel ? 0 : link->base.size, end, slots});
+    parts_.insert(parts_.begin(),
+                  {link->folder, link->incremental ? 0 : link->base.size, end, slots});
     if (parent == earlier.rend()) break;
-    end = link->sequel->from;
-    slots &= link->sequel->kept;
-    rule_ = link->sequel->rule;
+    end = link->incremental->from;
+    slots &= link->incremental->kept;
+    rule_ = link->incremental->rule;
   }
   // A flush drops the indexes, so nothing that was seen later may count.
   for (const ChainMark& mark : chain.marks) {
@@ -181,8 +182,8 @@ std::string BackupListing::text() const {
     if (chain.first_second() <= last_second_begun(chain)) {
       lines += utc_text(chain.first_second()) + " to " + utc_text(last_second_begun(chain)) + "  " +
                chain.folder.filename().string() + "  " +
-               (chain.sequel ? "builds on " + chain.sequel->parent
-                             : std::to_string(chain.base.detail) + " keys at first") +
+               (chain.incremental ? "builds on " + chain.incremental->parent
+                                  : std::to_string(chain.base.detail) + " keys at first") +
                "\n";
     }
     for (const ChainMark& mark : chain.marks) {

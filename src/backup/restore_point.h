@@ -41,7 +41,7 @@ class RestorePoint {
   // What the point has of one chain.
   struct Part {
     std::filesystem::path folder;
-    uint64_t base_size = 0;  // 0: it is a sequel.
+    uint64_t base_size = 0;  // 0: it is an incremental backup.
     ChainMark end;
     SlotDigests::Slots slots;  // Those that all later parts have kept.
   };

@@ -54,22 +54,22 @@ std::string Capture::failure() const {
 void Capture::fail(const std::string& why) {
   const std::lock_guard lock(mutex_);
   if (!has_failed_.exchange(true)) failure_ = why;
-  batch_ = {};
+  output_ = {};
 }
 
-void Capture::push(FeedUnit unit, Batch::Undecided undecided) {
-  if (unit.changes.empty() && unit.notes.empty()) return;
+void Capture::push(FeedBatch batch, Output::Undecided undecided) {
+  if (batch.changes.empty() && batch.notes.empty()) return;
   if (std::cmp_greater(bytes(),
                        buffer_limit(kCapturedBytesMax, executor_.limits().maxmemory_bytes))) {
     return fail("the writes come faster than they are fetched");
   }
   const std::lock_guard lock(mutex_);
   if (has_failed_.load()) return;
-  undecided.offset = batch_.units.size();
-  if (!undecided.intents.empty()) batch_.undecided.push_back(std::move(undecided));
-  unit.time_us = monotonic_us();
-  unit.append_to(&batch_.units);
-  bytes_.store(batch_.units.size(), std::memory_order_relaxed);
+  undecided.offset = output_.batches.size();
+  if (!undecided.intents.empty()) output_.undecided.push_back(std::move(undecided));
+  batch.time_us = monotonic_us();
+  batch.append_to(&output_.batches);
+  bytes_.store(output_.batches.size(), std::memory_order_relaxed);
 }
 
 void Capture::push(SlotIndex slot, std::string_view changes) {
@@ -81,7 +81,7 @@ void Capture::push(SlotIndex slot, std::string_view changes) {
 uint64_t Capture::digest_of(SlotIndex slot) const {
   const ReplicaSlot& state = digests_->replica.slot(slot);
   const bool is_told =
-      slots_[slot].is_covered && slots_[slot].owed == nullptr && slots_[slot].diverged == 0;
+      slots_[slot].is_covered && slots_[slot].pending == nullptr && slots_[slot].diverged == 0;
   return is_told && state.is_adopted ? (state.digest.low ^ state.digest.high) | 1
                                      : SlotDigests::kUnknown;
 }
@@ -107,21 +107,23 @@ void Capture::keep_held() {
   });
 }
 
-void Capture::add(const WrittenUnit& unit) {
+void Capture::add(const WrittenBatch& batch) {
   using Kind = FeedChange::Kind;
   if (has_failed_.load(std::memory_order_relaxed)) return;
   static thread_local std::string changes;
   std::string notes;
-  Batch::Undecided undecided{.intents = unit.intents};
-  for (const int db : unit.flushes) FeedChange{.kind = Kind::kFlush, .db = db}.append_to(&changes);
-  for (WrittenKey& key : unit.keys) {
+  Output::Undecided undecided{.intents = batch.intents};
+  for (const int db : batch.flushes) FeedChange{.kind = Kind::kFlush, .db = db}.append_to(&changes);
+  for (WrittenKey& key : batch.keys) {
     const SlotIndex slot = slot_of(key.token);
     if (!slots_[slot].is_scanned || !covers(key.token)) continue;
-    const bool was_owed = slots_[slot].owed != nullptr && forgive(slot, {key.db, key.name});
-    if (was_owed && !unit.intents.empty()) undecided.paid.emplace_back(key.db, key.name);
-    if (was_owed || key.commands.needs_value()) {
+    const bool was_pending =
+        slots_[slot].pending != nullptr && erase_pending(slot, {key.db, key.name});
+    if (was_pending && !batch.intents.empty())
+      undecided.pending_keys.emplace_back(key.db, key.name);
+    if (was_pending || key.commands.needs_value()) {
       add_value(key.db, key.name, &changes);
-    } else if (key.commands.may_diverge() && unit.intents.empty() && !has_diverged_.load() &&
+    } else if (key.commands.may_diverge() && batch.intents.empty() && !has_diverged_.load() &&
                has_budget()) {
       add_from_budget(slot, {key.db, key.name}, &changes);
     } else if (const std::string_view body = key.commands.finish(); !body.empty()) {
@@ -132,7 +134,7 @@ void Capture::add(const WrittenUnit& unit) {
     }
     add_note(slot, &notes);
   }
-  push({.part_of = unit.part_of, .changes = changes, .notes = notes}, std::move(undecided));
+  push({.part_of = batch.part_of, .changes = changes, .notes = notes}, std::move(undecided));
   changes.capacity() > kScanStepBytes ? std::string().swap(changes) : changes.clear();
 }
 
@@ -144,22 +146,22 @@ void Capture::add_break(std::string_view why) {
 
 void Capture::note_stale(int db, std::string_view name, Token token) {
   if (!slots_[slot_of(token)].is_scanned || !covers(token) || has_failed_.load()) return;
-  owe(slot_of(token), {db, std::string(name)}, Debt::kStale);
+  add_pending(slot_of(token), {db, std::string(name)}, Reason::kStale);
   const std::lock_guard lock(mutex_);
   stale_slots_.insert(slot_of(token));
 }
 
-void Capture::owe(SlotIndex slot, Name name, Debt debt) {
-  auto& owed = slots_[slot].owed;
-  if (owed == nullptr) owed = std::make_unique<std::map<Name, Debt>>();
-  Debt& known = owed->emplace(std::move(name), debt).first->second;
-  known = std::min(known, debt);
+void Capture::add_pending(SlotIndex slot, Name name, Reason reason) {
+  auto& pending = slots_[slot].pending;
+  if (pending == nullptr) pending = std::make_unique<std::map<Name, Reason>>();
+  Reason& known = pending->emplace(std::move(name), reason).first->second;
+  known = std::min(known, reason);
 }
 
-bool Capture::forgive(SlotIndex slot, const Name& name) {
-  auto& owed = slots_[slot].owed;
-  if (owed == nullptr || owed->erase(name) == 0) return false;
-  if (owed->empty()) owed.reset();
+bool Capture::erase_pending(SlotIndex slot, const Name& name) {
+  auto& pending = slots_[slot].pending;
+  if (pending == nullptr || pending->erase(name) == 0) return false;
+  if (pending->empty()) pending.reset();
   return true;
 }
 
@@ -264,7 +266,7 @@ bool Capture::scan_slot(SlotIndex slot) {
       const Entry* entry = EntryTable::node(*word);
       if (ranges_.front() != kAllTokens && !covers(keyspace_.hash(entry->key()).token)) return true;
       if ((EntryTable::flags(*word) & kWordCold) != 0 || changes.size() >= kScanStepBytes) {
-        owe(slot, {entry->db(), std::string(entry->key())}, Debt::kUnscanned);
+        add_pending(slot, {entry->db(), std::string(entry->key())}, Reason::kUnscanned);
       } else {
         add_value(entry->db(), entry->key(), &changes);
       }
@@ -272,14 +274,14 @@ bool Capture::scan_slot(SlotIndex slot) {
     });
   }
   for (bool has_read = false;
-       state.owed != nullptr && !has_read && changes.size() < kScanStepBytes;) {
-    const Name name = state.owed->begin()->first;
+       state.pending != nullptr && !has_read && changes.size() < kScanStepBytes;) {
+    const Name name = state.pending->begin()->first;
     has_read = keyspace_.is_cold(keyspace_.hash(name.second), name.first, name.second);
     add_value(name.first, name.second, &changes);
-    forgive(slot, name);
+    erase_pending(slot, name);
   }
   push(slot, changes);
-  return state.owed == nullptr;
+  return state.pending == nullptr;
 }
 
 bool Capture::scan() {
@@ -317,40 +319,40 @@ void Capture::refresh() {
       stale_slots_.insert(slot);
       continue;
     }
-    if (slots_[slot].owed == nullptr) continue;
+    if (slots_[slot].pending == nullptr) continue;
     std::vector<Name> names;
-    for (const auto& [name, debt] : *slots_[slot].owed) {
-      if (debt == Debt::kStale) names.push_back(name);
+    for (const auto& [name, reason] : *slots_[slot].pending) {
+      if (reason == Reason::kStale) names.push_back(name);
     }
     std::string changes;
     for (const Name& name : names) {
       add_value(name.first, name.second, &changes);
-      forgive(slot, name);
+      erase_pending(slot, name);
     }
     push(slot, changes);
   }
 }
 
-Capture::Batch Capture::take() {
+Capture::Output Capture::take() {
   const std::lock_guard lock(mutex_);
   bytes_.store(0, std::memory_order_relaxed);
-  batch_.is_scanned = to_scan_.empty();
-  return std::exchange(batch_, {});
+  output_.is_scanned = to_scan_.empty();
+  return std::exchange(output_, {});
 }
 
-void Capture::settle(Batch* batch) {
+void Capture::settle(Output* output) {
   const auto is_aborted = [](const SharedIntent& intent) {
     return intent->state() == WriteIntent::State::kAborted;
   };
-  for (Batch::Undecided& each : std::exchange(batch->undecided, {})) {
+  for (Output::Undecided& each : std::exchange(output->undecided, {})) {
     if (std::ranges::none_of(each.intents, is_aborted)) continue;
-    batch->units[each.offset] |= FeedUnit::kIsAborted;
-    for (Name& name : each.paid) {
+    output->batches[each.offset] |= FeedBatch::kIsAborted;
+    for (Name& name : each.pending_keys) {
       const SlotIndex slot = keyspace_.hash(name.second).slot();
       const std::lock_guard lock(keyspace_.slot(slot).lock);
-      owe(slot, std::move(name), Debt::kUnscanned);
+      add_pending(slot, std::move(name), Reason::kUnscanned);
       to_scan_.push_back(slot);
-      batch->is_scanned = false;
+      output->is_scanned = false;
     }
   }
 }

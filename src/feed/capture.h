@@ -2,7 +2,7 @@
 //
 // What one feed has got of this node's keys, and has yet to get. A key's first change is its value,
 // and its later ones build on that. So nothing is told of a slot before it is scanned, and a key
-// that is *owed* is told as a value, whatever happens to it.
+// that is *pending* is told as a value, whatever happens to it.
 //
 // Thread-safe. What is known of a slot is guarded by the slot's lock.
 #pragma once
@@ -39,7 +39,7 @@ struct WrittenKey {
 };
 
 // All that one command, script or transaction has changed at this node.
-struct WrittenUnit {
+struct WrittenBatch {
   std::span<const int> flushes;  // They come first. As clients number databases; -1: all.
   std::span<WrittenKey> keys;
   std::optional<TransactionId> part_of = {};
@@ -55,17 +55,17 @@ inline constexpr char kUnreadableKey[] = " cannot be read: ";
 class Capture {
  public:
   using Name = std::pair<int, std::string>;  // The database is physical.
-  struct Batch {
-    // A unit that is void if one of the intents is aborted.
+  struct Output {
+    // A batch that is void if one of the intents is aborted.
     struct Undecided {
       size_t offset = 0;
       std::vector<SharedIntent> intents;
-      std::vector<Name> paid;  // It has the values of these owed keys.
+      std::vector<Name> pending_keys;  // It has the values of these pending keys.
     };
 
-    std::string units;
+    std::string batches;
     std::vector<Undecided> undecided;
-    bool is_scanned = false;  // With these units, all keys are told.
+    bool is_scanned = false;  // With these batches, all keys are told.
   };
 
   // For a feed that wants notes. It keeps the slots that still have the digests that it holds.
@@ -79,7 +79,7 @@ class Capture {
           std::optional<Digests> digests);
 
   // For writers, which hold the slots.
-  void add(const WrittenUnit& unit);
+  void add(const WrittenBatch& batch);
   // The key has changed without an effect, as by a merge.
   void note_stale(int db, std::string_view name, Token token);
   void add_break(std::string_view why);
@@ -91,9 +91,9 @@ class Capture {
   bool scan();
   // Tells the stale keys, and some that may have diverged, except for those that are locked.
   void refresh();
-  [[nodiscard]] Batch take();
-  // Marks the units of aborted transactions. REQUIRES: all are decided.
-  void settle(Batch* batch);
+  [[nodiscard]] Output take();
+  // Marks the batches of aborted transactions. REQUIRES: all are decided.
+  void settle(Output* output);
 
   [[nodiscard]] size_t bytes() const { return bytes_.load(std::memory_order_relaxed); }
   // Not empty: changes were lost.
@@ -101,11 +101,11 @@ class Capture {
   void fail(const std::string& why);
 
  private:
-  enum class Debt : uint8_t { kUnscanned, kStale };
+  enum class Reason : uint8_t { kUnscanned, kStale };
   struct SlotState {
     bool is_scanned = false;
     bool is_covered = false;  // All of its tokens.
-    std::unique_ptr<std::map<Name, Debt>> owed;
+    std::unique_ptr<std::map<Name, Reason>> pending;
     uint32_t diverged = 0;  // So many of diverged_.
   };
 
@@ -114,9 +114,9 @@ class Capture {
   [[nodiscard]] SlotLock::Guard lock_settled(SlotIndex slot);
   // False: the slot has more.
   [[nodiscard]] bool scan_slot(SlotIndex slot);
-  void owe(SlotIndex slot, Name name, Debt debt);
-  // Whether the key was owed.
-  bool forgive(SlotIndex slot, const Name& name);
+  void add_pending(SlotIndex slot, Name name, Reason reason);
+  // Whether the key was pending.
+  bool erase_pending(SlotIndex slot, const Name& name);
   void add_value(int db, std::string_view name, std::string* changes);
   // For commands that depend on chance, values are sent instead while a budget lasts. Then the
   // commands are sent, and the key may have *diverged* until there is budget for its value.
@@ -125,7 +125,7 @@ class Capture {
   void note_diverged(SlotIndex slot, Name name);
   void correct_diverged();
   [[nodiscard]] std::string bring_to_memory(int db, std::string_view name);
-  void push(FeedUnit unit, Batch::Undecided undecided);
+  void push(FeedBatch batch, Output::Undecided undecided);
   // Of a slot that is locked.
   void push(SlotIndex slot, std::string_view changes);
   // Unknown unless all of the slot is told.
@@ -146,7 +146,7 @@ class Capture {
   std::atomic<int64_t> spent_until_us_{0};  // The budget up to that time is used.
 
   mutable std::mutex mutex_;  // Guards what follows. After the locks of slots.
-  Batch batch_;
+  Output output_;
   std::set<SlotIndex> stale_slots_;
   std::set<Name> diverged_;
   Name last_corrected_;  // They take turns.

@@ -72,32 +72,32 @@ FeedValue FeedValue::of(std::string_view body) {
   return value;
 }
 
-void FeedUnit::append_to(std::string* units) const {
-  put_feed_numbers(units, part_of ? kIsPart : '\0', time_us);
-  if (part_of) put_feed_numbers(units, part_of->process, part_of->number);
-  put_feed_numbers(units, uint64_t{changes.size()}, static_cast<uint32_t>(notes.size()));
-  units->append(changes).append(notes);
+void FeedBatch::append_to(std::string* batches) const {
+  put_feed_numbers(batches, part_of ? kIsPart : '\0', time_us);
+  if (part_of) put_feed_numbers(batches, part_of->process, part_of->number);
+  put_feed_numbers(batches, uint64_t{changes.size()}, static_cast<uint32_t>(notes.size()));
+  batches->append(changes).append(notes);
 }
 
-std::optional<FeedUnit> FeedUnit::take(std::string_view* units) {
-  FeedUnit unit;
-  std::string_view rest = *units;
+std::optional<FeedBatch> FeedBatch::take(std::string_view* batches) {
+  FeedBatch batch;
+  std::string_view rest = *batches;
   char flags = 0;
   uint64_t size = 0;
   uint32_t notes_size = 0;
-  if (!take_feed_numbers(&rest, &flags, &unit.time_us)) return std::nullopt;
+  if (!take_feed_numbers(&rest, &flags, &batch.time_us)) return std::nullopt;
   if ((flags & kIsPart) != 0) {
-    TransactionId& id = unit.part_of.emplace();
+    TransactionId& id = batch.part_of.emplace();
     if (!take_feed_numbers(&rest, &id.process, &id.number)) return std::nullopt;
   }
   if (!take_feed_numbers(&rest, &size, &notes_size) ||
-      !take_feed_bytes(&rest, size, &unit.changes) ||
-      !take_feed_bytes(&rest, notes_size, &unit.notes)) {
+      !take_feed_bytes(&rest, size, &batch.changes) ||
+      !take_feed_bytes(&rest, notes_size, &batch.notes)) {
     return std::nullopt;
   }
-  unit.is_aborted = (flags & kIsAborted) != 0;
-  *units = rest;
-  return unit;
+  batch.is_aborted = (flags & kIsAborted) != 0;
+  *batches = rest;
+  return batch;
 }
 
 }  // namespace dyno

@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // What a feed consists of (docs/internals/feeds.md). A change concerns one key, or is a flush. A
-// unit has the changes of one command, script or transaction at one node. Nodes exchange these
+// batch has the changes of one command, script or transaction at one node. Nodes exchange these
 // bytes; numbers are little-endian.
 //
-//   unit   := flags:u8 time:i64 id? size:u64 notes_size:u32 change* note*     see slot_digests.h
+//   batch  := flags:u8 time:i64 id? size:u64 notes_size:u32 change* note*     see slot_digests.h
 //   id     := process:u64 number:u64                                          if kIsPart
 //   change := kind:u8 of_module:u8 db:i16 key_size:u32 body_size:u64 key body
 //   value  := deadline:i64 version:u16 object              the object of engine/types/rdb_load.h
@@ -59,14 +59,14 @@ struct FeedValue {
   Blessing blessing = Blessing::kUnsaid;
 };
 
-struct FeedUnit {
+struct FeedBatch {
   // The first byte.
   static constexpr char kIsPart = 1;
   static constexpr char kIsAborted = 2;
 
-  void append_to(std::string* units) const;
+  void append_to(std::string* batches) const;
   // As FeedChange::take().
-  [[nodiscard]] static std::optional<FeedUnit> take(std::string_view* units);
+  [[nodiscard]] static std::optional<FeedBatch> take(std::string_view* batches);
 
   int64_t time_us = 0;                        // On its node's monotonic clock.
   std::optional<TransactionId> part_of = {};  // Other nodes may have further parts.

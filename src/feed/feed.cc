@@ -70,7 +70,7 @@ bool Feed::open() {
 
 bool Feed::fetch(size_t source, Fetch* fetched) {
   const std::string round = std::to_string(round_);
-  const std::string offset = std::to_string(fetched->units.size());
+  const std::string offset = std::to_string(fetched->batches.size());
   const std::string_view words[] = {"NEXT", id_, round, offset};
   const int64_t asked_us = monotonic_us();
   const std::string_view reply = host_.ask(plan_.sources[source].node, words);
@@ -79,7 +79,7 @@ bool Feed::fetch(size_t source, Fetch* fetched) {
   if (!parts || parts->size() != 3) return fail(feed_error_of(reply));
   clocks_[source].note(asked_us, integer_of_reply((*parts)[0]).value_or(0), answered_us);
   fetched->state = static_cast<FeedState>(integer_of_reply((*parts)[1]).value_or(0));
-  fetched->units += bulk_of_reply((*parts)[2]).value_or("");
+  fetched->batches += bulk_of_reply((*parts)[2]).value_or("");
   return true;
 }
 
@@ -99,18 +99,18 @@ bool Feed::fetch_round(bool* is_scanned, size_t* bytes) {
   }
   for (size_t source = 0; source < fetches.size(); ++source) {
     *is_scanned &= fetches[source].state == FeedState::kEndScanned;
-    *bytes += fetches[source].units.size();
-    if (!order_->add(source, std::move(fetches[source].units), clocks_[source].offset_us)) {
+    *bytes += fetches[source].batches.size();
+    if (!order_->add(source, std::move(fetches[source].batches), clocks_[source].offset_us)) {
       return fail("a node has sent malformed changes");
     }
   }
   return true;
 }
 
-bool Feed::pass(int64_t unix_ms, const FeedUnit& unit, const Sink& sink) {
+bool Feed::pass(int64_t unix_ms, const FeedBatch& batch, const Sink& sink) {
   unix_ms = std::max(unix_ms, latest_ms_);
   bool has_flush = false;
-  std::string_view rest = unit.changes;
+  std::string_view rest = batch.changes;
   while (const std::optional<FeedChange> change = FeedChange::take(&rest)) {
     if (change->kind == FeedChange::Kind::kBreak) return fail(std::string(change->body));
     has_flush |= change->kind == FeedChange::Kind::kFlush;
@@ -120,12 +120,12 @@ bool Feed::pass(int64_t unix_ms, const FeedUnit& unit, const Sink& sink) {
   }
   if (!rest.empty()) return fail("a node has sent malformed changes");
   latest_ms_ = unix_ms;
-  if (const std::string error = unit.changes.empty() ? "" : sink(unix_ms, unit.changes);
+  if (const std::string error = batch.changes.empty() ? "" : sink(unix_ms, batch.changes);
       !error.empty()) {
     has_sink_failed_ = true;
     return fail(error);
   }
-  const bool is_well_formed = digests_.add(unit.notes);
+  const bool is_well_formed = digests_.add(batch.notes);
   if (has_flush || !is_well_formed) digests_.forget();
   return is_well_formed || fail("a node has sent malformed digests");
 }
@@ -144,10 +144,10 @@ bool Feed::step(const Sink& sink) {
   if (!fetch_round(&is_scanned, &bytes)) return false;
   if (host_.plan() != plan_) return fail("another node has taken over some keys");
   if (!is_whole() && (!is_scanned || whole_at_ == 0)) {
-    whole_at_ = is_scanned ? round_ + UnitOrder::kRoundsApart : 0;
+    whole_at_ = is_scanned ? round_ + BatchOrder::kRoundsApart : 0;
   }
-  if (!order_->end_round([&](const FeedUnit& unit) {
-        return pass((unit.time_us + to_unix_us) / 1000, unit, sink);
+  if (!order_->end_round([&](const FeedBatch& batch) {
+        return pass((batch.time_us + to_unix_us) / 1000, batch, sink);
       })) {
     return false;
   }

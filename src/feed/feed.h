@@ -16,9 +16,9 @@
 #include <string_view>
 #include <vector>
 
+#include "src/feed/batch_order.h"
 #include "src/feed/feed_plan.h"
 #include "src/feed/slot_digests.h"
-#include "src/feed/unit_order.h"
 
 namespace dyno {
 
@@ -70,21 +70,21 @@ class Feed {
     int64_t noted_us = 0;
   };
   struct Fetch {
-    std::string units;
+    std::string batches;
     FeedState state = FeedState::kNotYet;
   };
 
   [[nodiscard]] bool open();
   [[nodiscard]] bool fetch(size_t source, Fetch* fetched);
   [[nodiscard]] bool fetch_round(bool* is_scanned, size_t* bytes);
-  [[nodiscard]] bool pass(int64_t unix_ms, const FeedUnit& unit, const Sink& sink);
+  [[nodiscard]] bool pass(int64_t unix_ms, const FeedBatch& batch, const Sink& sink);
   bool fail(const std::string& why);
 
   const Host host_;
   const std::string id_;
   FeedPlan plan_;
   std::vector<Clock> clocks_;
-  std::optional<UnitOrder> order_;
+  std::optional<BatchOrder> order_;
   SlotDigests digests_;
   uint64_t round_ = 0;
   uint64_t whole_at_ = 0;

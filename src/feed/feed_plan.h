@@ -39,7 +39,7 @@ struct FeedOptions {
 };
 
 // The words of TRANSFER FEED, by which a feed talks to its sources. NEXT is answered with the
-// source's monotonic time, a FeedState, and further bytes of the round's units.
+// source's monotonic time, a FeedState, and further bytes of the round's batches.
 //
 //   node OPEN id leads gently held (first last)+       `held` is empty if none are wanted
 //   node NEXT id round offset

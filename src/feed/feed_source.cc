@@ -63,10 +63,10 @@ bool FeedSource::is_over() const {
 FeedSource::Answer FeedSource::next(uint64_t round, uint64_t offset) {
   asked_us_.store(monotonic_us());
   const std::lock_guard lock(mutex_);
-  if (round == round_ && offset <= batch_.units.size()) {
-    Answer answer{FeedState::kMore, batch_.units.substr(offset, kAnswerBytesMax)};
-    if (offset + answer.bytes.size() < batch_.units.size()) return answer;
-    answer.state = batch_.is_scanned ? FeedState::kEndScanned : FeedState::kEnd;
+  if (round == round_ && offset <= output_.batches.size()) {
+    Answer answer{FeedState::kMore, output_.batches.substr(offset, kAnswerBytesMax)};
+    if (offset + answer.bytes.size() < output_.batches.size()) return answer;
+    answer.state = output_.is_scanned ? FeedState::kEndScanned : FeedState::kEnd;
     return answer;
   }
   if (!error_.empty()) return {.error = error_};
@@ -93,7 +93,7 @@ void FeedSource::run() {
   {
     const std::lock_guard lock(mutex_);
     error_ = why;
-    batch_ = {};
+    output_ = {};
     round_ = UINT64_MAX - 1;
   }
   // A capture that has failed takes nothing, so it does no harm if a script never ends.
@@ -149,7 +149,7 @@ std::string FeedSource::serve() {
       if (std::string why = close_round(); !why.empty()) return why;
       const std::lock_guard lock(mutex_);
       closed = round_;
-      is_scanned = batch_.is_scanned;
+      is_scanned = output_.is_scanned;
     } else if (is_scanned || capture_->bytes() >= kScanAheadBytes || !scan()) {
       std::unique_lock lock(mutex_);
       wake_.wait_for(lock, std::chrono::microseconds(is_scanned ? 100'000 : 500),
@@ -171,21 +171,21 @@ bool FeedSource::holds_keys() const {
   return lacking.empty();
 }
 
-std::string FeedSource::await_decisions(const Capture::Batch& batch) {
+std::string FeedSource::await_decisions(const Capture::Output& output) {
   const LockTable& locks = parts_.ring->locks().table();
   const uint64_t last_holder = locks.last_holder();
   const auto is_deposed = [this] {
     return leader_states_ != nullptr &&
            !std::ranges::all_of(leader_states_->all, &LeaderState::is_leading);
   };
-  const auto is_decided = [](const Capture::Batch::Undecided& unit) {
-    return std::ranges::all_of(unit.intents, [](const SharedIntent& intent) {
+  const auto is_decided = [](const Capture::Output::Undecided& batch) {
+    return std::ranges::all_of(batch.intents, [](const SharedIntent& intent) {
       return intent->state() > WriteIntent::State::kPrepared;
     });
   };
   if (!await([&] {
         return is_deposed() || (!locks.has_holder_up_to(last_holder) &&
-                                std::ranges::all_of(batch.undecided, is_decided));
+                                std::ranges::all_of(output.undecided, is_decided));
       })) {
     return "a transaction over several owners stays open";
   }
@@ -200,13 +200,13 @@ std::string FeedSource::await_decisions(const Capture::Batch& batch) {
 
 std::string FeedSource::close_round() {
   capture_->refresh();
-  Capture::Batch batch = capture_->take();
+  Capture::Output output = capture_->take();
   std::string why = capture_->failure();
-  if (why.empty() && parts_.ring != nullptr) why = await_decisions(batch);
+  if (why.empty() && parts_.ring != nullptr) why = await_decisions(output);
   if (!why.empty()) return why;
-  capture_->settle(&batch);
+  capture_->settle(&output);
   const std::lock_guard lock(mutex_);
-  std::swap(batch_, batch);
+  std::swap(output_, output);
   ++round_;
   return "";
 }

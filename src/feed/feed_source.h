@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // This node's part in one feed, with a thread of its own. It scans the keys, and closes a *round*
-// whenever the feed asks for one. A round has all units so far, and is handed out only when nothing
-// in it can be undone any more, and the node has been their source until then. Thread-safe.
+// whenever the feed asks for one. A round has all batches so far, and is handed out only when
+// nothing in it can be undone any more, and the node has been their source until then. Thread-safe.
 #pragma once
 
 #include <atomic>
@@ -51,7 +51,7 @@ class FeedSource {
   [[nodiscard]] std::string begin();
   [[nodiscard]] std::string serve();
   [[nodiscard]] std::string close_round();
-  [[nodiscard]] std::string await_decisions(const Capture::Batch& batch);
+  [[nodiscard]] std::string await_decisions(const Capture::Output& output);
   // As Capture::scan().
   [[nodiscard]] bool scan();
   [[nodiscard]] bool goes_on() const;
@@ -72,7 +72,7 @@ class FeedSource {
   std::mutex mutex_;  // Guards what follows, but for the thread.
   std::condition_variable wake_;
   uint64_t round_ = 0;
-  Capture::Batch batch_;
+  Capture::Output output_;
   std::string error_;
   std::thread thread_;
 };

@@ -1,5 +1,6 @@
 # Sources of src/feed/.
 dyno_server_sources += files(
+  'batch_order.cc',
   'capture.cc',
   'change.cc',
   'feed.cc',
@@ -8,6 +9,5 @@ dyno_server_sources += files(
   'feed_sources.cc',
   'key_commands.cc',
   'slot_digests.cc',
-  'unit_order.cc',
   'write_tap.cc',
 )

@@ -121,12 +121,12 @@ void WriteTap::commit() {
   if (EffectRecorder* stamper = behind()) stamper->commit();
   Pending& p = pending();
   if (p.empty()) return;
-  WrittenUnit unit{p.flushes, std::span(p.keys).first(p.count)};
+  WrittenBatch batch{p.flushes, std::span(p.keys).first(p.count)};
   if (const RunningPart* part = RunningPart::current()) {
-    unit.part_of = part->id();
-    if (part->is_withheld() && intents_ != nullptr) unit.intents = intents_->of(part->id());
+    batch.part_of = part->id();
+    if (part->is_withheld() && intents_ != nullptr) batch.intents = intents_->of(part->id());
   }
-  for (const auto& capture : captures_) capture->add(unit);
+  for (const auto& capture : captures_) capture->add(batch);
   p.clear();
 }
 

@@ -40,9 +40,10 @@ std::vector<GroupEntry> SharedLogs::take_entries() {
 Stamp SharedLogs::limit_watermark(NodeIndex to, Stamp watermark) const {
   if (is_planted(PlantedFault::kMarksPassLog)) return watermark;
   const std::lock_guard lock(mutex_);
-  const auto owed = summary_.owed.find(to);
-  const Stamp oldest = std::min({oldest_written_, oldest_taken_, summary_.unshipped,
-                                 owed == summary_.owed.end() ? kNoLimit : owed->second});
+  const auto unsettled = summary_.unsettled.find(to);
+  const Stamp oldest =
+      std::min({oldest_written_, oldest_taken_, summary_.unshipped,
+                unsettled == summary_.unsettled.end() ? kNoLimit : unsettled->second});
   return std::min(watermark, oldest - 1);
 }
 

@@ -27,7 +27,7 @@ class SharedLogs final : public LeaderState::Keeper {
   // What lane 0 publishes.
   struct Summary {
     // The oldest write of this node's entries that a member may lack, and that other holders do.
-    std::map<NodeIndex, Stamp> owed;
+    std::map<NodeIndex, Stamp> unsettled;
     Stamp unshipped = kNoLimit;
     std::vector<SharedLeaderState>
         undecided;  // Those of which the keys may have uncommitted writes.
@@ -70,7 +70,8 @@ class SharedLogs final : public LeaderState::Keeper {
 
   // For lane 0.
   [[nodiscard]] bool has_written() const { return has_written_.load(); }
-  // The leader states that have new entries. They count as owed to all until publish().
+  // The leader states that have new entries. They count as unsettled for all members until
+  // publish().
   [[nodiscard]] std::vector<SharedLeaderState> take_written();
   void publish(Summary summary);
   // The outcome of some commit wait may have changed. Returns the lanes that wait, but for lane 0.

@@ -39,7 +39,7 @@ def recorders(ring):
 
 
 def add_ballast(server, keys=3000):
-    """A smaller backup gets no sequel."""
+    """A smaller backup gets no incremental one."""
     with server.client() as client:
         client.pipeline([["SET", "ballast:%d" % n, os.urandom(500)] for n in range(keys)])
 
@@ -384,7 +384,7 @@ class ChainTest(FolderTest):
         print("%d seconds of %d were restored" % (len(seconds), seconds[-1] - first + 1))
 
 
-class SequelTest(FolderTest):
+class IncrementalTest(FolderTest):
     def test_the_recorder_and_leader_dies(self):
         with Ring(base=[], options=[self.setting]) as ring:
             node = RingNode(ring.nodes[-1])
@@ -461,7 +461,7 @@ class SequelTest(FolderTest):
             add_ballast(node)
             await_backup(node)
             ring.kill(ring.nodes[0])
-            await_true("a sequel", lambda: self.chains()[-1] not in self.full_backups())
+            await_true("an incremental backup", lambda: self.chains()[-1] not in self.full_backups())
             line = self.chains()
             self.require_restored(await_backup(node), all_data(node))
             for each in ring.nodes[1:]:
@@ -492,7 +492,7 @@ class SequelTest(FolderTest):
             add_ballast(node)
             await_backup(node)
             ring.kill(ring.nodes[0])
-            await_true("a sequel", lambda: self.chains()[-1] not in self.full_backups())
+            await_true("an incremental backup", lambda: self.chains()[-1] not in self.full_backups())
             for chain in self.full_backups():
                 shutil.rmtree(chain)
             await_true("it stands alone again", self.full_backups)

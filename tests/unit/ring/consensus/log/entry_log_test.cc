@@ -5,7 +5,7 @@
 
 #include <doctest/doctest.h>
 
-#include "ring/consensus/log/owed_writes.h"
+#include "ring/consensus/log/unsettled_stamps.h"
 #include "tests/support/log_parts.h"
 
 namespace dyno::entry_log_test {
@@ -60,25 +60,25 @@ TEST_CASE("only entries that are held count as bytes") {
 }
 
 TEST_CASE("the oldest stamp that is owed is that of any later entry with writes") {
-  OwedWrites owed;
-  owed.add({.index = 1, .stamp = 30, .frames = "x"});
-  owed.add({.index = 2, .stamp = 20, .frames = "x"});
-  owed.add({.index = 3, .stamp = 0});
-  owed.add({.index = 4, .stamp = 40, .frames = "x"});
-  CHECK((owed.oldest_after(0) == 20 && owed.oldest_after(2) == 40));
-  CHECK(owed.oldest_after(4) == OwedWrites::kNone);
-  owed.truncate(1);
-  CHECK((owed.oldest_after(0) <= 30 && owed.oldest_after(1) == OwedWrites::kNone));
-  owed.settle(1);
-  CHECK(owed.oldest_after(0) == OwedWrites::kNone);
+  UnsettledStamps unsettled;
+  unsettled.add({.index = 1, .stamp = 30, .frames = "x"});
+  unsettled.add({.index = 2, .stamp = 20, .frames = "x"});
+  unsettled.add({.index = 3, .stamp = 0});
+  unsettled.add({.index = 4, .stamp = 40, .frames = "x"});
+  CHECK((unsettled.oldest_after(0) == 20 && unsettled.oldest_after(2) == 40));
+  CHECK(unsettled.oldest_after(4) == UnsettledStamps::kNone);
+  unsettled.truncate(1);
+  CHECK((unsettled.oldest_after(0) <= 30 && unsettled.oldest_after(1) == UnsettledStamps::kNone));
+  unsettled.settle(1);
+  CHECK(unsettled.oldest_after(0) == UnsettledStamps::kNone);
 }
 
 TEST_CASE("of very many entries it may be told too old, but never too new") {
   constexpr uint64_t kCount = 10'000;
-  OwedWrites owed;
-  for (uint64_t i = 1; i <= kCount; ++i) owed.add({.index = i, .stamp = i, .frames = "x"});
-  for (uint64_t i = 0; i < kCount; i += 97) CHECK(owed.oldest_after(i) <= i + 1);
-  CHECK(owed.oldest_after(kCount - 1) == kCount);
+  UnsettledStamps unsettled;
+  for (uint64_t i = 1; i <= kCount; ++i) unsettled.add({.index = i, .stamp = i, .frames = "x"});
+  for (uint64_t i = 0; i < kCount; i += 97) CHECK(unsettled.oldest_after(i) <= i + 1);
+  CHECK(unsettled.oldest_after(kCount - 1) == kCount);
 }
 
 }  // namespace

@@ -70,7 +70,7 @@ TEST_CASE_FIXTURE(Exporting, "a watermark stays below a write until its receiver
   CHECK(logs.limit_watermark(1, 500) == 99);
   CHECK(logs.take_written().size() == 1);
   CHECK(logs.limit_watermark(1, 500) == 99);
-  logs.publish({.owed = {{1, 100}}, .unshipped = 200});
+  logs.publish({.unsettled = {{1, 100}}, .unshipped = 200});
   CHECK((logs.limit_watermark(1, 500) == 99 && logs.limit_watermark(2, 500) == 199));
 }
 

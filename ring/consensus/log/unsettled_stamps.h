@@ -12,7 +12,7 @@
 
 namespace dyno {
 
-class OwedWrites {
+class UnsettledStamps {
  public:
   static constexpr Stamp kNone = UINT64_MAX;
 
