@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // The vectors of one field, by the numbers of their documents. A row is a vector, followed by its
-// sketch if the field has those. It never moves.
+// code if the field has those. It never moves.
 #pragma once
 
 #include <algorithm>
@@ -11,25 +11,25 @@
 #include <span>
 
 #include "engine/memory/containers.h"
+#include "engine/vectors/scalar_quantizer.h"
 #include "engine/vectors/space.h"
-#include "engine/vectors/vector_sketch.h"
 
 namespace dyno::vectors {
 
 class VectorRows final : public Space {
  public:
-  VectorRows(const VectorShape& shape, bool has_sketches)
+  VectorRows(const VectorShape& shape, bool is_quantized)
       : shape_(shape),
         width_(shape.width()),
         vector_bytes_(shape.vector_bytes()),
         distance_(distances_for(shape).front()),
-        sketcher_(has_sketches ? std::optional(Sketcher(shape)) : std::nullopt),
+        quantizer_(is_quantized ? std::optional(ScalarQuantizer(shape)) : std::nullopt),
         // With that size it begins at a cache line.
-        row_bytes_(sketcher_ ? (vector_bytes_ + sketcher_->sketch_bytes() + 63) / 64 * 64
-                             : vector_bytes_) {}
+        row_bytes_(quantizer_ ? (vector_bytes_ + quantizer_->code_bytes() + 63) / 64 * 64
+                              : vector_bytes_) {}
 
   [[nodiscard]] size_t row_bytes() const { return row_bytes_; }
-  [[nodiscard]] bool has_sketches() const { return sketcher_.has_value(); }
+  [[nodiscard]] bool is_quantized() const { return quantizer_.has_value(); }
   // These two REQUIRE that it is set.
   [[nodiscard]] const char* at(DocId doc) const override { return rows_[doc].get(); }
   [[nodiscard]] std::span<const char> vector_at(DocId doc) const {
@@ -52,10 +52,10 @@ class VectorRows final : public Space {
     return distance_(vector, at(doc), width_);
   }
   [[gnu::always_inline]] void prefetch(DocId doc) const { prefetch_bytes(at(doc), vector_bytes_); }
-  // By the sketches, where they will do.
+  // By the codes, where they will do.
   [[nodiscard]] double rough_distance(const char* row, DocId doc) const override {
-    if (!sketcher_) return distance(row, doc);
-    const auto rough = sketcher_->distance(row + vector_bytes_, at(doc) + vector_bytes_);
+    if (!quantizer_) return distance(row, doc);
+    const auto rough = quantizer_->distance(row + vector_bytes_, at(doc) + vector_bytes_);
     return rough ? *rough : distance(row, doc);
   }
   void measure(const char* row, std::span<Neighbour> some) const override {
@@ -76,19 +76,19 @@ class VectorRows final : public Space {
   };
 
   [[gnu::always_inline]] void prefetch_rough(DocId doc) const {
-    if (!sketcher_) return prefetch_bytes(at(doc), vector_bytes_);
-    prefetch_bytes(at(doc) + vector_bytes_, sketcher_->sketch_bytes());
+    if (!quantizer_) return prefetch_bytes(at(doc), vector_bytes_);
+    prefetch_bytes(at(doc) + vector_bytes_, quantizer_->code_bytes());
   }
   void fill(std::span<const char> vector, char* row) const {
     std::ranges::copy(vector, row);
-    if (sketcher_) sketcher_->draw(row, row + vector_bytes_);
+    if (quantizer_) quantizer_->encode(row, row + vector_bytes_);
   }
 
   VectorShape shape_;
   size_t width_;
   size_t vector_bytes_;
   Distance distance_;
-  std::optional<Sketcher> sketcher_;
+  std::optional<ScalarQuantizer> quantizer_;
   size_t row_bytes_;
   memory::Vector<std::unique_ptr<char, Release>> rows_;
 };

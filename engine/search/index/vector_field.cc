@@ -110,7 +110,7 @@ std::optional<std::vector<Neighbour>> VectorField::walk_rows(std::span<const cha
                       {.visits_max = index_->graph().size() / 2, .steps_max = SIZE_MAX});
   if (nodes.size() < count) return std::nullopt;
   const double last = nodes[count - 1].distance;
-  double reach = rows_.has_sketches() ? std::max(last, last * kMargin) : last;
+  double reach = rows_.is_quantized() ? std::max(last, last * kMargin) : last;
   // A twin may be a little nearer than its node.
   if (index_->has_twins() && shape_.metric != Metric::kInnerProduct) {
     const double slack = 4 * std::sqrt(rows_.tolerance_of(vector.data()));

@@ -21,7 +21,7 @@ class VectorField : public memory::Counted {
   explicit VectorField(const Field& field)
       : shape_(field.shape),
         has_several_(field.has_several_vectors()),
-        rows_(field.shape, field.has_graph && vectors::Sketcher::suits(field.shape)) {
+        rows_(field.shape, field.has_graph && vectors::ScalarQuantizer::suits(field.shape)) {
     if (field.has_graph) index_.emplace(rows_, field.links, field.building_breadth);
   }
   VectorField(const VectorField&) = delete;

@@ -17,7 +17,7 @@ class FloatRows final : public Rows {
  public:
   explicit FloatRows(size_t dimensions)
       : shape_{dimensions, vectors::Component::kFloat32, vectors::Metric::kCosine},
-        rows_(shape_, vectors::Sketcher::suits(shape_)) {}
+        rows_(shape_, vectors::ScalarQuantizer::suits(shape_)) {}
 
   void set(DocId doc, const Embedding& embedding) override { rows_.set(doc, padded(embedding)); }
   void erase(DocId doc) override { rows_.erase(doc); }

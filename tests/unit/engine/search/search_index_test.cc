@@ -99,7 +99,7 @@ TEST_CASE("a sketch is near the distance, or leaves it to the vectors") {
     // Far from the origin, a byte cannot tell them apart.
     for (const double offset : {0.0, 1000.0, 1e6}) {
       const search::VectorShape shape{100, Component::kFloat32, metric};
-      vectors::VectorRows rows(shape, /*has_sketches=*/true);
+      vectors::VectorRows rows(shape, /*is_quantized=*/true);
       for (DocId doc = 0; doc < 50; ++doc) {
         std::vector<double> numbers(shape.dimensions);
         for (double& number : numbers) number = static_cast<double>(random() % 1000) - 500;

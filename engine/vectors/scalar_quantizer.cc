@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "engine/vectors/vector_sketch.h"
+#include "engine/vectors/scalar_quantizer.h"
 
 #include <algorithm>
 #include <cmath>
@@ -102,7 +102,7 @@ std::vector<ByteProduct> bit_differences() {
   return all;
 }
 
-void Sketcher::draw(const char* vector, char* sketch) const {
+void ScalarQuantizer::encode(const char* vector, char* code) const {
   // Beyond so many times the loss, a distance errs by about 1%. In many dimensions, errors cancel.
   const double doubt = std::max(100.0, 40'000.0 / static_cast<double>(shape_.dimensions));
   constexpr double kLeast = 1e-100;
@@ -115,13 +115,13 @@ void Sketcher::draw(const char* vector, char* sketch) const {
   for (size_t i = 0; i < numbers.size(); ++i) {
     const double steps = numbers[i] * steps_of_one;
     const int rounded = static_cast<int>(steps + 128.5) - 128;
-    sketch[i] = static_cast<char>(rounded);
+    code[i] = static_cast<char>(rounded);
     lost += (steps - rounded) * (steps - rounded);
   }
-  std::fill(sketch + numbers.size(), sketch + width_, 0);
-  const Measures measures{step, step * step * product_(sketch, sketch, width_),
+  std::fill(code + numbers.size(), code + width_, 0);
+  const Measures measures{step, step * step * product_(code, code, width_),
                           peak == kLeast ? HUGE_VAL : doubt * step * step * lost};
-  std::memcpy(sketch + width_, &measures, sizeof measures);
+  std::memcpy(code + width_, &measures, sizeof measures);
 }
 
 }  // namespace dyno::vectors

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // A vector with a byte for each component. A walk through a graph waits mostly for memory, and
-// reads a quarter as much of sketches. Each knows how much it has lost, so that vectors which
+// reads a quarter as much of codes. Each knows how much it has lost, so that vectors which
 // differ by little more than that are compared exactly.
 #pragma once
 
@@ -22,22 +22,22 @@ using ByteProduct = int32_t (*)(const char* a, const char* b, size_t width);
 // The same for the number of bits that differ. REQUIRES: `width` is a multiple of 8.
 [[nodiscard]] std::vector<ByteProduct> bit_differences();
 
-class Sketcher {
+class ScalarQuantizer {
  public:
-  // Sketches spare little of short or narrow vectors. Nor does any bound tell when they blur the
+  // Codes spare little of short or narrow vectors. Nor does any bound tell when they blur the
   // order of inner products.
   [[nodiscard]] static bool suits(const VectorShape& shape) {
     return shape.dimensions > 48 && !shape.is_narrow() && shape.metric != Metric::kInnerProduct;
   }
   // REQUIRES: suits().
-  explicit Sketcher(const VectorShape& shape)
+  explicit ScalarQuantizer(const VectorShape& shape)
       : shape_(shape),
         width_((shape.dimensions + 63) / 64 * 64),
         share_(shape.metric == Metric::kCosine ? 0.5 : 1),
         product_(byte_products().front()) {}
 
-  [[nodiscard]] size_t sketch_bytes() const { return width_ + sizeof(Measures); }
-  void draw(const char* vector, char* sketch) const;
+  [[nodiscard]] size_t code_bytes() const { return width_ + sizeof(Measures); }
+  void encode(const char* vector, char* code) const;
   // Within some percent of the vectors' distance; nothing if it might not be.
   [[nodiscard]] std::optional<double> distance(const char* a, const char* b) const {
     Measures x;
