@@ -88,7 +88,7 @@ class Steward {
   // were last given these. Called before anything else, and not at all if there is no data.
   void begin(Stamp known, Stamp horizon, const Lineage& lineage = {});
   // The node is durable, and has these records of its logs. Before any event.
-  void use_disk(RecordDisk& disk, const StoredLogs& stored) { consensus_.use_disk(disk, stored); }
+  void use_disk(RaftDisk& disk, const StoredLogs& stored) { consensus_.use_disk(disk, stored); }
   // Like begin(): see Bootstrap::await_all().
   void await_all_donors() { data_.bootstrap.await_all(); }
   // Before begin(): damage has cost the data some keys. See rule 17 of completeness.h.

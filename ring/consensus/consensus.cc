@@ -50,7 +50,7 @@ Consensus::Consensus(const Topology& topology, NodeIndex self, uint64_t draw,
 
 Consensus::~Consensus() = default;
 
-void Consensus::use_disk(RecordDisk& disk, const StoredLogs& stored) {
+void Consensus::use_disk(RaftDisk& disk, const StoredLogs& stored) {
   context_.disk = &disk;
   kept_ = read_logs(stored);
   rollbacks_->use_disk(disk, stored.records);
@@ -90,7 +90,7 @@ bool Consensus::has_dirty_keys() const {
 }
 
 void Consensus::erase_log(GroupId id, std::span<const SharedEntry> entries) const {
-  const EntryLog none;
+  const RaftLog none;
   LogRecords records(id, none, context_.disk);
   for (const SharedEntry& entry : entries) records.erase(*entry);
   records.erase_all();

@@ -51,7 +51,7 @@ class Consensus {
   ~Consensus();
 
   // The node is durable, and has these records. Before anything else.
-  void use_disk(RecordDisk& disk, const StoredLogs& stored);
+  void use_disk(RaftDisk& disk, const StoredLogs& stored);
   // Another epoch is installed. `is_filled`: the node has taken part in the one before.
   void follow(Now now, const Topology& before, bool is_filled);
   void link_up(NodeIndex node);

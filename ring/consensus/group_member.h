@@ -47,7 +47,7 @@ struct MemberContext {
   StoreClock& clock;
   AntiEntropy& repair;
   SharedLogs& shared;
-  RecordDisk* disk = nullptr;
+  RaftDisk* disk = nullptr;
   uint64_t draw = 0;
   uint64_t kept_bytes_max = 0;  // Of applied entries that other members lack.
 };
@@ -192,7 +192,7 @@ class GroupMember {
   const Group group_;
   const MemberContext context_;
   const LogLinks& links_;
-  EntryLog log_;
+  RaftLog log_;
   uint64_t commit_ = 0;
   uint64_t ended_term_ = 0;    // That of its last leader state that has stepped down.
   uint64_t cleaned_term_ = 0;  // See KeptState.

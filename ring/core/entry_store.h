@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // The part of the store (store.h) for the entries of a group's log
-// (ring/consensus/log/entry_log.h), whose frames have one token each, or are flushes.
+// (ring/consensus/log/raft_log.h), whose frames have one token each, or are flushes.
 #pragma once
 
 #include <cstdint>

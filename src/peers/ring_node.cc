@@ -18,7 +18,7 @@
 #include "src/peers/members/catalog_keeper.h"
 #include "src/peers/members/epoch_log.h"
 #include "src/peers/news/client_news.h"
-#include "src/peers/store/log_record_disk.h"
+#include "src/peers/store/node_raft_disk.h"
 #include "src/peers/store/steward_store.h"
 #include "src/storage/disk_tier.h"
 #include "src/storage/log/record_names.h"
@@ -262,8 +262,8 @@ void RingNode::begin_with(const Storage::Kept& kept) {
 
 void RingNode::open_logs(LogDisk& lane_log) {
   Storage& storage = *context_.disks.storage();
-  log_records_ = std::make_unique<LogRecordDisk>(storage, context_.config.storage, lane_log,
-                                                 identity_.claim.draw);
+  log_records_ = std::make_unique<NodeRaftDisk>(storage, context_.config.storage, lane_log,
+                                                identity_.claim.draw);
   storage.log().put_ahead(logs_);
   steward_->use_disk(*log_records_, storage.take_stored_logs());
 }

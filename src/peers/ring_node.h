@@ -193,7 +193,7 @@ class RingNode final : public RingListener, public NewsHost {
   ConflictLog conflict_log_;
   ClockGuard clock_guard_;
   SharedLogs logs_;
-  std::unique_ptr<RecordDisk> log_records_;     // Null unless the node is durable.
+  std::unique_ptr<RaftDisk> log_records_;       // Null unless the node is durable.
   const std::unique_ptr<Replica> own_replica_;  // Null if a durable single node had one already.
   Replica& replica_;
   Origin origin_;

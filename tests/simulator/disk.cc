@@ -56,7 +56,7 @@ void Disk::hand_over(Stamp clock) {
   handed_ = records_.size();
 }
 
-// As src/peers/store/log_record_disk.cc.
+// As src/peers/store/node_raft_disk.cc.
 std::string Disk::survival() {
   if (awaited_ == Awaited::kNothing) return "of " + std::to_string(incarnation_);
   return std::to_string(copy_) + (awaited_ == Awaited::kSync ? "" : " " + std::to_string(boots_));

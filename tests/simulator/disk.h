@@ -24,11 +24,11 @@
 #include "ring/consensus/proposals/shared_logs.h"
 #include "ring/core/log_disk.h"
 #include "tests/simulator/conditions.h"
-#include "tests/support/model_record_disk.h"
+#include "tests/support/model_raft_disk.h"
 
 namespace dyno::simulator {
 
-class Disk final : public FrameLog, public LogDisk, public RecordDisk {
+class Disk final : public FrameLog, public LogDisk, public RaftDisk {
  public:
   // `syncs_known`: keep_known() counts only what survives a loss of power.
   void use(bool syncs_known) { syncs_known_ = syncs_known; }
@@ -124,7 +124,7 @@ class Disk final : public FrameLog, public LogDisk, public RecordDisk {
   void cut(size_t count);
 
   std::vector<Change> appended_;
-  ModelRecordDisk puts_;  // Those that are not handed over.
+  ModelRaftDisk puts_;  // Those that are not handed over.
   SharedLogs* logs_ = nullptr;
   Awaited awaited_ = Awaited::kNothing;
   uint32_t incarnation_ = 0;

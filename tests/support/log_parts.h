@@ -11,7 +11,7 @@
 #include <utility>
 #include <vector>
 
-#include "ring/consensus/log/entry_log.h"
+#include "ring/consensus/log/raft_log.h"
 #include "ring/consensus/raft/log_links.h"
 #include "ring/core/machine.h"
 #include "tests/support/changing_ring.h"
@@ -19,7 +19,7 @@
 
 namespace dyno {
 
-inline SharedEntry append_entry(EntryLog& log, uint64_t term, std::string frames = "",
+inline SharedEntry append_entry(RaftLog& log, uint64_t term, std::string frames = "",
                                 bool is_own = false) {
   log.append(std::make_shared<const LogEntry>(LogEntry{.term = term,
                                                        .index = log.last() + 1,
@@ -30,7 +30,7 @@ inline SharedEntry append_entry(EntryLog& log, uint64_t term, std::string frames
 }
 
 // One for each term.
-inline void append_entries(EntryLog& log, const std::vector<uint64_t>& terms) {
+inline void append_entries(RaftLog& log, const std::vector<uint64_t>& terms) {
   for (const uint64_t term : terms) append_entry(log, term);
 }
 
@@ -50,7 +50,7 @@ struct LogParts : SentMessages {
                  {{.is_up = true, .rank = 1},
                   {.is_linked = true, .is_up = true, .rank = 2},
                   {.is_linked = true, .is_up = true, .rank = 3}}};
-  EntryLog log;
+  RaftLog log;
 };
 
 }  // namespace dyno

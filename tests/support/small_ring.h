@@ -18,7 +18,7 @@
 #include "ring/lane.h"
 #include "ring/steward.h"
 #include "tests/support/model_log_disk.h"
-#include "tests/support/model_record_disk.h"
+#include "tests/support/model_raft_disk.h"
 
 namespace dyno {
 
@@ -383,7 +383,7 @@ class SmallRing {
   Topology topology;
   Now now{1'000'000, 1'800'000'000'000};
   std::array<ModelLogDisk, kNodes> logs;
-  std::array<ModelRecordDisk, kNodes> disks;
+  std::array<ModelRaftDisk, kNodes> disks;
   std::vector<std::unique_ptr<RegisterStore>> stores;
   std::array<std::unique_ptr<SharedLogs>, kNodes> shared_logs;
   std::array<std::unique_ptr<Steward>, kNodes> stewards;

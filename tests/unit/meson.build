@@ -130,7 +130,7 @@ unit_names = [
   'ring/consensus/consensus',
   'ring/consensus/apply/dirty_keys',
   'ring/consensus/raft/election',
-  'ring/consensus/log/entry_log',
+  'ring/consensus/log/raft_log',
   'ring/consensus/raft/followers',
   'ring/consensus/group_member',
   'ring/consensus/log/groups',

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// An entry of a group's log (ring/consensus/log/entry_log.h). Its frames (delta.h) are the same
+// An entry of a group's log (ring/consensus/log/raft_log.h). Its frames (delta.h) are the same
 // bytes in the leader's memory, on the wire, and in the write-ahead log of each member.
 #pragma once
 

@@ -15,7 +15,7 @@ constexpr size_t kTurnBytes = size_t{256} << 10;
 constexpr int64_t kMergeAgainUs = kMicrosPerMs;
 
 // The log has all entries that follow those of the term, and none has a write or a seal.
-bool is_idle_after(const EntryLog& log, uint64_t term) {
+bool is_idle_after(const RaftLog& log, uint64_t term) {
   for (uint64_t index = log.last(); log.term_at(index) != term; --index) {
     if (index <= log.base()) return false;
     if (log.at(index)->has_writes() || log.at(index)->seal != 0) return false;

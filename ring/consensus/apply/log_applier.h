@@ -12,7 +12,7 @@
 
 #include "ring/consensus/apply/catch_up.h"
 #include "ring/consensus/apply/dirty_keys.h"
-#include "ring/consensus/log/entry_log.h"
+#include "ring/consensus/log/raft_log.h"
 #include "ring/consensus/log/reply_table.h"
 #include "ring/core/entry_store.h"
 #include "ring/core/machine.h"
@@ -21,7 +21,7 @@ namespace dyno {
 
 class LogApplier {
  public:
-  LogApplier(GroupId group, const EntryLog& log, EntryStore& store, KeyCatchUp& catch_up,
+  LogApplier(GroupId group, const RaftLog& log, EntryStore& store, KeyCatchUp& catch_up,
              DirtyKeys& dirty)
       : group_(group), log_(log), store_(store), catch_up_(catch_up), dirty_(dirty) {}
 
@@ -107,7 +107,7 @@ class LogApplier {
   [[nodiscard]] bool clean_keys(Now now);
 
   const GroupId group_;
-  const EntryLog& log_;
+  const RaftLog& log_;
   EntryStore& store_;
   KeyCatchUp& catch_up_;
   DirtyKeys& dirty_;

@@ -17,7 +17,7 @@ constexpr uint64_t kPinnedBytesMax = uint64_t{8} << 20;
 
 }  // namespace
 
-TransactionResolver::TransactionResolver(SharedLeaderState leader_state, const EntryLog& log,
+TransactionResolver::TransactionResolver(SharedLeaderState leader_state, const RaftLog& log,
                                          const OpenTransactions& open, SharedLogs& logs,
                                          EntryStore& store)
     : leader_state_(std::move(leader_state)),

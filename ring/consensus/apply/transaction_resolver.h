@@ -39,7 +39,7 @@ class TransactionResolver {
   };
 
   // REQUIRES: `open` has read the leader state's first entry.
-  TransactionResolver(SharedLeaderState leader_state, const EntryLog& log,
+  TransactionResolver(SharedLeaderState leader_state, const RaftLog& log,
                       const OpenTransactions& open, SharedLogs& logs, EntryStore& store);
   ~TransactionResolver();
   TransactionResolver(const TransactionResolver&) = delete;
@@ -66,7 +66,7 @@ class TransactionResolver {
   void restate(uint64_t commit);
 
   const SharedLeaderState leader_state_;
-  const EntryLog& log_;
+  const RaftLog& log_;
   const OpenTransactions& open_;
   SharedLogs& logs_;
   std::deque<Asked> asked_;

@@ -1,6 +1,6 @@
 ring_sources += files(
-  'entry_log.cc',
   'groups.cc',
+  'raft_log.cc',
   'reply_table.cc',
   'transaction_records.cc',
 )

@@ -14,7 +14,7 @@
 #include <utility>
 #include <vector>
 
-#include "ring/consensus/log/entry_log.h"
+#include "ring/consensus/log/raft_log.h"
 
 namespace dyno {
 

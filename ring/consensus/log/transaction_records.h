@@ -20,8 +20,8 @@
 #include <vector>
 
 #include "protocol/log_messages.h"
-#include "ring/consensus/log/entry_log.h"
 #include "ring/consensus/log/groups.h"
+#include "ring/consensus/log/raft_log.h"
 
 namespace dyno {
 
@@ -69,7 +69,7 @@ class OpenTransactions {
     std::vector<GroupTerm> others;
   };
 
-  explicit OpenTransactions(const EntryLog& log) : log_(log) {}
+  explicit OpenTransactions(const RaftLog& log) : log_(log) {}
 
   // The log has lost entries that were read, or has skipped some.
   void begin_anew();
@@ -91,7 +91,7 @@ class OpenTransactions {
   void add(uint64_t index, const TransactionRecord& record);
   void erase(TransactionId id);
 
-  const EntryLog& log_;
+  const RaftLog& log_;
   uint64_t read_ = 0;
   std::map<TransactionId, Open> open_;
   std::multiset<uint64_t> indexes_;

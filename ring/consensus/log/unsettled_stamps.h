@@ -8,7 +8,7 @@
 #include <cstdint>
 #include <deque>
 
-#include "ring/consensus/log/entry_log.h"
+#include "ring/consensus/log/raft_log.h"
 
 namespace dyno {
 

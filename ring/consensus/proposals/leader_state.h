@@ -21,8 +21,8 @@
 #include <utility>
 #include <vector>
 
-#include "ring/consensus/log/entry_log.h"
 #include "ring/consensus/log/groups.h"
+#include "ring/consensus/log/raft_log.h"
 #include "ring/consensus/log/reply_table.h"
 
 namespace dyno {

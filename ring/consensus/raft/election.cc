@@ -20,7 +20,7 @@ constexpr int kDoublingsMax = 4;
 
 }  // namespace
 
-Election::Election(const Group& group, const LogLinks& links, const EntryLog& log, Kept kept,
+Election::Election(const Group& group, const LogLinks& links, const RaftLog& log, Kept kept,
                    int64_t promised_us)
     : group_(group),
       links_(links),

@@ -17,7 +17,7 @@
 #include <vector>
 
 #include "protocol/log_messages.h"
-#include "ring/consensus/log/entry_log.h"
+#include "ring/consensus/log/raft_log.h"
 #include "ring/consensus/raft/log_links.h"
 #include "ring/core/machine.h"
 
@@ -39,7 +39,7 @@ class Election {
   };
 
   // `promised_us`: until when an earlier process may have promised not to vote.
-  Election(const Group& group, const LogLinks& links, const EntryLog& log, Kept kept,
+  Election(const Group& group, const LogLinks& links, const RaftLog& log, Kept kept,
            int64_t promised_us);
 
   [[nodiscard]] const Kept& kept() const { return kept_; }
@@ -84,7 +84,7 @@ class Election {
 
   const Group& group_;
   const LogLinks& links_;
-  const EntryLog& log_;
+  const RaftLog& log_;
   Kept kept_;
   Part part_ = Part::kFollower;
   bool knows_term_;

@@ -21,7 +21,7 @@ constexpr int64_t kTellCommitUs = 2 * kMicrosPerMs;
 
 }  // namespace
 
-Followers::Followers(Now now, const Group& group, const LogLinks& links, const EntryLog& log,
+Followers::Followers(Now now, const Group& group, const LogLinks& links, const RaftLog& log,
                      uint64_t term)
     : group_(group), links_(links), log_(log), term_(term) {
   for (const NodeIndex node : group.members) {

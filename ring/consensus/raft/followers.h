@@ -16,7 +16,7 @@
 #include <vector>
 
 #include "protocol/log_messages.h"
-#include "ring/consensus/log/entry_log.h"
+#include "ring/consensus/log/raft_log.h"
 #include "ring/consensus/raft/lease_grant.h"
 #include "ring/consensus/raft/log_links.h"
 #include "ring/core/machine.h"
@@ -55,7 +55,7 @@ class Followers {
     LeaseGrant reads = {};
   };
 
-  Followers(Now now, const Group& group, const LogLinks& links, const EntryLog& log, uint64_t term);
+  Followers(Now now, const Group& group, const LogLinks& links, const RaftLog& log, uint64_t term);
 
   void link_up(NodeIndex node);
   // See GroupMember.
@@ -94,7 +94,7 @@ class Followers {
 
   const Group& group_;
   const LogLinks& links_;
-  const EntryLog& log_;
+  const RaftLog& log_;
   const uint64_t term_;
   std::vector<Follower> followers_;
   bool allows_reads_ = false;

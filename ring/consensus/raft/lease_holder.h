@@ -11,7 +11,7 @@
 #include <vector>
 
 #include "protocol/log_messages.h"
-#include "ring/consensus/log/entry_log.h"
+#include "ring/consensus/log/raft_log.h"
 #include "ring/consensus/log/transaction_records.h"
 #include "ring/consensus/raft/read_lease.h"
 #include "ring/core/entry_store.h"
@@ -29,7 +29,7 @@ class LeaseHolder {
     int64_t expired_ms = 0;  // It may now remove keys with deadlines up to then.
   };
 
-  LeaseHolder(const EntryLog& log, const OpenTransactions& open, EntryStore& store)
+  LeaseHolder(const RaftLog& log, const OpenTransactions& open, EntryStore& store)
       : log_(log), open_(open), store_(store) {}
   ~LeaseHolder() { drop(); }
   LeaseHolder(const LeaseHolder&) = delete;
@@ -57,7 +57,7 @@ class LeaseHolder {
   // The entry `index`, or an earlier one, has what the transaction has written.
   void unpin(const std::vector<Place>& places, uint64_t index);
 
-  const EntryLog& log_;
+  const RaftLog& log_;
   const OpenTransactions& open_;
   EntryStore& store_;
   const SharedReadLease lease_ = std::make_shared<ReadLease>();

@@ -9,7 +9,7 @@
 #include <vector>
 
 #include "protocol/log_messages.h"
-#include "ring/consensus/log/entry_log.h"
+#include "ring/consensus/log/raft_log.h"
 
 namespace dyno {
 
@@ -24,7 +24,7 @@ class LogReceiver {
     bool has_all = false;  // Of what the leader had when this member first heard from it.
   };
 
-  explicit LogReceiver(EntryLog& log) : log_(log) {}
+  explicit LogReceiver(RaftLog& log) : log_(log) {}
 
   // `applied`: entries after it are not dropped while they may be committed. REQUIRES: it is from
   // the leader of the latest term.
@@ -40,7 +40,7 @@ class LogReceiver {
                                 Changes* changes);
   [[nodiscard]] bool add_pieces(const Append& message, uint64_t* commit, Changes* changes);
 
-  EntryLog& log_;
+  RaftLog& log_;
   Appended answer_;
   uint64_t matched_ = 0;     // The log is the leader's up to here.
   uint64_t first_last_ = 0;  // Append::last of the term's first message.

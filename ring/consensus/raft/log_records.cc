@@ -64,12 +64,12 @@ std::map<GroupId, KeptLog> read_logs(const StoredLogs& stored) {
   return logs;
 }
 
-LogRecords::LogRecords(GroupId group, const EntryLog& log, RecordDisk* disk)
+LogRecords::LogRecords(GroupId group, const RaftLog& log, RaftDisk* disk)
     : group_(group), log_(log), disk_(disk) {}
 
-std::vector<SharedEntry> LogRecords::restore(KeptLog* kept, EntryLog* log) {
+std::vector<SharedEntry> LogRecords::restore(KeptLog* kept, RaftLog* log) {
   KeptState& state = kept->state;
-  EntryLog terms;
+  RaftLog terms;
   terms.reset(UINT64_MAX, state.history);
   std::vector<SharedEntry> strays;
   std::map<uint64_t, SharedEntry> members;

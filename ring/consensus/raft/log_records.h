@@ -18,7 +18,7 @@
 #include <utility>
 #include <vector>
 
-#include "ring/consensus/log/entry_log.h"
+#include "ring/consensus/log/raft_log.h"
 #include "ring/consensus/raft/election.h"
 #include "ring/core/log_disk.h"
 #include "ring/core/machine.h"
@@ -30,9 +30,9 @@ inline constexpr std::string_view kLogRecordPrefix = "log:";
 using Records = std::vector<std::pair<std::string, std::string>>;
 
 // For the thread of lane 0. No call waits.
-class RecordDisk {
+class RaftDisk {
  public:
-  virtual ~RecordDisk() = default;
+  virtual ~RaftDisk() = default;
 
   // Without bytes, the record is erased.
   virtual void put(std::string_view name, std::string_view bytes) = 0;
@@ -84,11 +84,11 @@ struct StoredLogs {
 class LogRecords {
  public:
   // `disk` is null on a node that keeps nothing.
-  LogRecords(GroupId group, const EntryLog& log, RecordDisk* disk);
+  LogRecords(GroupId group, const RaftLog& log, RaftDisk* disk);
 
   // Makes the log what the disk has, and returns the entries that do not belong to it. Takes all
   // promises out of `kept->state` that the disk may not have kept.
-  [[nodiscard]] std::vector<SharedEntry> restore(KeptLog* kept, EntryLog* log);
+  [[nodiscard]] std::vector<SharedEntry> restore(KeptLog* kept, RaftLog* log);
   // Writes the state and the new entries, and erases those that are no longer needed. Call it
   // before the log is trimmed. The entries from `needed` on stay in any case. While the member
   // `is_dirty`, so do its own with records of transactions, which may name dirty keys.
@@ -126,8 +126,8 @@ class LogRecords {
   void erase_through(uint64_t index);
 
   const GroupId group_;
-  const EntryLog& log_;
-  RecordDisk* const disk_;
+  const RaftLog& log_;
+  RaftDisk* const disk_;
   KeptState saved_;
   int64_t due_us_ = kNever;
   uint64_t recoveries_ = 0;

@@ -44,7 +44,7 @@ bool covers_position(const StartList& list, const StartPosition& position) {
 
 }  // namespace
 
-void RollbackGuard::use_disk(RecordDisk& disk, const Records& records) {
+void RollbackGuard::use_disk(RaftDisk& disk, const Records& records) {
   disk_ = &disk;
   for (const auto& [name, bytes] : records) {
     if (StartList list; name == kOwnStartsRecord && read_body(bytes, &list)) own_ = std::move(list);

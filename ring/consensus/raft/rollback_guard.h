@@ -33,7 +33,7 @@ class RollbackGuard {
   RollbackGuard(const LogLinks& links, uint64_t draw) : links_(links), draw_(draw) {}
 
   // The node is durable, and has these records. Before begin().
-  void use_disk(RecordDisk& disk, const Records& records);
+  void use_disk(RaftDisk& disk, const Records& records);
   // `remembers`: some member of this node relies on what earlier processes have stored.
   void begin(Now now, bool remembers);
 
@@ -58,7 +58,7 @@ class RollbackGuard {
 
   const LogLinks& links_;
   const uint64_t draw_;
-  RecordDisk* disk_ = nullptr;
+  RaftDisk* disk_ = nullptr;
   uint64_t recoveries_ = 0;
 
   StartList own_;

@@ -265,7 +265,7 @@ TEST_CASE("durable nodes that all restart have a write that no follower had merg
 TEST_CASE("a member whose disk is behind a peer's memory of it elects nobody who lacks a write") {
   Story story(/*is_durable=*/true);
   story.pass(500);
-  const ModelRecordDisk snapshot = story.disks[1];
+  const ModelRaftDisk snapshot = story.disks[1];
   const auto registers = story.stores[1]->registers;
   REQUIRE(story.command(0, "b=seen") == "0 OK");
   story.pass(500);

@@ -8,7 +8,7 @@
 #include "ring/core/planted_fault.h"
 #include "tests/support/finds.h"
 #include "tests/support/log_parts.h"
-#include "tests/support/model_record_disk.h"
+#include "tests/support/model_raft_disk.h"
 #include "tests/support/small_ring.h"
 
 namespace dyno::group_member_test {
@@ -76,7 +76,7 @@ struct Restarted : LogParts {
   RegisterStore store{1};
   AntiEntropy repair{topology, 0, {}, store, store, outbox};
   SharedLogs shared{1, /*is_durable=*/false};
-  ModelRecordDisk disk;
+  ModelRaftDisk disk;
   const MemberContext context{links, store, store, repair, shared, &disk, 100, 1 << 20};
   std::unique_ptr<GroupMember> member;
   std::vector<SharedEntry> committed;

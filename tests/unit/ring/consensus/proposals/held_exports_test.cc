@@ -5,7 +5,7 @@
 
 #include <doctest/doctest.h>
 
-#include "tests/support/model_record_disk.h"
+#include "tests/support/model_raft_disk.h"
 
 namespace dyno::held_exports_test {
 namespace {
@@ -76,7 +76,7 @@ TEST_CASE_FIXTURE(Exporting, "a watermark stays below a write until its receiver
 
 TEST_CASE_FIXTURE(Exporting, "the disk gets each entry once, and then it takes no more") {
   const uint64_t index = write();
-  ModelRecordDisk disk;
+  ModelRaftDisk disk;
   disk.put_ahead(logs);
   const std::map<GroupId, KeptLog> kept = read_logs(disk.stored());
   CHECK((kept.at(1).entries.at(0)->frames == "x" && kept.at(1).entries.at(0)->is_own));

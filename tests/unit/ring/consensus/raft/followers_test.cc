@@ -56,7 +56,7 @@ struct Pair : LogParts {
 
   std::unique_ptr<Followers> followers;
   uint64_t leader_commit = 0;
-  EntryLog copy;
+  RaftLog copy;
   LogReceiver receiver{copy};
   uint64_t commit = 0;
   uint64_t applied = 0;

@@ -6,7 +6,7 @@
 #include <doctest/doctest.h>
 
 #include "tests/support/log_parts.h"
-#include "tests/support/model_record_disk.h"
+#include "tests/support/model_raft_disk.h"
 
 namespace dyno::log_records_test {
 namespace {
@@ -15,14 +15,14 @@ constexpr GroupId kGroup = 3;
 
 // A process that begins on what the disk has.
 struct Restarted {
-  explicit Restarted(ModelRecordDisk found) : disk(std::move(found)) {
+  explicit Restarted(ModelRaftDisk found) : disk(std::move(found)) {
     kept = read_logs(disk.stored())[kGroup];
     strays = records.restore(&kept, &log);
   }
   [[nodiscard]] bool has_forgotten() const { return kept.state.election.has_forgotten; }
 
-  ModelRecordDisk disk;
-  EntryLog log;
+  ModelRaftDisk disk;
+  RaftLog log;
   LogRecords records{kGroup, log, &disk};
   KeptLog kept;
   std::vector<SharedEntry> strays;
@@ -35,8 +35,8 @@ struct Saving {
   }
 
   Now now;
-  ModelRecordDisk disk;
-  EntryLog log;
+  ModelRaftDisk disk;
+  RaftLog log;
   LogRecords records{kGroup, log, &disk};
   KeptState state{.election = {2, 1, false}, .is_caught_up = true, .has_lost = false};
 };
@@ -139,7 +139,7 @@ TEST_CASE_FIXTURE(Saving, "all is written again when the disk has dropped writes
 }
 
 TEST_CASE("without a disk, all counts at once") {
-  EntryLog log;
+  RaftLog log;
   LogRecords records(kGroup, log, nullptr);
   append_entry(log, 1);
   CHECK((records.stored() == 1 && records.has_vote()));

@@ -69,7 +69,7 @@ struct Reader : LogParts {
 
   Followers followers{now, group, links, log, kTerm};
   uint64_t commit = 0;
-  EntryLog copy;
+  RaftLog copy;
   LogReceiver receiver{copy};
   OpenTransactions open{copy};
   RegisterStore store{1};

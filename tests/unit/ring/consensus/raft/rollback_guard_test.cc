@@ -8,7 +8,7 @@
 #include <optional>
 
 #include "tests/support/log_parts.h"
-#include "tests/support/model_record_disk.h"
+#include "tests/support/model_raft_disk.h"
 
 namespace dyno::rollback_guard_test {
 namespace {
@@ -18,7 +18,7 @@ using Finding = RollbackGuard::Finding;
 // Two nodes, each of which is node 1 to the other.
 struct Pair : LogParts {
   struct Node {
-    ModelRecordDisk disk;
+    ModelRaftDisk disk;
     std::optional<RollbackGuard> guard;
   };
 
@@ -83,7 +83,7 @@ TEST_CASE_FIXTURE(Pair, "a peer hears of no position that a crash could lose") {
 }
 
 TEST_CASE_FIXTURE(Pair, "a node that lacks what its peer remembers has gone back") {
-  ModelRecordDisk snapshot = own.disk;
+  ModelRaftDisk snapshot = own.disk;
   SUBCASE("a step") {
     write();
     REQUIRE(!tell());
@@ -115,7 +115,7 @@ TEST_CASE_FIXTURE(Pair, "a node that lacks what its peer remembers has gone back
 }
 
 TEST_CASE_FIXTURE(Pair, "the first message on the peer's own link tells it too") {
-  const ModelRecordDisk snapshot = own.disk;
+  const ModelRaftDisk snapshot = own.disk;
   write();
   REQUIRE(!tell());
   own.disk = snapshot;

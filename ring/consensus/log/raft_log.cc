@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "ring/consensus/log/entry_log.h"
+#include "ring/consensus/log/raft_log.h"
 
 #include <algorithm>
 #include <utility>
@@ -30,21 +30,21 @@ uint64_t common_prefix(std::span<const TermStart> a, uint64_t a_last, std::span<
   return 0;
 }
 
-uint64_t EntryLog::term_at(uint64_t index) const {
+uint64_t RaftLog::term_at(uint64_t index) const {
   const auto later = std::ranges::upper_bound(history_, index, {}, &TermStart::first);
   return index > last() || later == history_.begin() ? 0 : std::prev(later)->term;
 }
 
-uint64_t EntryLog::bytes_through(uint64_t index) const {
+uint64_t RaftLog::bytes_through(uint64_t index) const {
   index = std::min(index, last());
   return index <= base_ ? base_bytes_ : held_[index - base_ - 1].bytes_through;
 }
 
-uint64_t EntryLog::bytes_between(uint64_t after, uint64_t through) const {
+uint64_t RaftLog::bytes_between(uint64_t after, uint64_t through) const {
   return through <= after ? 0 : bytes_through(through) - bytes_through(after);
 }
 
-void EntryLog::append(SharedEntry entry) {
+void RaftLog::append(SharedEntry entry) {
   DYNO_CHECK(entry->index == last() + 1 && entry->term >= last_term());
   if (entry->term != last_term()) history_.push_back({entry->term, entry->index});
   uint64_t bytes = bytes_through(last()) + allocated_bytes(sizeof(LogEntry)) + sizeof(Held);
@@ -54,7 +54,7 @@ void EntryLog::append(SharedEntry entry) {
   held_.push_back({std::move(entry), bytes});
 }
 
-std::vector<SharedEntry> EntryLog::truncate(uint64_t index) {
+std::vector<SharedEntry> RaftLog::truncate(uint64_t index) {
   DYNO_CHECK(index >= base_);
   std::vector<SharedEntry> removed;
   for (; last() > index; held_.pop_back()) removed.push_back(std::move(held_.back().entry));
@@ -62,7 +62,7 @@ std::vector<SharedEntry> EntryLog::truncate(uint64_t index) {
   return removed;
 }
 
-void EntryLog::trim(uint64_t index) {
+void RaftLog::trim(uint64_t index) {
   DYNO_CHECK(index <= last());
   for (; base_ < index; ++base_) {
     base_bytes_ = held_.front().bytes_through;
@@ -73,14 +73,14 @@ void EntryLog::trim(uint64_t index) {
   }
 }
 
-void EntryLog::reset(uint64_t index, std::vector<TermStart> history) {
+void RaftLog::reset(uint64_t index, std::vector<TermStart> history) {
   held_.clear();
   base_ = index;
   history_ = std::move(history);
   drop_later_terms();
 }
 
-void EntryLog::drop_later_terms() {
+void RaftLog::drop_later_terms() {
   std::erase_if(history_, [this](const TermStart& start) { return start.first > last(); });
 }
 

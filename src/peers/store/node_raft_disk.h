@@ -12,10 +12,10 @@
 
 namespace dyno {
 
-class LogRecordDisk final : public RecordDisk {
+class NodeRaftDisk final : public RaftDisk {
  public:
   // `lane_log` is that of lane 0. `draw` tells this process from others.
-  LogRecordDisk(Storage& storage, const Config::Storage& config, LogDisk& lane_log, uint64_t draw);
+  NodeRaftDisk(Storage& storage, const Config::Storage& config, LogDisk& lane_log, uint64_t draw);
 
   void put(std::string_view name, std::string_view bytes) override { log_.put(name, bytes); }
   void put_entry(GroupEntry entry) override { log_.put_entry(std::move(entry)); }

@@ -21,7 +21,7 @@ namespace dyno {
 [[nodiscard]] uint64_t common_prefix(std::span<const TermStart> a, uint64_t a_last,
                                      std::span<const TermStart> b, uint64_t b_last);
 
-class EntryLog {
+class RaftLog {
  public:
   [[nodiscard]] uint64_t base() const { return base_; }  // The index before the first entry.
   [[nodiscard]] uint64_t last() const { return base_ + held_.size(); }

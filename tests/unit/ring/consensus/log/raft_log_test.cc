@@ -1,19 +1,19 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // What a log knows of its entries, and of the writes that others may lack.
-#include "ring/consensus/log/entry_log.h"
+#include "ring/consensus/log/raft_log.h"
 
 #include <doctest/doctest.h>
 
 #include "ring/consensus/log/unsettled_stamps.h"
 #include "tests/support/log_parts.h"
 
-namespace dyno::entry_log_test {
+namespace dyno::raft_log_test {
 namespace {
 
 uint64_t common(const std::vector<uint64_t>& some, const std::vector<uint64_t>& others) {
-  EntryLog a;
-  EntryLog b;
+  RaftLog a;
+  RaftLog b;
   append_entries(a, some);
   append_entries(b, others);
   const uint64_t index = common_prefix(a.history(), a.last(), b.history(), b.last());
@@ -30,7 +30,7 @@ TEST_CASE("two logs are equal up to the shorter stretch of their last common ter
 }
 
 TEST_CASE("a trimmed entry leaves its term behind, and a truncated one nothing") {
-  EntryLog log;
+  RaftLog log;
   append_entries(log, {1, 1, 2, 3, 3});
   log.trim(2);
   CHECK((log.base() == 2 && log.term_at(1) == 1 && log.at(3)->term == 2));
@@ -42,7 +42,7 @@ TEST_CASE("a trimmed entry leaves its term behind, and a truncated one nothing")
 }
 
 TEST_CASE("old terms are forgotten, but never those of entries that are held") {
-  EntryLog log;
+  RaftLog log;
   for (uint64_t term = 1; term <= 100; ++term) append_entry(log, term);
   log.trim(50);
   CHECK(log.term_at(1) == 0);
@@ -50,7 +50,7 @@ TEST_CASE("old terms are forgotten, but never those of entries that are held") {
 }
 
 TEST_CASE("only entries that are held count as bytes") {
-  EntryLog log;
+  RaftLog log;
   for (int i = 0; i < 3; ++i) append_entry(log, 1, std::string(1000, 'x'));
   const uint64_t one = log.bytes_between(0, 1);
   CHECK(one > 1000);
@@ -82,4 +82,4 @@ TEST_CASE("of very many entries it may be told too old, but never too new") {
 }
 
 }  // namespace
-}  // namespace dyno::entry_log_test
+}  // namespace dyno::raft_log_test

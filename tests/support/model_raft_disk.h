@@ -41,7 +41,7 @@ struct LogPut {
   return stored;
 }
 
-struct ModelRecordDisk final : RecordDisk {
+struct ModelRaftDisk final : RaftDisk {
   void put(std::string_view name, std::string_view bytes) override {
     puts.push_back({std::string(name), std::string(bytes)});
   }
