@@ -154,11 +154,11 @@ void Server::make_late_parts() {
   backups_ = std::make_unique<Backups>(
       transfers_->context(), [this] { return lines_of_users(acl_); },
       [this] { return transfers_->refusal_to_save(); });
-  followers_ = std::make_unique<ReplicaFeeds>(transfers_->context());
+  redis_replicas_ = std::make_unique<ReplicaFeeds>(transfers_->context());
   persistence_.emplace(
       PersistenceInfo::Parts{disks_, *transfers_, *backups_, replica_mode_, ring_, started_ms_});
   replication_.emplace(
-      ReplicationInfo::Parts{config_, *transfers_, *followers_, sentinel_, ring_, run_id_});
+      ReplicationInfo::Parts{config_, *transfers_, *redis_replicas_, sentinel_, ring_, run_id_});
   info_.emplace(Info::Parts{config_, config_table_, executor_, acl_, clients_, client_log_,
                             channels_, tracking_, reporter_.stats(), housekeeping_.rates(), memory_,
                             threads_, sentinel_, *persistence_, *replication_, ring_, run_id_,
@@ -195,7 +195,7 @@ void Server::bind_commands() {
   families.bind(StorageFamily{disks_, *transfers_, ring_, *persistence_});
   families.bind(TrackingFamily{tracking_, ring_});
   families.bind(TransferFamily{config_, config_table_, disks_, ring_, *transfers_, *backups_,
-                               *followers_, replica_mode_});
+                               *redis_replicas_, replica_mode_});
 }
 
 void Server::make_admin_ports() {
@@ -418,7 +418,7 @@ int Server::serve(Daemon& daemon) {
       stay = save_at_end() ? stay_for_replicas() : Stay::kAborted;
     }
     expirer.reset();
-    followers_->stop();
+    redis_replicas_->stop();
     backups_->stop();
     transfers_->stop();
     systemd_.stop();

@@ -154,7 +154,7 @@ class Server {
   std::unique_ptr<SharedState> shared_;  // Null unless ring.scope is "ring".
   std::unique_ptr<Transfers> transfers_;
   std::unique_ptr<Backups> backups_;
-  std::unique_ptr<ReplicaFeeds> followers_;
+  std::unique_ptr<ReplicaFeeds> redis_replicas_;
   std::optional<PersistenceInfo> persistence_;
   std::optional<ReplicationInfo> replication_;
   std::optional<Info> info_;

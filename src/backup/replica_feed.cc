@@ -14,16 +14,16 @@
 namespace dyno {
 namespace {
 
-using FollowerModules = Config::Followers::Modules;
+using ReplicaModules = Config::Followers::Modules;
 
 constexpr size_t kKeptPieceBytes = size_t{256} << 10;
-constexpr int64_t kFollowerSignUs = 1'000'000;
-constexpr int64_t kFollowerAwayUs = 60'000'000;
-constexpr char kFollowerIsGone[] = "the follower has gone";
+constexpr int64_t kRedisReplicaSignUs = 1'000'000;
+constexpr int64_t kRedisReplicaAwayUs = 60'000'000;
+constexpr char kRedisReplicaIsGone[] = "the follower has gone";
 
 // A replica does not say what it can read, and goes on after a command that it has refused.
-StreamForm stream_form_for(FollowerModules modules) {
-  return modules == FollowerModules::kSendAll ? StreamForm::kByFormat : StreamForm::kOfRedis7;
+StreamForm stream_form_for(ReplicaModules modules) {
+  return modules == ReplicaModules::kSendAll ? StreamForm::kByFormat : StreamForm::kOfRedis7;
 }
 
 }  // namespace
@@ -82,10 +82,10 @@ std::string ReplicaFeed::judge_module(const FeedChange& change) {
   const bool is_sparse_bitmap =
       change.kind == FeedChange::Kind::kValue &&
       FeedValue::of(change.body).object.starts_with(static_cast<char>(kRdbSparseBitmap));
-  const bool lacks_bitmaps = is_sparse_bitmap && modules_ == FollowerModules::kSend;
-  if (modules_ != FollowerModules::kRefuse && !lacks_bitmaps) return "";
+  const bool lacks_bitmaps = is_sparse_bitmap && modules_ == ReplicaModules::kSend;
+  if (modules_ != ReplicaModules::kRefuse && !lacks_bitmaps) return "";
   const std::lock_guard lock(mutex_);
-  return status_.lack = lacks_bitmaps ? kFollowerLacksBitmaps : kFollowerLacksModules;
+  return status_.lack = lacks_bitmaps ? kRedisReplicaLacksBitmaps : kRedisReplicaLacksModules;
 }
 
 std::string ReplicaFeed::add(std::string_view changes) {
@@ -93,7 +93,7 @@ std::string ReplicaFeed::add(std::string_view changes) {
     if (!change->is_of_module) continue;
     if (std::string refusal = judge_module(*change); !refusal.empty()) return refusal;
   }
-  // What was sent is of use only to a follower that comes back.
+  // What was sent is of use only to a Redis replica that comes back.
   const int64_t limit = buffer_limit(context_.config.followers.buffer_bytes.load(),
                                      context_.executor.limits().maxmemory_bytes);
   while (kept_.size() > 1 && last_piece_at_ - first_kept_ > limit) {
@@ -104,16 +104,16 @@ std::string ReplicaFeed::add(std::string_view changes) {
     first_kept_ += std::ssize(kept_.front());
     kept_.pop_front();
   }
-  stream_.add(changes, modules_ == FollowerModules::kOmit, tail());
+  stream_.add(changes, modules_ == ReplicaModules::kOmit, tail());
   return "";
 }
 
 void ReplicaFeed::run() {
   const std::string address = status().address;
-  NodeFeed feed(context_, [this, next_sign_us = monotonic_us() + kFollowerSignUs]() mutable {
+  NodeFeed feed(context_, [this, next_sign_us = monotonic_us() + kRedisReplicaSignUs]() mutable {
     if (is_stopping_.load()) return false;
     if (monotonic_us() < next_sign_us || status().has_file) return true;
-    next_sign_us = monotonic_us() + kFollowerSignUs;
+    next_sign_us = monotonic_us() + kRedisReplicaSignUs;
     return is_sending_file_ || pipe_->offer("\n") != ClientPipe::Offer::kGone;
   });
   const Feed::Sink sink = [this](int64_t, std::string_view changes) { return add(changes); };
@@ -149,20 +149,20 @@ std::string ReplicaFeed::send_instant(NodeFeed& feed, const Feed::Sink& sink) {
                                  .streams = stream_form_for(modules_),
                                  .spool = folder,
                                  .judge_module = std::bind_front(&ReplicaFeed::judge_module, this),
-                                 .omits_modules = modules_ == FollowerModules::kOmit,
+                                 .omits_modules = modules_ == ReplicaModules::kOmit,
                                  .meanwhile = goes_on});
   if (!why.empty()) return why;
   is_sending_file_ = true;
   FileSource file = spool.read();
   if (!pipe_->send("+FULLRESYNC " + id_ + " 0\r\n") || !pipe_->send_file(file, false, goes_on)) {
-    return feed.feed().error().empty() ? kFollowerIsGone : feed.feed().error();
+    return feed.feed().error().empty() ? kRedisReplicaIsGone : feed.feed().error();
   }
   const std::lock_guard lock(mutex_);
   status_.has_file = true;
   return "";
 }
 
-void ReplicaFeed::look_at_follower() {
+void ReplicaFeed::look_at_replica() {
   std::unique_lock lock(mutex_);
   status_.offset = last_piece_at_ + std::ssize(kept_.back());
   const std::optional<int64_t> resumes_at = std::exchange(resumes_at_, std::nullopt);
@@ -192,12 +192,12 @@ std::string ReplicaFeed::send_changes(NodeFeed& feed, const Feed::Sink& sink) {
     if (const auto libraries = feed.changed_libraries()) stream_.add_libraries(*libraries, tail());
     const int64_t now_us = monotonic_us();
     if (now_us >= next_sign_us) {
-      next_sign_us = now_us + kFollowerSignUs;
+      next_sign_us = now_us + kRedisReplicaSignUs;
       tail()->append("*1\r\n$4\r\nPING\r\n");
     }
-    look_at_follower();
+    look_at_replica();
     if (pipe_) seen_us = now_us;
-    if (now_us - seen_us > kFollowerAwayUs) return kFollowerIsGone;
+    if (now_us - seen_us > kRedisReplicaAwayUs) return kRedisReplicaIsGone;
     int64_t piece_at = first_kept_;
     for (auto piece = kept_.begin(); pipe_ && piece != kept_.end(); ++piece) {
       const int64_t end = piece_at + std::ssize(*piece);

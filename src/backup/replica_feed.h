@@ -2,7 +2,7 @@
 //
 // Serves one Redis or Valkey that follows this node, with a thread of its own: an RDB file, and
 // then the commands since. It keeps those that were not acknowledged, also for a minute after the
-// follower has gone, so that PSYNC can resume. Thread-safe.
+// Redis replica has gone, so that PSYNC can resume. Thread-safe.
 #pragma once
 
 #include <atomic>
@@ -52,7 +52,7 @@ class ReplicaFeed {
   [[nodiscard]] std::string judge_module(const FeedChange& change);
   [[nodiscard]] std::string* tail();
   // Drops what was acknowledged, and takes over a client that resumes.
-  void look_at_follower();
+  void look_at_replica();
 
   const TransferContext& context_;
   const RdbFormat format_;
@@ -77,10 +77,10 @@ class ReplicaFeed {
   std::thread thread_;
 };
 
-inline constexpr char kFollowerLacksModules[] =
+inline constexpr char kRedisReplicaLacksModules[] =
     "the data has types that Redis 7 lacks: set followers.modules to send if the follower has "
     "them, or to omit";
-inline constexpr char kFollowerLacksBitmaps[] =
+inline constexpr char kRedisReplicaLacksBitmaps[] =
     "the data has sparse bitmaps, which need Redis 8.12: set followers.modules to send_all if the "
     "follower has them, or to omit";
 

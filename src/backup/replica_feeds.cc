@@ -17,7 +17,7 @@ void ReplicaFeeds::note_version(uint64_t client, std::string_view version) {
 std::string ReplicaFeeds::begin(uint64_t client, const std::string& address, std::string_view id,
                                 int64_t offset) {
   constexpr size_t kFeedsMax = 8;
-  // A follower asks again every second, and only a scan finds the keys of modules.
+  // A Redis replica asks again every second, and only a scan finds the keys of modules.
   constexpr int64_t kRefusalUs = 10'000'000;
   const std::lock_guard lock(mutex_);
   if (is_stopped_) return "the node is shutting down";
@@ -36,7 +36,8 @@ std::string ReplicaFeeds::begin(uint64_t client, const std::string& address, std
   }
   const Config& config = context_.config;
   using Modules = Config::Followers::Modules;
-  const Modules refusing = refusal_ == kFollowerLacksBitmaps ? Modules::kSend : Modules::kRefuse;
+  const Modules refusing =
+      refusal_ == kRedisReplicaLacksBitmaps ? Modules::kSend : Modules::kRefuse;
   if (config.followers.modules == refusing && monotonic_us() < refuses_until_us_) return refusal_;
   if (feeds_.size() >= kFeedsMax) {
     for (ReplicaFeed& each : feeds_) {

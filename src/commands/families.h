@@ -203,7 +203,7 @@ struct TransferFamily {
   const LatePointer<RingNode>& ring;
   Transfers& transfers;
   Backups& backups;
-  ReplicaFeeds& followers;
+  ReplicaFeeds& redis_replicas;
   const ReplicaMode& replica_mode;
 };
 

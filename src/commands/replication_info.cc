@@ -74,7 +74,7 @@ void add_named_master(const ClientAddress& master, Section& s) {
   s.add("slave_read_only", 0);
 }
 
-void add_followers(const ReplicaFeeds::Figures& figures, Section& s) {
+void add_redis_replicas(const ReplicaFeeds::Figures& figures, Section& s) {
   s.add("followers", figures.connected.size());
   size_t number = 0;
   for (const ReplicaFeed::Status& each : figures.connected) {
@@ -130,7 +130,7 @@ void ReplicationInfo::add(std::string* text) const {
           "ip=" + address.host + ",port=" + std::to_string(address.any_port_for(/*is_tls=*/false)) +
               ",state=online,offset=0,lag=0");
   }
-  add_followers(parts_.followers.figures(), s);
+  add_redis_replicas(parts_.redis_replicas.figures(), s);
   s.add("master_failover_state", "no-failover");
   s.add("master_replid", status.history.empty() ? parts_.run_id : status.history);
   s.add("master_replid2", std::string(40, '0'));

@@ -23,7 +23,7 @@ class ReplicationInfo {
   struct Parts {
     const Config& config;
     Transfers& transfers;
-    ReplicaFeeds& followers;
+    ReplicaFeeds& redis_replicas;
     Sentinel& sentinel;
     const LatePointer<RingNode>& ring;
     const std::string& run_id;

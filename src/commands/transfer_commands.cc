@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Commands for moving data from Redis and back to it (src/transfer): REPLICAOF, what redis-cli
-// --rdb and followers send, and TRANSFER, which imports and exports themselves use.
+// --rdb and Redis replicas send, and TRANSFER, which imports and exports themselves use.
 #include <utility>
 #include <vector>
 
@@ -55,14 +55,14 @@ void replconf(Context& c) {
     const std::string_view option = c.args[i];
     const std::string_view value = c.args[i + 1];
     if (is_word(option, "ACK")) {
-      return parts_of<TransferFamily>(c).followers.acknowledge(c.session.id,
-                                                               parse_int64(value).value_or(0));
+      return parts_of<TransferFamily>(c).redis_replicas.acknowledge(c.session.id,
+                                                                    parse_int64(value).value_or(0));
     }
     if (is_word(option, "capa") && is_word(value, "dyno")) {
       return c.error(std::string(kNoReplicasOfDyno) + " of Dyno: redis-cli --rdb fetches its data");
     }
     if (is_word(option, "version"))
-      parts_of<TransferFamily>(c).followers.note_version(c.session.id, value);
+      parts_of<TransferFamily>(c).redis_replicas.note_version(c.session.id, value);
     client_of(c).is_redis_replica |= is_word(option, "listening-port");
     if (is_word(option, "rdb-filter-only") && is_word(value, "functions")) {
       client_of(c).wants_only_functions = true;
@@ -100,7 +100,7 @@ void psync_command(Context& c) {
   const std::string error =
       !parts.config.import.source.empty()
           ? "the node is importing"
-          : parts.followers.begin(client.id, client.facts.address, c.args[1], *offset);
+          : parts.redis_replicas.begin(client.id, client.facts.address, c.args[1], *offset);
   if (!error.empty()) return c.error("NOMASTERLINK " + error);
   client.is_transfer = client.no_evict = true;
   // It goes on sending, and no reply may get between the commands that it is sent.

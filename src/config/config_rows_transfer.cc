@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The settings of RDB files, of backups, and of a running Redis that is a source or a follower.
+// The settings of RDB files, of backups, and of a running Redis that is a source or a replica.
 #include <array>
 
 #include "src/config/config_shapes.h"

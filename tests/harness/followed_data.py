@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""For the tests of backups and followers: accounts whose sum tells whether a copy is of one
+"""For the tests of backups and Redis replicas: accounts whose sum tells whether a copy is of one
 instant, and the programs that list and restore backups.
 """
 
