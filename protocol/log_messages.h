@@ -56,8 +56,8 @@ struct Append {
   std::vector<EntryPiece> pieces;
   // The leader and all who have elected it have lost keys, so the receiver may have the last copy.
   bool majority_has_lost_state = false;
-  int64_t reads_until_us =
-      0;  // The end of the receiver's read lease, on its clock; 0: it has none.
+  // The end of the receiver's read lease, on its clock; 0: it has none.
+  int64_t reads_until_us = 0;
 
   void visit(auto& codec) {
     codec(term, sent_us, serial, before, before_term, commit, seal, last, unix_ms);
@@ -84,10 +84,9 @@ struct Appended {
   }
 };
 
-// Raft's RequestVote.
 struct RequestVote {
   uint64_t term = 0;
-  bool is_pre_vote = false;  // A pre-vote, which changes nothing.
+  bool is_pre_vote = false;  // It changes nothing at the voter.
   uint64_t last = 0;
   uint64_t last_term = 0;
   uint64_t returned_term = 0;  // Its leader has returned the lease; 0: none has.

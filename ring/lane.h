@@ -11,7 +11,7 @@
 //   the steward, with lane 0   node states, clocks, the groups' logs, frontier, repair
 //   shared and constant        views and topologies, which the steward sends to every lane
 //   shared, locked by slot     the store
-//   shared, thread-safe        the leader states in which this node leads groups (shared_logs.h)
+//   shared, thread-safe        the leader states of the groups that this node leads (shared_logs.h)
 //
 // Lanes and steward communicate only by notes, which the driver carries between threads.
 //

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// A vector with a byte for each component. A walk through a graph waits mostly for memory, and
-// reads a quarter as much of codes. Each knows how much it has lost, so that vectors which
-// differ by little more than that are compared exactly.
+// Scalar quantization: a vector's *code* has one byte for each component. A walk through a graph
+// waits mostly for memory, and codes are a quarter as large. Each code has its rounding error, so
+// that vectors which differ by little more than that are compared exactly.
 #pragma once
 
 #include <cstddef>
@@ -24,7 +24,7 @@ using ByteProduct = int32_t (*)(const char* a, const char* b, size_t width);
 
 class ScalarQuantizer {
  public:
-  // Codes spare little of short or narrow vectors. Nor does any bound tell when they blur the
+  // Codes save little for short or narrow vectors. Nor does any bound tell when they blur the
   // order of inner products.
   [[nodiscard]] static bool suits(const VectorShape& shape) {
     return shape.dimensions > 48 && !shape.is_narrow() && shape.metric != Metric::kInnerProduct;

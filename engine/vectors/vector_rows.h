@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // The vectors of one field, by the numbers of their documents. A row is a vector, followed by its
-// code if the field has those. It never moves.
+// code if the field is quantized. It never moves.
 #pragma once
 
 #include <algorithm>

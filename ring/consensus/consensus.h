@@ -38,7 +38,8 @@ class Consensus {
   struct Facts {
     bool is_filled = false;
     bool is_drained = false;  // No request of an earlier epoch runs.
-    bool is_idle = false;  // The lanes have followed the last view that took a leader state away.
+    bool is_idle =
+        false;  // The lanes have followed the last view in which it stopped leading a group.
   };
   struct Committed {
     const Group* group = nullptr;  // Valid until the next epoch.
@@ -77,8 +78,8 @@ class Consensus {
   [[nodiscard]] int64_t next_timeout() const;
   // A new view is due at once.
   [[nodiscard]] bool has_news() const { return has_news_; }
-  // Takes the states of all nodes from a new view, and adds the leaders. Returns whether a leader
-  // state has stopped serving.
+  // Takes the states of all nodes from a new view, and adds the leaders. Returns whether this node
+  // has stopped serving as the leader of some group.
   [[nodiscard]] bool decide(View* view, uint16_t own_rank);
   // It is caught up in all its groups, and those that have ended are sealed.
   [[nodiscard]] bool is_settled() const;

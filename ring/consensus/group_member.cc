@@ -137,7 +137,7 @@ void GroupMember::handle_append(Now now, LinkId link, NodeIndex from, const Appe
   }
   const bool is_refounded = changes.reset_at && *changes.reset_at < commit;
   if (is_refounded) dirty_.keep();
-  // Also if nothing is removed: a command may still write in the leader state that has just ended.
+  // Also if nothing is removed: a command may still write in the term that has just ended.
   drop(std::move(changes.removed), applied,
        /*salvages=*/is_refounded || message.majority_has_lost_state);
   if (changes.has_all && applier_.applied() >= message.commit) applier_.note_seal(message.seal);

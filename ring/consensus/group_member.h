@@ -58,7 +58,7 @@ class GroupMember {
   struct Facts {
     bool is_filled = false;
     bool is_announced = false;  // The latest view says that it serves.
-    bool is_idle = false;       // No command runs in a leader state that has stopped serving.
+    bool is_idle = false;       // No command runs in a term in which it has stopped serving.
     bool has_ended = false;     // The group has,
     uint32_t seal = 0;          // and if this is not 0, its commands have.
     bool may_read = false;      // Under a read lease.
@@ -118,9 +118,9 @@ class GroupMember {
   [[nodiscard]] const DirtyKeys& dirty() const { return dirty_; }
   // Its keys have no write that may yet have to be undone, and get none.
   [[nodiscard]] bool is_clean() const;
-  // The leader state in which it runs commands; null: it does not.
+  // The leader state that its commands use; null: it runs none.
   [[nodiscard]] const SharedLeaderState& serving() const { return serving_; }
-  // The last in which it has, until the commands that it has begun there have ended.
+  // The last that they have used, until all of those commands have ended.
   [[nodiscard]] const SharedLeaderState& served() const { return served_; }
   [[nodiscard]] const SharedReadLease& read_lease() const { return reads_.lease(); }
   // REQUIRES: it serves.
@@ -194,7 +194,7 @@ class GroupMember {
   const LogLinks& links_;
   RaftLog log_;
   uint64_t commit_ = 0;
-  uint64_t ended_term_ = 0;    // That of its last leader state that has stepped down.
+  uint64_t ended_term_ = 0;    // The last in which it has led, and then stepped down.
   uint64_t cleaned_term_ = 0;  // See KeptState.
   LogRecords records_;
   KeyCatchUp catch_up_;
@@ -206,19 +206,19 @@ class GroupMember {
   IntentCleanup cleanup_;
   std::optional<TransactionResolver> resolver_;
   TransactionResolver::Messages messages_;
-  std::vector<SharedLeaderState>
-      leader_states_;  // Those that are undecided, or have something to undo.
+  // Those that are undecided, or have something to undo.
+  std::vector<SharedLeaderState> leader_states_;
   Election election_;
   LogReceiver receiver_{log_};
   std::optional<Followers> followers_;
   SharedLeaderState leader_state_;  // The last one, until the log takes no more of its entries.
   SharedLeaderState serving_;
   SharedLeaderState served_;
-  uint32_t sealed_ = 0;             // In that leader state.
+  uint32_t sealed_ = 0;             // In that term.
   uint64_t inherited_through_ = 0;  // Its first entry, or the last that it has proposed again.
-  uint64_t torn_term_ = 0;          // The last of a leader state that has ended with intents.
+  uint64_t torn_term_ = 0;          // The last term that has ended with intents.
   bool has_inherited_ = false;
-  uint64_t salvaged_term_ = 0;   // Leader states up to this one have had their entries salvaged.
+  uint64_t salvaged_term_ = 0;   // Its entries up to this term have been salvaged.
   uint64_t term_with_keys_ = 0;  // The last in which it, or one of its voters, has lost none.
   std::optional<Handover> handover_;
   int64_t handed_over_us_ = INT64_MIN;  // When the last one has ended, or failed.

@@ -65,7 +65,7 @@ class Coordinator {
     std::string reply;
     std::vector<Frame> frames = {};
     LogPosition logged = 0;       // kDone is answered only when the disk has reached it.
-    CommitWait commit_wait = {};  // Of its writes, if it has run in leader states.
+    CommitWait commit_wait = {};  // Of its writes, if it has run at a leader.
     bool uses_any_key = false;    // It may have read keys that it has not named.
     bool was_served = false;      // It has waited, and another command has given it an element.
     Quiet quiet = {};

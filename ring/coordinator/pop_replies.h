@@ -45,7 +45,7 @@ class PopReplies {
   [[nodiscard]] Found find(LinkId link, const RequestId& request_id) const;
 
  private:
-  using Name = std::pair<uint64_t, uint64_t>;  // A request ID's id and term.
+  using Name = std::pair<uint64_t, uint64_t>;  // A RequestId's number and term.
   // By group: the last entry whose reply was dropped.
   using Dropped = std::map<uint64_t, uint64_t>;
   struct Kept {

@@ -33,8 +33,9 @@ namespace dyno {
 // What to do with a request, before it begins.
 struct Plan {
   enum class Kind : uint8_t {
-    // Run it here, and pass its frames to Lane::publish(). At a leader, run it in leader_states(),
-    // and hold its reply for its commit wait. A command that may block has to be begun there.
+    // Run it here, and pass its frames to Lane::publish(). At a leader, run it with
+    // leader_states(), and hold its reply until its commit wait has an outcome. A command that may
+    // block has to be begun there.
     kLocal,
     kBegin,    // Pass it to Lane::begin().
     kScatter,  // Begin each group as a request of its own, and gather the answers.

@@ -54,8 +54,7 @@ struct SlotsClean {
   uint16_t lane = 0;
   uint64_t epoch = 0;
 };
-// The outcome of a commit wait that the lane waits for may have changed (ring/consensus/). To
-// `lane`.
+// One of the lane's commit waits may have a new outcome (ring/consensus/). To `lane`.
 struct LogsMoved {
   uint16_t lane = 0;
 };

@@ -3,8 +3,8 @@
 // The coordinator's side of the two-phase commit of an atomic transaction, once it has all its
 // locks and has run its steps. One of the groups that it writes is the *decider*:
 //
-//   prepare   all others that it writes put their intents into their logs. One that it only reads is
-//             asked too if its lease may have ended, and with it the locks
+//   prepare   all others that it writes put their intents into their logs. One that it only reads
+//             is asked too if its lease may have ended, and with it the locks
 //   decide    the decider commits its intent, and a record that names them. That is the commit
 //   finish    they commit their intents. If this order is lost, they ask the decider
 //

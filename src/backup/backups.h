@@ -59,7 +59,7 @@ class Backups {
   [[nodiscard]] bool is_chosen();
   void record();
   void begin_chains();
-  // Nothing if there is none that is worth an incremental backup.
+  // Nothing if no chain is worth building an incremental backup on.
   [[nodiscard]] std::optional<ChainWriter::Parent> find_parent() const;
   void note_failure(const ChainWriter::End& end, Attempts* attempts);
   [[nodiscard]] std::string alarm() const;

@@ -16,10 +16,10 @@
 //   users    since when             the file users.DETAIL.acl    a number
 //   indexes  likewise               indexes.DETAIL.resp          a number
 //
-// The first line is a base or an incremental backup. Checksums are CRC-64, and `crc` is that of the
-// line before it. The index is written once the RDB file has been read back, and a line once the
-// disk has what it names. For a writer that crashes, the file `tail` begins with an `end`, which is
-// overwritten.
+// The first line is `base`, or `sequel` in an incremental backup. Checksums are CRC-64, and `crc`
+// is that of the line before it. The index is written once the RDB file has been read back, and a
+// line once the disk has what it names. For a writer that crashes, the file `tail` begins with an
+// `end`, which is overwritten.
 #pragma once
 
 #include <cstdint>
@@ -50,7 +50,7 @@ struct ChainMark {
   int64_t detail = 0;
 };
 
-// The file of that name: a request of RESP with these members as its words. The parent's keys in
+// The file `sequel`: a request of RESP with these members as its words. The parent's keys in
 // the kept slots, as they are at `from`, come before the incremental backup's commands.
 struct IncrementalBackup {
   [[nodiscard]] std::string bytes() const;

@@ -60,7 +60,7 @@ class Capture {
     struct Undecided {
       size_t offset = 0;
       std::vector<SharedIntent> intents;
-      std::vector<Name> pending_keys;  // It has the values of these pending keys.
+      std::vector<Name> pending_keys;  // It has their values, so an abort makes them pending.
     };
 
     std::string batches;

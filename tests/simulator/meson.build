@@ -91,7 +91,7 @@ foreach name, args : {
   'lone_gateway': ['--seeds', '1309'],
   # A node pulled an expired key, merged its SET from the log later, and kept it without a deadline.
   'expired_again': ['--seeds', '3748'],
-  # A member caught up from one that could not read a value, and counted as caught up without it.
+  # A member pulled from one that could not read a value, and counted as caught up without it.
   'damaged_source': ['--seeds', '7213'],
   # A deposed leader salvaged its entries, and then dropped their keys for a late one.
   'late_salvage': ['--seeds', '7266'],
@@ -115,7 +115,7 @@ foreach name, args : {
   'untold_skip': ['--seeds', '16476'],
   # The simulator gave a turn to a process that had ended.
   'ended_process': ['--seeds', '1755'],
-  # The only caught-up follower lost its disk, and writes took effect that a deposed leader had refused.
+  # The only caught-up follower lost its disk, and writes that a deposed leader refused took effect.
   'kept_writes': ['--seeds', '427'],
   # A node that was given up had written at a weaker level, and brought back an item of a led list.
   'led_returns': ['--seeds', '1295'],

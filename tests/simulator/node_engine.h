@@ -50,7 +50,7 @@ class NodeEngine final : private FrameSink {
   [[nodiscard]] std::unique_ptr<ToldStore> make_store(StoreListener listener);
 
   // Runs encoded requests and returns the reply to the last one, or nothing when none ran because
-  // values are on disk. They run in the leader states of the commit wait, if it has some.
+  // values are on disk. They run as a leader's if the commit wait has leader states.
   [[nodiscard]] std::optional<std::string> run(std::string_view requests,
                                                CommitWait* commit_wait = nullptr);
   // Runs one command in a session of the caller's. `commit_wait` may be null.

@@ -35,7 +35,7 @@ struct LogEntry {
   uint32_t seal = 0;  // Not 0: the group ends here, for the layout of RingDocument::switched.
   std::string frames;
   bool is_own = false;       // This node has run the commands, so its keys may have their writes.
-  std::string replies = {};  // Of those that other nodes have sent: see reply_table.h.
+  std::string replies = {};  // To commands that other nodes have sent: see reply_table.h.
   std::string records = {};  // Of transactions over several groups: see transaction_records.h.
 };
 using SharedEntry = std::shared_ptr<const LogEntry>;

@@ -21,8 +21,8 @@ class IntentCleanup {
   IntentCleanup(GroupId group, WriteIntents& intents, EntryStore& store, LogApplier& applier)
       : group_(group), intents_(intents), store_(store), applier_(applier) {}
 
-  // Does a turn's share. `leader_state` is null unless the member leads. True: the outcome of a
-  // commit wait may have changed.
+  // Does a turn's share. `leader_state` is null unless the member leads. Returns whether a commit
+  // wait may have a new outcome.
   [[nodiscard]] bool advance(Now now, const LeaderState* leader_state);
   // Call it after LogApplier::undo().
   void close();

@@ -38,7 +38,7 @@ class TransactionResolver {
     std::vector<Answer> answers;
   };
 
-  // REQUIRES: `open` has read the leader state's first entry.
+  // REQUIRES: `open` has read the first entry of the term.
   TransactionResolver(SharedLeaderState leader_state, const RaftLog& log,
                       const OpenTransactions& open, SharedLogs& logs, EntryStore& store);
   ~TransactionResolver();

@@ -25,7 +25,7 @@
 
 namespace dyno {
 
-// Tells other groups of a LeaderState.
+// Names one term of one group, for other groups.
 struct GroupTerm {
   GroupId group = 0;
   uint64_t term = 0;

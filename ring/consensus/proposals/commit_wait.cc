@@ -83,7 +83,7 @@ CommitWait::Outcome CommitWait::outcome() const {
   for (const Claim& claim : claims_) {
     const LeaderState& leader_state = *claim.leader_state;
     const bool has_written = claim.first_written != LeaderState::kNoIndex;
-    // Asked first: a leader state whose writes are kept is in doubt by then.
+    // Asked first: a term whose writes are kept is in doubt by then.
     awaits_undo |= has_written && !leader_state.is_undone(claim.first_written, claim.index);
     may_have_effect |=
         has_written && (!leader_state.is_lost(claim.first_written) || leader_state.is_doubtful());

@@ -27,7 +27,7 @@ class CommitWait {
     kUnknown,  // They may have had one.
   };
 
-  // Forgets all claims. The commands are about to run in these leader states.
+  // Forgets all claims. The commands are about to run with these leader states.
   // `request_id`: see RequestId::number.
   void begin(const SharedLeaderStates& leader_states, uint64_t request_id = 0) {
     request_id_ = request_id;
@@ -39,7 +39,7 @@ class CommitWait {
     has_lasting_effect_ = has_seen_dirty_ = false;
   }
   [[nodiscard]] const SharedLeaderStates& leader_states() const { return leader_states_; }
-  // Not 0: the next write is the first of a request with this request ID.
+  // Not 0: the next write is the first of the request with this ID.
   [[nodiscard]] uint64_t take_request_id() { return std::exchange(request_id_, 0); }
   // Not null: what the commands write and publish is withheld, in the intents of this one.
   [[nodiscard]] Participant* participant() const { return participant_; }

@@ -17,8 +17,8 @@ namespace dyno {
 
 class EntryWriter {
  public:
-  // The following commands run in the leader states of this commit wait, which learns what they
-  // write. Null: in none.
+  // The following commands write into the logs that this commit wait has leader states of, and it
+  // learns what they write. Null: into no log.
   void use(CommitWait* commit_wait) {
     if (images_ != nullptr || (commit_wait != nullptr && commit_wait->images() != nullptr))
         [[unlikely]]
@@ -33,7 +33,7 @@ class EntryWriter {
   }
   // False: the frame is for no log, and has to go through the streams.
   [[nodiscard]] bool add(Token token, Stamp stamp, std::string_view frame);
-  // It concerns all keys of the leader state's group.
+  // It concerns all keys of that group.
   void add_flush(LeaderState& leader_state, Stamp stamp, std::string_view frame) {
     add_to(leader_state, stamp, frame).has_flush = true;
   }

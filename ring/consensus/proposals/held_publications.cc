@@ -29,7 +29,7 @@ void HeldPublications::release_some() {
   for (auto held = held_.begin(); held != held_.end();) {
     const CommitWait::Outcome outcome = held->commit_wait.outcome();
     if (outcome == CommitWait::Outcome::kPending) {
-      // The outcome of a leader state that has ended may stay open for long, while others go on.
+      // The entries of a term that has ended may stay undecided for long, while others go on.
       if (std::ranges::all_of(held->commit_wait.leader_states()->all, is_leading)) break;
       ++held;
       continue;

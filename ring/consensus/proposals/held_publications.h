@@ -20,7 +20,7 @@ class HeldPublications {
  public:
   using Send = std::function<void()>;
 
-  // While it lasts, the messages of this thread wait for the commit wait, unless that is null.
+  // While it lasts, this thread's messages are held by the commit wait, unless that is null.
   class Scope {
    public:
     Scope(HeldPublications* messages, const CommitWait* commit_wait, int64_t (*now_us)())

@@ -39,7 +39,7 @@ class LeaderState {
   class Keeper {
    public:
     virtual ~Keeper() = default;
-    // The leader state has opened an entry.
+    // It has opened an entry.
     virtual void note_opened(std::shared_ptr<LeaderState> leader_state, Stamp stamp) = 0;
     virtual void note_closed(GroupId group, const SharedEntry& entry) = 0;
   };
@@ -148,7 +148,7 @@ class LeaderState {
 };
 using SharedLeaderState = std::shared_ptr<LeaderState>;
 
-// The leader states in which a node runs commands at one moment.
+// One for each group whose commands a node runs at one moment.
 struct LeaderStates {
   // Null if there is none.
   [[nodiscard]] LeaderState* of(Token token) const {

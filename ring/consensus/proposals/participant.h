@@ -43,8 +43,7 @@ class Participant {
   Participant(const Participant&) = delete;
   Participant& operator=(const Participant&) = delete;
 
-  // The keys are locked, in these leader states. False if one has none, or not that of earlier
-  // locks.
+  // The keys are locked. False if one has no leader state, or another than earlier locks had.
   [[nodiscard]] bool join(const LeaderStates& leader_states, std::span<const RequestKey> keys);
   // The same for all their keys.
   [[nodiscard]] bool join_all(const LeaderStates& leader_states);
@@ -55,7 +54,7 @@ class Participant {
 
   // Of what its commands overwrite. The first call makes them.
   [[nodiscard]] std::shared_ptr<BeforeImages> images(EntryStore& store);
-  // Opens one if there is none. REQUIRES: it has joined the leader state.
+  // Opens one if there is none. REQUIRES: it has joined that group in that term.
   [[nodiscard]] SharedIntent intent_in(const LeaderState& leader_state);
   // What its commands have published waits for its commit.
   void hold(std::vector<std::function<void()>> sends);
@@ -71,7 +70,7 @@ class Participant {
   // Prepares its intents in all groups but the decider's. `commit_wait` is confirmed when those are
   // safe, and all its locks have lasted until now.
   void prepare(const GroupTerm& decider, int64_t now_us, CommitWait* commit_wait);
-  // Whether that is the first leader state that it has joined.
+  // Whether that is the group and term that it has joined first.
   [[nodiscard]] bool is_decider(const GroupTerm& decider) const;
   // Whether it has joined that group in another term: the locks of one of the two are lost.
   [[nodiscard]] bool is_rival_of(const GroupTerm& decider) const;

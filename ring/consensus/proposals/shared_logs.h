@@ -29,8 +29,8 @@ class SharedLogs final : public LeaderState::Keeper {
     // The oldest write of this node's entries that a member may lack, and that other holders do.
     std::map<NodeIndex, Stamp> unsettled;
     Stamp unshipped = kNoLimit;
-    std::vector<SharedLeaderState>
-        undecided;  // Those of which the keys may have uncommitted writes.
+    // Those of which the keys may have uncommitted writes.
+    std::vector<SharedLeaderState> undecided;
     std::vector<std::shared_ptr<const SlotSet>> dirty;  // See dirty_keys.h.
   };
 
@@ -70,8 +70,7 @@ class SharedLogs final : public LeaderState::Keeper {
 
   // For lane 0.
   [[nodiscard]] bool has_written() const { return has_written_.load(); }
-  // The leader states that have new entries. They count as unsettled for all members until
-  // publish().
+  // Those that have new entries. All members count as lacking these until publish().
   [[nodiscard]] std::vector<SharedLeaderState> take_written();
   void publish(Summary summary);
   // The outcome of some commit wait may have changed. Returns the lanes that wait, but for lane 0.

@@ -36,9 +36,8 @@ class Followers {
     uint64_t stored = 0;
     uint64_t applied = 0;
     bool is_caught_up = false;
-    uint64_t witnessed =
-        0;  // What it had stored when it last said that it was caught up, unless it
-            // has denied that since.
+    // What it had stored when it last said that it was caught up, unless it has denied that since.
+    uint64_t witnessed = 0;
     uint16_t rank = LogLinks::kNoRank;
     int64_t heard_us = 0;
     int64_t busy_us = 0;              // The same, or when its silence was last explained.

@@ -20,9 +20,9 @@ namespace dyno {
 
 class WrittenFrames final : public FrameSink {
  public:
-  // While it lasts, this thread's commands run in the leader states of the commit wait, unless that
-  // is null. What they publish waits in `messages`. `keeps_frames`: take() has their frames all the
-  // same.
+  // While it lasts, this thread's commands run as a leader's, with the leader states of the commit
+  // wait, unless that is null. What they publish waits in `messages`. `keeps_frames`: take() has
+  // their frames all the same.
   class AsLeader {
    public:
     AsLeader(HeldPublications* messages, CommitWait* commit_wait, bool keeps_frames = false)
