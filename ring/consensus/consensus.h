@@ -1,11 +1,46 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// This node's members of all its groups (group_member.h), and what it has heard of the leaders of
-// the others. Part of the steward. docs/internals/leaders.md explains the design.
+// Raft for the groups of a ring. Start here; docs/internals/leaders.md has the details.
 //
-// A group of one has no log. When the layout switches, the groups that it changes end: each leader
-// appends a seal once its commands have drained, and the groups that take the ranges serve when
-// they have all that came before it.
+// A *group* is the set of replicas, one in each rack of a data center, that hold the same token
+// ranges. Each group has its own Raft log and its own leader, and a node may be in several groups.
+// Consensus owns one GroupMember for each of them, and knows who leads the other groups. It does no
+// I/O. The steward passes it messages, and calls advance() in each *turn*, an iteration of the
+// event loop of the network thread that has lane 0. Only the classes in proposals/ are for other
+// threads.
+//
+// Dyno differs from Raft in one way: the leader runs a command first, and holds the reply until the
+// log has committed it. An entry has the changes that commands have made (*frames*), and not the
+// commands. So a leader can run commands on all its threads, as a single node does.
+//
+//   the leader                                                   a follower
+//   a command changes the keys, on any thread
+//      |
+//   proposals/  LeaderState has the open entry,
+//      |        CommitWait holds the reply
+//   log/        RaftLog gets the entry, on lane 0
+//      |
+//   raft/       Followers sends it ----------- Append ---------> raft/   LogReceiver appends it,
+//               and counts the answers <------ Appended --------         LogRecords stores it
+//      |
+//   a majority has stored it ------------- the commit index ---> apply/  LogApplier merges it
+//   proposals/  CommitWait is confirmed                                  into the keys
+//
+// The price is that a deposed leader's keys may have writes which the next leader's log lacks. It
+// then replaces those *dirty* keys with copies from another member (apply/dirty_keys.h).
+//
+// Four things have another form than in the Raft paper:
+//
+// - Reads need no messages. The leader answers under a lease (raft/followers.h), and can give its
+//   followers read leases (raft/read_lease.h).
+// - There is no InstallSnapshot. A member that lacks trimmed entries skips them, and pulls the keys
+//   that differ. Until then it is not *caught up*, and runs no commands (apply/catch_up.h).
+// - A member may lose its disk, or have none. It then votes under stricter rules (raft/election.h).
+// - A group never changes its members or ranges. It ends instead: its leader appends a *seal* when
+//   its commands have ended. The new groups serve once they have all that came before the seals.
+//
+// A group with one member has no log. Read group_member.h next, and then proposals/leader_state.h.
+// For commands on several groups, see ring/transactions/transaction.h.
 #pragma once
 
 #include <cstdint>

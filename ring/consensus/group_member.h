@@ -1,22 +1,24 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// This node as a member of one group. It passes events to these parts, in the order that the disk
-// and the other members rely on:
+// This node as a member of one Raft group (consensus.h). It passes events to these parts, in the
+// order that the disk and the other members rely on:
 //
-//   Election      who leads
-//   Followers     as the leader: what is sent, and what is committed
-//   LogReceiver   as a follower: what is accepted
-//   LogRecords    what the disk has
-//   LogApplier    what the keys have
-//   KeyCatchUp    what they lack
-//   DirtyKeys     what they must not have
-//   LeaseHolder   as a follower: whether reads are answered from them
+//   Election      terms and votes
+//   Followers     as the leader: sends entries, and finds out which are committed
+//   LogReceiver   as a follower: accepts entries
+//   LogRecords    stores the log, the term and the vote
+//   LogApplier    merges committed entries into the keys
+//   KeyCatchUp    pulls keys that the log cannot bring
+//   DirtyKeys     replaces keys that have uncommitted writes
+//   LeaseHolder   as a follower: keeps a read lease
 //   OpenTransactions, TransactionResolver, IntentCleanup    transactions over several groups
 //
-// A leader serves once it is caught up, has applied the first entry of its term, and has a witness
-// (followers.h). It hands over to a
-// member with a better rank: it stops serving, and once its commands have ended and that member has
-// the whole log, it returns its lease.
+// A leader *serves*, which means that it runs commands, once it is caught up, has applied the first
+// entry of its term, and has a witness (raft/followers.h).
+//
+// It transfers the leadership if a follower has a better rank. First it stops serving. When its
+// commands have ended and the transferee has the whole log, it gives up its lease, and sends
+// TimeoutNow.
 #pragma once
 
 #include <cstdint>

@@ -1,19 +1,41 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The coordinator of one transaction over several owners, by two-phase locking. Each key is locked
-// where a write of it would run (lock_table.h). Commands and their contexts are opaque.
+// Transactions over keys that have different leaders or owners, such as an MSET, an EXEC or a
+// script. Start here; docs/internals/transactions.md has the details.
+//
+// They use two-phase locking, and two-phase commit on top of the groups' Raft logs
+// (ring/consensus/consensus.h). The client's node is the *coordinator*, and has one Transaction for
+// each request. Each key is locked at the node where a write of it would run. This folder does no
+// I/O (transaction_host.h), and does not look into commands.
+//
+//   the coordinator                            each node that has some of the keys
+//   Transaction  ---- LockOrder: lock, run --> OrderRun    carries out an order
+//      |                                       LockTable   locks tokens, with wait-die
+//      | commit()                                 |
+//   AtomicCommit ---- prepare, decide, finish --> ring/consensus/
+//                                                   proposals/  Participant, WriteIntent
+//                                                   log/        the records of transactions
+//                                                   apply/      TransactionResolver, IntentCleanup
 //
 // lock() asks all owners at once. If one is busy, it releases the others, waits for that one, and
 // then asks the others again. It keeps its age, so it is the oldest in the end. Then come any
 // steps, and commit(). Commands may also come with the requests for the locks: they run at once if
 // they only read, and else in commit().
 //
-// Where groups have logs, it is *atomic*: its writes are withheld until atomic_commit.h has
-// decided, so it can start again whenever it meets a deadlock, a failure or a move.
+// Where groups have logs, a transaction is *atomic*. Its writes are write intents, which can be
+// undone, so it can start again after a deadlock, a failure or a move of its keys. One of the
+// groups that it writes is the *decider*. The other groups first commit their intents to their logs
+// as prepared. The transaction is then committed by one entry in the decider's log
+// (atomic_commit.h). The coordinator stores nothing. If it fails, the leaders ask the decider for
+// the outcome.
 //
-// Any other cannot start again once it has written, so it has to wait while it holds locks. One
-// that may come to this first takes the *turn*, a lock that only one can have, and then counts as
-// the oldest of all. So does an atomic one that keeps giving way.
+// Without logs there are no intents, so a transaction cannot start again once it has written, and
+// has to wait while it holds locks. One that may come to this first takes the *turn*, a lock that
+// only one can have, and then counts as the oldest of all. So does an atomic one that keeps giving
+// way. If the coordinator fails, the owners ask each other for the outcome (doubt_resolver.h).
+//
+// src/routing/transactions/ turns commands into transactions, and
+// src/peers/serving/remote_runs_locks.cc runs their orders at the owners.
 #pragma once
 
 #include <cstdint>

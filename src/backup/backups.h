@@ -1,8 +1,34 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Keeps chains (chain.h) in backup.path. Of the nodes of a datacenter that have that setting, one
-// is the *recorder*: it stays so while it lives and can write, and then the first of the others
-// takes over. Two at a time do no harm. Thread-safe.
+// Continuous backups, and Redis replicas. Start here; docs/operating/backup.md says how they are
+// used.
+//
+// Both are copies that stay up to date, and both get their data from a feed (src/feed/feed.h):
+// first all keys, and then every change. Both write it as Redis does, as an RDB file and then
+// commands.
+//
+//   Backups starts         Feed --> ChainWriter --> a folder in backup.path --> RestorePoint
+//   ReplicaFeeds starts    Feed --> ReplicaFeed --> a Redis replica, by PSYNC
+//
+// Each writer has its own feed and thread. NodeFeed (src/transfer/export/node_feed.h) makes the RDB
+// file, and CommandStream turns the later changes into commands.
+//
+// A backup is a *chain*: a folder with an RDB file, the commands since, and an index of the seconds
+// that can be restored (chain.h). A chain ends with its feed, for example when a leader fails. On a
+// ring, the next chain can be an *incremental backup*. It has no RDB file, but takes the unchanged
+// slots from an earlier chain, and copies only the others.
+//
+// A new full backup begins after backup.interval, or when too many incremental ones build on each
+// other. The current chain goes on until the new one can be restored. A chain is deleted when a
+// later full backup is older than backup.keep, and no chain that stays builds on it.
+//
+// To restore an instant, RestorePoint reads a chain up to there, and the chains that it builds on.
+// src/restore_program.h folds that into keys.
+//
+// Backups decides when this node begins and deletes chains. Of the nodes of a datacenter that have
+// backup.path, one is the *recorder*. It stays so while it lives and can write, and then the first
+// of the others takes over. There is no election, since two recorders at a time do no harm.
+// Thread-safe.
 #pragma once
 
 #include <atomic>

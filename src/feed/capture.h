@@ -1,8 +1,19 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// What one feed has got of this node's keys, and has yet to get. A key's first change is its value,
-// and its later ones build on that. So nothing is told of a slot before it is scanned, and a key
-// that is *pending* is told as a value, whatever happens to it.
+// Collects the values and changes of this node's keys for one feed (feed.h), while clients go on
+// writing.
+//
+// The feed's reader must get a key's value before any command that changes it. So what a write adds
+// to the feed depends on how far the scan has got:
+//
+//   the key's slot is not scanned yet   Nothing. The scan will find the result.
+//   the key is *pending*                Its whole value. The key is then no longer pending.
+//   otherwise                           Commands that repeat the change, or the value if none can.
+//
+// A key is pending if its slot counts as scanned, but the reader lacks its present value. The scan
+// leaves such keys when a slot is large, or when values are on disk. A key also becomes pending
+// when it changes without a command, as by a merge, or when its value was sent in a transaction
+// that is then aborted. scan() and refresh() send the pending keys that nobody writes.
 //
 // Thread-safe. What is known of a slot is guarded by the slot's lock.
 #pragma once

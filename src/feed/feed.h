@@ -1,10 +1,35 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The keys of this node, or of its datacenter, and then all their changes, in one order
-// (docs/internals/feeds.md). Applied to nothing, the changes so far give the data of one instant,
-// from the moment when the feed is *whole*. It ends when one of its sources changes.
+// A *feed* is the value of every key of this node or its datacenter, and then every change, in one
+// order. RDB files, backups and Redis replicas are made from feeds. Start here;
+// docs/internals/feeds.md has the details.
 //
-// Used by one thread. After a failure, all calls fail.
+// The Raft logs cannot serve for this. Each group has its own, Redis cannot read their entries, and
+// they lack expiry, evictions and the writes of other datacenters. So a feed listens at the nodes
+// that run the writes, its *sources* (feed_plan.h).
+//
+//   at each source                                          at the node that wants the feed
+//   a command --> WriteTap --.
+//                            +--> Capture --> FeedSource == TRANSFER FEED ==> Feed
+//   a scan of the slots -----'                                                 | BatchOrder
+//                                                                              v
+//                                                                            a Sink
+//
+// A source scans its slots one by one, and sends the values of their keys. From then on it also
+// sends the changes of those keys, as ordinary commands (capture.h). No writer waits for the whole
+// scan. The changes of one command, script or transaction at one source are a *batch* (change.h).
+//
+// Feed polls all sources in *rounds*. A source hands out a round only when its writes can no longer
+// be undone (feed_source.h), so a feed has no uncommitted write. BatchOrder merges the batches of
+// all sources by their times, and joins the parts of each transaction.
+//
+// A few rounds after the last scan has ended, the feed is *whole*. From then on, the changes so far
+// give the data of one instant if they are applied to an empty database.
+//
+// A feed ends when one of its sources changes, as by an election. Its user then begins another.
+// That one can skip the slots that have not changed meanwhile (slot_digests.h).
+//
+// A Feed is used by one thread. After a failure, all calls fail.
 #pragma once
 
 #include <cstdint>

@@ -1,7 +1,36 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Everything below memory, as storage.mode asks for it: opens the parts in their order, watches the
-// disk, and stops them. With mode `off` it has no parts.
+// The disk of a node. Start here; docs/internals/storage.md has the details.
+//
+// Commands work on keys in memory. storage.mode says what the disk adds to that:
+//
+//   off       Nothing.
+//   spill     It holds values that memory has no room for, until the process ends.
+//   durable   It has every write, so the data survives a restart. Values may leave memory too.
+//
+// DiskTier opens the parts that the mode needs, notices a disk that hangs, and stops them. This
+// folder has the threads and the policies. The files and their formats are in engine/disk/.
+//
+//                            the keys in memory
+//         | each write              ^ after a restart       | ^ when memory is full
+//         v                         |                       v |
+//   log/  WriteLog            log/  WarmUp            cold/  Spill
+//         |                         ^                       | ^
+//         v                         |                       v |
+//   engine/disk/   the write-ahead log, checkpoints, and RocksDB  <--- scrub/  Scrubber
+//
+// - log/ takes writes to the disk, and back. Any thread queues the changes that it has made,
+//   and one thread appends all that has gathered to the write-ahead log (log/write_log.h). Raft
+//   entries, terms and votes take the same way, so the node has one log on disk for all its groups.
+//   After a restart, log/warm_up.h reads the keys back into memory, slot by slot.
+// - cold/ frees the values of the least recently used keys. A command that needs such a value waits
+//   until a reader thread has fetched it (cold/spill.h).
+// - scrub/ reads the files in the background. If it finds damage, it has them written anew while
+//   memory still has the data (scrub/scrubber.h).
+// - host/ is what these parts use of the rest of the process.
+//
+// Storage (storage.h) owns the parts of the mode `durable`, including snapshots. Read it next, and
+// then engine/disk/checkpoint/checkpointer.h.
 //
 // open() and start() are called before the network threads run, stop() after they have ended. In
 // between, any thread may use the parts.

@@ -1,21 +1,36 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The way of a write to the disk. Start here.
+// The files of a durable node. Start here for engine/disk/; docs/internals/storage.md has the
+// details, and src/storage/disk_tier.h says who calls this.
 //
-//   WriteBatch --> WriteAheadLog    one record, appended to the newest segment
-//              \-> WriteBuffer      the changes of each key since the last checkpoint
-//                       | sealed when it is full, or the log is long
-//                       v
-//                  Checkpoints      one sorted file with one change for each key
+// The data is in RocksDB, with one record for each key. But RocksDB's own log and memtables are too
+// slow for single writes. So Dyno has its own write-ahead log, gathers changes in its own buffer,
+// and hands RocksDB complete sorted files:
+//
+//   store/       RocksStore::write() gets a WriteBatch from src/storage/
+//                   |
+//   checkpoint/  Checkpointer::write()
+//                   |--> log/         WriteAheadLog     one record, appended to the newest segment
+//                   '--> checkpoint/  WriteBuffer       the changes since the last checkpoint
+//                                        | sealed when it is full, or the log is long
+//                                        v
+//                        store/       RocksCheckpoints  a sorted file with one change for each key
 //
 // A write is stored when the log has it. A *checkpoint* later adds a whole buffer to the records of
-// the keys, on a thread of its own, together with the number of the first record that it lacks.
-// That record begins a segment, so the earlier segments can go. A restart reads the checkpoint's
-// number, and replays the log from there into a buffer (log_replay.h). So no change is applied
-// twice, and what survives a crash is always a prefix of the batches.
+// the keys, on a thread of its own, together with the number of the first log record that it lacks.
+// That record begins a segment, so the earlier segments can be deleted. A read combines RocksDB's
+// record of a key with its changes in the buffers.
 //
-// The entries of the groups' logs are only in the log. A segment stays while it has one that is not
-// erased, or that entry is written again at the beginning of a later segment.
+// A restart reads the checkpoint's number, and replays the log from there into a buffer
+// (log_replay.h). So no change is applied twice, and what survives a crash is always a prefix of
+// the batches. log/log_reader.h tells the torn end that a crash leaves from damage.
+//
+// The Raft entries of all groups are in the same write-ahead log, and in no checkpoint. A segment
+// stays while it has an entry that is not erased, or that entry is written again at the beginning
+// of a later segment. A write that is in an entry is not stored a second time (write_batch.h).
+//
+// The rest of store/ opens, checks and salvages RocksDB's files; begin with store/rocks_store.h.
+// The files beside the three subfolders convert values that leave memory (cold_value.h).
 //
 // Functions that return a string return the reason for a failure, empty on success. Thread-safe,
 // except for open().

@@ -1,17 +1,20 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Whether a member's keys are *caught up*: they have all that was written up to the entry that it
-// has applied. They are not when its log has skipped entries, when it has undone a flush, when it
-// has restarted without its data, and in a new group. It still stores entries and votes, but runs
-// no commands until it has pulled what differs from one of these, in this order:
+// Brings a member the keys that the log cannot bring, in place of Raft's InstallSnapshot.
 //
-//   the former groups   of its ranges, each from a caught-up member that has applied its seal
-//   a caught-up member      that has applied enough
-//   all that are up     only as the leader, and if they are all members or a majority that has lost
-//                       nothing
+// A member is *caught up* if its keys have all that was written up to the entry that it has
+// applied. That says nothing about its lag: it may still have committed entries to apply. It is not
+// caught up after it has skipped trimmed entries, undone a flush or restarted without its data, or
+// in a new group. It then still stores entries and votes, but runs no commands until it has pulled
+// the keys that differ. It takes the first of these sources that is available:
 //
-// A source is asked for its status before and after, since it may lose keys meanwhile. Keys that it
-// cannot read are fetched from all replicas (ring/repair/restoration.h).
+//   1. the former groups of its ranges: of each, a caught-up member that has applied the seal
+//   2. a caught-up member of this group that has applied enough
+//   3. only as the leader: all members that are up, if none is missing, or if they are a majority
+//      that has lost nothing
+//
+// A source is asked for its status before and after the pull, since it may lose keys meanwhile.
+// Keys that it cannot read are fetched from all replicas (ring/repair/restoration.h).
 #pragma once
 
 #include <cstdint>

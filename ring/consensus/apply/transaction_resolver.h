@@ -1,14 +1,16 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Ends the transactions that a group's log has open, if their coordinators do not. One for each
-// leader state, from when the leader is caught up, has a witness, and has applied its first entry.
+// Ends the transactions that are open in a group's log, in case their coordinator has failed
+// (ring/transactions/transaction.h). A leader has one for each term, from when it is caught up, has
+// a witness, and has applied its first entry. What it does depends on the transaction's last
+// record:
 //
-//   written, of an earlier term   ends at once: nobody can prepare it any more
-//   prepared                        keeps its keys locked, and asks the decider
-//   decided                         asks the participants, and ends when none has it open
+//   kWrote, of an earlier term   It ends the transaction at once, since nobody can prepare it.
+//   kPrepared                    It keeps the keys locked, and asks the decider for the outcome.
+//   kDecided                     It asks the participants, and ends it when none has it open.
 //
-// It answers the same questions of other groups, whether or not the leader serves. A transaction is
-// absent once the log has nothing open of it, and this node has no participant that could decide.
+// It also answers these questions from other groups, whether or not the leader serves. It calls a
+// transaction absent once the log has nothing open of it, and no Participant here could decide it.
 #pragma once
 
 #include <cstdint>

@@ -1,8 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// What has become of the writes that other nodes sent to earlier leaders, by RequestId::number
-// (ring/coordinator/write_retries.h). The first entry with frames of such a write names it, and the
-// same or a later one has its reply.
+// The table of replies by request ID, which keeps a retried write from running twice
+// (ring/coordinator/write_retries.h). The log has the RequestId::number of a forwarded write in the
+// first entry with its frames, and its reply in the same or a later entry. Each member collects
+// these as it applies entries. So a new leader knows what has become of writes sent to earlier
+// leaders.
 #pragma once
 
 #include <algorithm>

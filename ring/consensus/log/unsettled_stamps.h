@@ -1,7 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The stamps of a member's own entries, for as long as others may lack them. The watermarks of its
-// streams stay below (ring/repair/completeness/frontier.h).
+// The timestamps of the entries that this member has written as the leader, for as long as another
+// member may lack them. The watermark of a replication stream promises that the receiver has all of
+// this node's writes up to it, and tombstone GC relies on that
+// (ring/repair/completeness/frontier.h). So watermarks must stay below these timestamps.
 #pragma once
 
 #include <algorithm>

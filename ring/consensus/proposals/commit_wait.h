@@ -1,7 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// What the reply of some commands depends on: the entries that they have written or seen, and the
-// leases under which they have read. For one thread at a time.
+// What must happen before a leader may send the replies of some commands. The entries that they
+// have written, or whose writes they have read, must be committed. And the lease must have lasted
+// while they read. Nothing blocks in here: whoever holds the replies asks for outcome() again when
+// CommitWaitWatch says so. For one thread at a time.
 #pragma once
 
 #include <cstdint>

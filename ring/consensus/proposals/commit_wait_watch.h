@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Tells a lane's thread when the commit waits that it waits for are worth another look, and has it
-// woken for that.
+// Tells a lane's thread when its commit waits (commit_wait.h) may have new outcomes, and has the
+// thread woken for that.
 #pragma once
 
 #include <cstdint>

@@ -1,7 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Takes the frames that the commands of one thread write as a leader's, and adds those of each
-// command to the logs of their groups, as a whole.
+// Collects the frames that one thread's commands write at a leader. When a command ends, it adds
+// them to the open entries of their groups (leader_state.h), or to the write intents of the
+// command's transaction (write_intent.h). A command's frames for one group are never split between
+// entries.
 #pragma once
 
 #include <functional>

@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Answers that give other nodes the state of keys. A merge cannot be taken back, so each waits
-// until all that this node has written to those keys as their leader is committed, and is dropped
-// if that never will be. Those of a link keep their order. One per lane, and one for the steward.
+// Holds back answers that give another node the state of keys, as for repair. A leader's keys may
+// have uncommitted writes, and the other node could not undo merging them. So an answer waits until
+// all that this node has written to those keys is committed, and is dropped if that fails. The
+// answers on one link keep their order. There is one for each lane, and one for the steward.
 #pragma once
 
 #include <cstdint>

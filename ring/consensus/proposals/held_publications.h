@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// What the commands of a leader publish, such as PUBLISH in a script and keyspace notifications.
-// Like their replies, it is sent when all that they have written or seen is committed. If that
-// fails, it is dropped, which is a loss if the writes may have taken effect. Thread-safe.
+// Holds back the messages that a leader's commands publish, such as keyspace notifications, or
+// PUBLISH in a script. Like a reply, a message is sent when all that its command has written or
+// read is committed. If that fails, the message is dropped. That counts as a loss if the writes may
+// have taken effect. Thread-safe.
 #pragma once
 
 #include <algorithm>

@@ -1,11 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// This node's time as the leader of a group in one term: where the threads that run commands meet
-// the group's log, which belongs to the thread of lane 0. Thread-safe.
+// This node's state as the leader of one group in one term: the open entry, the commit index and
+// the lease. The group's log belongs to the thread of lane 0, and this is the part of it that the
+// threads which run commands share. Thread-safe.
 //
-// A command runs at once, and adds its writes to the open entry while its slots are locked. That
-// marks them. Its reply is held until its CommitWait says that all it has seen is committed. A
-// leader state outlives its leadership, until the outcome of its entries is known.
+// A command runs at once. While its slots are still locked, it adds its writes to the open entry,
+// and each of the slots gets that entry's index as its *mark*. A later read sees from the mark
+// which entry must be committed before it may reply (commit_wait.h).
+//
+// The object outlives its term, until it is known which of its entries were committed.
 #pragma once
 
 #include <algorithm>

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Who runs the commands of each group of the ring, as a node believes at one moment. Part of a
-// view, and as constant.
+// The leader of each group of the ring, as far as this node knows at one moment. Requests are
+// routed by it. It is part of a View, and never changes once that is published.
 #pragma once
 
 #include <cstdint>

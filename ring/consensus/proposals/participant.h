@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// This node's part in one attempt of a transaction over several groups: the leader states in which
-// it has granted locks, and its intent in each. The lock table keeps it while the coordinator is
-// heard of, and so does each order while it runs. When it ends, the intents that are still open are
-// aborted. Thread-safe.
+// This node's part in one attempt of a transaction over several groups. For each group in which it
+// has granted locks as the leader, it has the leader state, and the write intent if there are
+// writes. The lock table keeps it alive while the coordinator is heard from, and so does each
+// LockOrder while it runs. Its destructor aborts the intents that are still open. Thread-safe.
 #pragma once
 
 #include <cstdint>

@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// What the other threads of a node need of its logs, which belong to the thread of lane 0.
-// Thread-safe.
+// The logs of a node belong to the thread of lane 0. This is where the other threads meet it: those
+// that run commands announce new entries and learn of commits, and the thread that writes the disk
+// fetches the entries to store. Thread-safe.
 #pragma once
 
 #include <atomic>

@@ -1,14 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// What a transaction over several groups has written in one leader state, while it is undecided.
-// The leader's keys have it in memory, under locks and with before-images; the log has it as
-// records that nobody merges. Thread-safe.
+// A *write intent* is what an undecided transaction over several groups has written in one group,
+// in one term. The leader's keys have these writes in memory. The keys stay locked, and
+// *before-images* keep what was overwritten. The log has the writes as records that no member
+// merges (log/transaction_records.h). Thread-safe.
 //
-//   open -> prepared -> committed      a participant
-//   open ------------> committed       the decider
-//   open or prepared -> aborted        lane 0 then undoes it (intent_cleanup.h)
+//   open -> prepared -> committed      at a participant
+//   open ------------> committed       at the decider
+//   open or prepared -> aborted        lane 0 then undoes it (apply/intent_cleanup.h)
 //
-// A new leader *inherits* the prepared intents of its log. Its keys do not have those.
+// A new leader *inherits* the prepared intents of its log. Its keys do not have their writes.
 #pragma once
 
 #include <atomic>

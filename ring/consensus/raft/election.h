@@ -2,13 +2,15 @@
 //
 // A member's terms and votes: Raft's election, with a pre-vote and leases.
 //
-// Whoever hears from a leader votes for nobody for kPromiseUs, unless that leader has returned its
-// lease. Terms are drawn from the wall clock, so that none recurs when all members lose their
+// A member that hears from a leader promises to vote for nobody for kPromiseUs. The leader's lease
+// rests on that promise, so only a leader that transfers the leadership can end it early. A new
+// term is taken from the wall clock, so that no term is used twice even if all members lose their
 // disks.
 //
-// A member has *forgotten* if it may have lost a vote or an entry. It acknowledges nothing until
-// enough others have told their terms. Until it has a leader's whole log, its vote counts only if
-// all members agree.
+// Raft assumes that a member never loses its votes and entries. Here it may, for example when it
+// restarts without a disk, and it has then *forgotten*. Such a member acknowledges nothing until
+// enough others have told it their terms. Until it has a leader's whole log, its vote counts only
+// if all members agree.
 #pragma once
 
 #include <cstdint>

@@ -1,15 +1,16 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// A leader's view of the other members in one term: sends them its log, and learns from their
-// answers what is committed, and for how long it has the lease.
+// The leader's record of each follower's progress, for one term. It sends them the log, and learns
+// from their answers what is committed, and how long its lease lasts.
 //
-// Large entries go in pieces, each of which is a heartbeat too. A follower gets no more while much
-// is on its way, or while it has much to merge. One that lacks trimmed entries is told to begin
-// after them, and copies what differs (catch_up.h).
+// A large entry is sent in pieces, and each piece counts as a heartbeat. A follower gets no more
+// while much is unanswered, or while it has much to merge. A follower that lacks trimmed entries is
+// told to skip them, and pulls the keys that differ (apply/catch_up.h).
 //
-// A leader that is deposed gets its dirty keys back from a caught-up member (dirty_keys.h). So it
-// runs commands only while it has a *witness*: a follower that has been caught up in this term, and
-// that the log can still bring up to date. No member trims what the witness lacks.
+// A deposed leader replaces its dirty keys from a member that is caught up (apply/dirty_keys.h), so
+// there must always be one. A leader therefore runs commands only while it has a *witness*: a
+// follower that has been caught up in this term, and that the log can still bring up to date. No
+// member trims entries that the witness lacks.
 #pragma once
 
 #include <cstdint>

@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The leader's end of one follower's read lease (read_lease.h). The follower counts from when it
-// has asked, and the leader a tenth longer from when it has heard that.
+// The leader's record of one follower's read lease (read_lease.h). The lease must end at the
+// follower before it ends here. So the leader counts from when the request arrived. The follower
+// counts from when it sent the request, and gets a tenth less time, since clocks drift.
 #pragma once
 
 #include <cstdint>

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// What the parts of a group's log know of the other members, and how they reach them.
+// What the parts of a GroupMember know of the other nodes, such as whether they are up, and how
+// they send them messages. A member's *rank* says how much it is preferred as the leader.
 #pragma once
 
 #include <algorithm>

@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Asks members of groups what they have of them, again and again, and keeps their latest answers.
-// It asks less often the longer a round lasts.
+// Asks other members for their LogStatus, which says how far they have applied the log, and whether
+// they are caught up. KeyCatchUp and DirtyKeys choose by it whom to copy keys from. The poll
+// repeats its question, less often the longer a round lasts, and keeps the latest answers.
 #pragma once
 
 #include <cstdint>

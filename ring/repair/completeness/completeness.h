@@ -1,21 +1,31 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Whether this node may hold data that the others have removed and forgotten. Part of the steward.
+// Keeps a node that returns with old data from bringing deleted keys back. Part of the steward.
 //
-// A node that starts with data from disk knows what it knew when that was written. The others keep
-// tombstones since, and send them, until the horizon (frontier.h) passes them.
-// After that nothing says that the data is gone, and a comparison would bring it back everywhere.
+// A deletion leaves a tombstone, and a replica that has missed it gets the tombstone later. But
+// tombstones are purged once the *horizon* (frontier.h) has passed them. For example, node A stops
+// on Monday, and the others give it up. On Tuesday a key is deleted, and its tombstone is purged.
+// When A returns on Wednesday, it still has the key, and repair would copy that to all replicas.
 //
-//   complete   up to this stamp, a node's data has every write, or what made it void
-//   sound      up to this stamp, a node's data has nothing that was made void. Data that began
-//              empty has nothing old: kAll
-//   born       when a node's data began from nothing: when it started empty, or earlier, when the
-//              data did that it has pulled
-//   stale      a node whose data is not sound up to a peer's horizon
+// To notice this, nodes tell each other their horizons, and three timestamps about their data:
 //
-// That peer has everything that is alive up to its horizon. So a stale node drops its data up to
-// there and is filled again; it keeps later writes, which may exist nowhere else. Nothing is lost,
-// given these rules and those of gaps.h:
+//   complete   Up to here the data has every write, or the later write that has replaced it.
+//   sound      Up to here the data has nothing that was deleted or replaced elsewhere. Data that
+//              began empty has nothing old, so this is kAll.
+//   born       The data began from nothing then. That is when the node started empty, or earlier if
+//              it has pulled data that was born earlier.
+//
+// A node is *stale* if its data is not sound up to a peer's horizon. In the example, A is sound up
+// to Monday, and the horizon is on Tuesday. The peer has all live data up to its horizon. So the
+// stale node drops its own data up to there, and is *filled* again: it copies the data of its
+// peers. It keeps its later writes, which may exist nowhere else.
+//
+// A node *publishes* a timestamp when it tells its peers that it has all writes up to there.
+// Horizons wait for that, unless the node is *given up* after a long absence.
+//
+// The rules below, and those of gaps.h, make sure that no data is lost when a node drops its own.
+// The first five are the usual case. The others cover rarer ones, and the code cites them by
+// number.
 //
 // 1. A node publishes no more than its disk would tell it after a restart. So the horizon never
 //    passes a node that returns with the data it had, unless it was given up (absence.h). A node is

@@ -1,7 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// What the data of a single node claims (completeness.h) when it first enters a ring. It has none
-// of that ring's writes, and the ring may have none of its own, however long both have run.
+// The timestamps `complete` and `born` (completeness.h) for the data of a single node that enters a
+// ring for the first time.
+//
+// Replicas compare these timestamps to find out whose data is outdated. That assumes a common
+// history, and here there is none: the node has none of the ring's writes, and the ring may have
+// none of the node's. With its real times, one side could take its data for outdated, and drop it.
+// So the node's data gets times from before any ring existed.
 #pragma once
 
 #include <cstdint>
@@ -10,12 +15,13 @@
 
 namespace dyno {
 
-// It is complete up to here.
+// Such data is complete up to here, so it claims to have no write of any ring.
 inline constexpr Stamp kBeforeAnyRing = first_stamp_of(kStampEpochMs + 1);
 
-// Peers that were born later replace nothing of it (rule 11). That is right for those that began
-// empty, and for those that began with an older copy of it. So the later its clock, the earlier it
-// counts as born, and always within the first hour that stamps can show.
+// Peers whose data was born later replace nothing of this data (rule 11). That must hold for peers
+// that began empty, so the birth lies in the first hour that stamps can show. It must also hold for
+// peers that began with an older copy of the same directory. So the clock is inverted: the newer
+// the copy, the earlier its birth.
 [[nodiscard]] constexpr Stamp birth_before_any_ring(Stamp clock) {
   return ~clock >> kStampMsShift;
 }
