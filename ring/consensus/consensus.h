@@ -73,8 +73,7 @@ class Consensus {
   struct Facts {
     bool is_filled = false;
     bool is_drained = false;  // No request of an earlier epoch runs.
-    bool is_idle =
-        false;  // The lanes have followed the last view in which it stopped leading a group.
+    bool is_idle = false;     // The lanes have followed the last view that ended a leadership.
   };
   struct Committed {
     const Group* group = nullptr;  // Valid until the next epoch.

@@ -461,7 +461,7 @@ class IncrementalTest(FolderTest):
             add_ballast(node)
             await_backup(node)
             ring.kill(ring.nodes[0])
-            await_true("an incremental backup", lambda: self.chains()[-1] not in self.full_backups())
+            await_true("an increment", lambda: self.chains()[-1] not in self.full_backups())
             line = self.chains()
             self.require_restored(await_backup(node), all_data(node))
             for each in ring.nodes[1:]:
@@ -492,7 +492,7 @@ class IncrementalTest(FolderTest):
             add_ballast(node)
             await_backup(node)
             ring.kill(ring.nodes[0])
-            await_true("an incremental backup", lambda: self.chains()[-1] not in self.full_backups())
+            await_true("an increment", lambda: self.chains()[-1] not in self.full_backups())
             for chain in self.full_backups():
                 shutil.rmtree(chain)
             await_true("it stands alone again", self.full_backups)

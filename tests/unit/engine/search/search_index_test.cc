@@ -93,7 +93,7 @@ TEST_CASE("numbers are rounded to their type, or refused") {
   CHECK(kept(Component::kUint8, -1) == HUGE_VAL);
 }
 
-TEST_CASE("a sketch is near the distance, or leaves it to the vectors") {
+TEST_CASE("the distance of two codes is near the exact one, or leaves it to the vectors") {
   std::mt19937_64 random{1};
   for (const Metric metric : {Metric::kL2, Metric::kCosine}) {
     // Far from the origin, a byte cannot tell them apart.
