@@ -6,10 +6,10 @@
 // ranges. Each group has its own Raft log and its own leader, and a node may be in several groups.
 // Consensus owns one GroupMember for each of them, and knows who leads the other groups. It does no
 // I/O. The steward passes it messages, and calls advance() in each *turn*, an iteration of the
-// event loop of the network thread that has lane 0. Only the classes in proposals/ are for other
-// threads.
+// event loop of the network thread that has lane 0. The threads that run commands reach a log
+// through proposals/.
 //
-// Dyno differs from Raft in one way: the leader runs a command first, and holds the reply until the
+// The main difference from Raft: the leader runs a command first, and holds the reply until the
 // log has committed it. An entry has the changes that commands have made (*frames*), and not the
 // commands. So a leader can run commands on all its threads, as a single node does.
 //
@@ -29,7 +29,7 @@
 // The price is that a deposed leader's keys may have writes which the next leader's log lacks. It
 // then replaces those *dirty* keys with copies from another member (apply/dirty_keys.h).
 //
-// Four things have another form than in the Raft paper:
+// Four more things differ from the Raft paper:
 //
 // - Reads need no messages. The leader answers under a lease (raft/followers.h), and can give its
 //   followers read leases (raft/read_lease.h).
