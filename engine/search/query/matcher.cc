@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <functional>
 
+#include "engine/search/schema/arguments.h"
 #include "engine/search/schema/language.h"
 
 namespace dyno::search {
