@@ -142,8 +142,7 @@ std::string_view setting_of_module_argument(std::string_view argument) {
 
 std::string_view name_in_redis(std::string_view name) {
   static constexpr std::pair<std::string_view, std::string_view> kRenamed[] = {
-      {"primaryauth", "masterauth"},
-      {"primaryuser", "masteruser"}};
+      {"primaryauth", "masterauth"}, {"primaryuser", "masteruser"}};
   for (const auto& [in_valkey, in_redis] : kRenamed) {
     if (name == in_valkey) return in_redis;
   }
