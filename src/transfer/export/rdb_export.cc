@@ -26,8 +26,8 @@ RdbExportResult export_instant(const TransferContext& context, FileSink& file,
   constexpr int kAttempts = 20;
   for (int attempt = 1;; ++attempt) {
     NodeFeed feed(context, goes_on, {.is_gentle = true});
-    const std::string error =
-        feed.write_instant(file, {context.config.rdb.format.load(), spool_folder(context.config)});
+    const std::string error = feed.write_instant(
+        file, {.format = context.config.rdb.format.load(), .spool = spool_folder(context.config)});
     if (!feed.may_try_again() || attempt == kAttempts || !goes_on()) {
       return {error, feed.key_count()};
     }
