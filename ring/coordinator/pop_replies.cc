@@ -6,11 +6,11 @@
 namespace dyno {
 namespace {
 
-// A node that gets no replies soon sends no more pops, so one that still does has the older ones.
-constexpr int64_t kPopOvertakenUs = 3000 * kMicrosPerMs;
-// A link that delivers nothing has ended long before.
-constexpr int64_t kPopDeliveredUs = 30'000 * kMicrosPerMs;
-constexpr size_t kPopBytesOfLinkMax = size_t{4} << 20;
+// A link keeps so much, and more only of replies that may not have arrived.
+constexpr size_t kPopBytesOfLink = size_t{4} << 20;
+constexpr size_t kPopBytesOfLinkMax = size_t{32} << 20;
+// By then a reply has arrived, or its link has been given up.
+constexpr int64_t kPopDeliveredUs = 2000 * kMicrosPerMs;
 constexpr size_t kPopOverheadBytes = 128;
 
 }  // namespace
@@ -24,8 +24,14 @@ void PopReplies::keep(Now now, LinkId link, const RequestId& request_id, uint64_
                       std::string_view reply) {
   end(request_id);
   OfLink& of = links_[link];
-  if (!of.has_ended) drop_until(of, now.mono_us - kPopOvertakenUs);
-  while (of.bytes > kPopBytesOfLinkMax) drop_first(of);
+  const bool may_be_asked = of.has_ended && now.mono_us < of.end_us;
+  const auto has_arrived = [&](const Kept& kept) {
+    return !may_be_asked && kept.at_us < now.mono_us - kPopDeliveredUs;
+  };
+  while (of.bytes > kPopBytesOfLinkMax ||
+         (of.bytes > kPopBytesOfLink && has_arrived(of.replies.front()->second))) {
+    drop_first(of);
+  }
   of.replies.push_back(
       replies_.emplace(Name{request_id.number, request_id.term},
                        Kept{request_id.group, index, now.mono_us, std::string(reply)}));
@@ -33,7 +39,10 @@ void PopReplies::keep(Now now, LinkId link, const RequestId& request_id, uint64_
 }
 
 void PopReplies::link_ended(LinkId link) {
-  if (const auto found = links_.find(link); found != links_.end()) found->second.has_ended = true;
+  const auto found = links_.find(link);
+  if (found == links_.end()) return;
+  found->second.has_ended = true;
+  found->second.end_us = kNever;
 }
 
 void PopReplies::drop_old(Now now) {
@@ -41,16 +50,12 @@ void PopReplies::drop_old(Now now) {
   next_look_us_ = now.mono_us + 1000 * kMicrosPerMs;
   for (auto at = links_.begin(); at != links_.end();) {
     OfLink& of = at->second;
-    if (of.has_ended) {
-      of.end_us = std::min(of.end_us, now.mono_us + kKeptUs);
-    } else {
-      drop_until(of, now.mono_us - kPopDeliveredUs);
-    }
-    if (now.mono_us < of.end_us) {
+    if (of.has_ended) of.end_us = std::min(of.end_us, now.mono_us + kKeptUs);
+    drop_until(of, now.mono_us - kKeptUs);
+    if (now.mono_us < of.end_us || !of.replies.empty()) {
       ++at;
       continue;
     }
-    drop_until(of, kNever);
     for (const auto& [group, index] : of.dropped) {
       of_former_links_[group] = std::max(of_former_links_[group], index);
     }

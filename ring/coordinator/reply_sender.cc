@@ -8,7 +8,9 @@
 namespace dyno {
 
 void ReplySender::answer(Operation& op) {
-  if (op.outcome != Outcome::kDone || op.logged == 0 || log_->has(op.logged)) {
+  // A majority has such a pop, whose element would be lost if this disk failed.
+  const bool is_own_pop = op.requester.is_client && op.request.can_be_recalled();
+  if (op.outcome != Outcome::kDone || op.logged == 0 || is_own_pop || log_->has(op.logged)) {
     return send(op.requester, op.outcome, std::move(op.reply), op.forward.writer, op.quiet,
                 op.was_served);
   }

@@ -90,7 +90,8 @@ void AcceptedLinks::follow_states() {
   for (auto& [id, link] : links_) {
     if (link.peer.node == kNoNode) continue;
     const bool is_up = view_->nodes[link.peer.node].state != NodeState::kDown;
-    if (std::exchange(link.is_node_up, is_up) && !is_up) coordinator_.withdraw_all_of(id);
+    // The connection may recover, but its node gives up its pops meanwhile.
+    if (std::exchange(link.is_node_up, is_up) && !is_up) coordinator_.link_ended(id);
   }
 }
 

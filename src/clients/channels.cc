@@ -43,8 +43,12 @@ std::string message_bytes(ChannelKind kind, std::string_view name, std::string_v
   return std::string(bytes.view().substr(1));
 }
 
+// Those that an expiry causes.
 bool may_match_key_events(ChannelKind kind, std::string_view name) {
   constexpr std::string_view kHead = "__key";
+  if (kind == ChannelKind::kChannel && name.starts_with("__keyevent@")) {
+    return name.ends_with("expired") || name.ends_with(":del");
+  }
   if (kind != ChannelKind::kPattern)
     return kind == ChannelKind::kChannel && name.starts_with(kHead);
   const std::string_view literal = name.substr(0, name.find_first_of("*?[\\"));

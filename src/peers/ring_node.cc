@@ -523,14 +523,22 @@ void RingNode::drain(bool hurries) {
     if (i == 0) wish(NodeState::kLeaving);
     std::this_thread::sleep_for(kLook);
   }
-  // Otherwise the other nodes close their subscribers.
-  if (!std::ranges::all_of(lanes_, &LaneDriver::has_closed) || !logs_.intents().empty() ||
-      !logs_.messages().is_settled()) {
-    return;
-  }
+  // Without a farewell, the other nodes close their subscribers. A client that does not read its
+  // replies is no reason for that.
+  const auto has_published_all = [this] {
+    const LaneFigures sum = figures();
+    return (std::ranges::all_of(lanes_, &LaneDriver::has_closed) ||
+            sum.unanswered + sum.long_commands == 0) &&
+           logs_.intents().empty() && logs_.messages().is_settled();
+  };
   PublicationSender& publications = client_news_->publications();
-  publications.say_farewell();
+  bool has_begun = false;
   for (int i = 0; i < kLooks && !publications.has_said_farewell(); ++i) {
+    if (!has_begun && has_published_all()) {
+      has_begun = true;
+      publications.say_farewell();
+    }
+    if (!has_begun && i > kLooks / 10) return;
     std::this_thread::sleep_for(kLook);
   }
 }

@@ -84,7 +84,9 @@ bool PopRecovery::put_back(const RoutedRequest& pop, const CommandSpec& spec, Ar
 void PopRecovery::insist(const Request& request, int64_t end_us, const Told& told) {
   in_flight_.send(request, 0, 0, [this, request, end_us, told](std::string reply) {
     const int64_t again_us = monotonic_us() + kInsistPauseUs;
-    if (!is_refused_by_ring(reply) || is_closed_ || again_us > end_us) {
+    const bool lacks_room =
+        request.write && (reply.starts_with("-OOM ") || reply.starts_with("-MISCONF "));
+    if ((!is_refused_by_ring(reply) && !lacks_room) || is_closed_ || again_us > end_us) {
       return told(std::move(reply));
     }
     alarms_.set(again_us, [this, request, end_us, told] { insist(request, end_us, told); });

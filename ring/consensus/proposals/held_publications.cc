@@ -37,7 +37,9 @@ void HeldPublications::release_some() {
     if (outcome == CommitWait::Outcome::kConfirmed) {
       for (const Send& send : held->sends) send();
     }
-    if (outcome == CommitWait::Outcome::kUnknown) note_loss();
+    // The reply to a command that has not written depends on less, and may have been given.
+    const bool is_undone = outcome == CommitWait::Outcome::kVoid && held->commit_wait.has_written();
+    if (outcome != CommitWait::Outcome::kConfirmed && !is_undone) note_loss();
     held = held_.erase(held);
   }
   has_any_.store(!held_.empty());

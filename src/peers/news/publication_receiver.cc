@@ -24,7 +24,8 @@ PublicationReceiver::Source& PublicationReceiver::follow(NodeIndex node, uint32_
   const bool is_first = source.incarnation == 0;
   const bool is_later = is_first || static_cast<int32_t>(incarnation - source.incarnation) > 0;
   if (incarnation == 0 || !is_later) return source;
-  if (!is_first && !source.has_said_farewell && !source.is_given_up) {
+  // Also if it was given up, since it may only have been cut off then.
+  if (!is_first && !source.has_said_farewell) {
     close_listeners(Missed::kAnything, monotonic_us(), "a node has failed");
   }
   return source = {incarnation};

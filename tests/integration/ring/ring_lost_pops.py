@@ -39,12 +39,14 @@ class LostPops(unittest.TestCase):
     def test_workers_at_a_node_that_is_cut_off_get_their_jobs(self):
         self.set_default_timeout()
         workers = self.start_workers(5 * [("BLPOP", "jobs", 0)])
+        for worker in workers:
+            worker.send("BLPOP", "jobs", 0)
         self.ring.hold([self.third], [self.leader, self.second])
-        self.producer.must("RPUSH", "jobs", *range(5))
+        self.producer.must("RPUSH", "jobs", *range(10))
         time.sleep(3.2)
         self.ring.release()
-        replies = sorted((worker.read_reply() for worker in workers), key=repr)
-        self.assertEqual(replies, [[b"jobs", b"%d" % job] for job in range(5)])
+        replies = sorted((worker.read_reply() for worker in 2 * workers), key=repr)
+        self.assertEqual(replies, [[b"jobs", b"%d" % job] for job in range(10)])
         self.assertEqual(self.producer.must("LLEN", "jobs"), 0)
 
     def test_replies_that_a_broken_link_has_lost_are_given_once(self):

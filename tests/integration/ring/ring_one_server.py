@@ -66,7 +66,6 @@ class OneServerTest(unittest.TestCase):
     def test_publish_counts_the_subscribers_of_all_nodes(self):
         with Ring(base=[]) as ring:
             first, second, third = ring.nodes
-            b, c = self.connect(ring, second, "b"), self.connect(ring, third, "c")
 
             def await_counts(*counts):
                 calls = [("PUBLISH", "news", 1), ("SPUBLISH", "part", 1), ("PUBSUB", "NUMPAT")]
@@ -77,22 +76,38 @@ class OneServerTest(unittest.TestCase):
 
                 ring.await_true(["the counts are", counts], are_so)
 
-            b.must("SUBSCRIBE", "news")
-            b.must("PSUBSCRIBE", "n*")
-            c.must("PSUBSCRIBE", "n*")
-            c.must("SSUBSCRIBE", "part")
+            def subscribe(node, *commands):
+                client = self.connect(ring, node, "subscriber")
+                for command in commands:
+                    client.must(*command)
+                return client
+
+            of_second = second, ("SUBSCRIBE", "news"), ("PSUBSCRIBE", "n*")
+            b = subscribe(*of_second)
+            subscribe(third, ("PSUBSCRIBE", "n*"), ("SSUBSCRIBE", "part"))
             await_counts(3, 1, 1)
             self.assertEqual(ring.figure(first, "pubsub_patterns"), 0)
-            ring.kill(first)
+            first.process.terminate()
+            first.process.wait()
             ring.start(first)
             await_counts(3, 1, 1)
             ring.pause(third)
+            self.assertTrue(b.read_until_closed(timeout=ring.patience)[1])
+            b = subscribe(*of_second)
             await_counts(2, 0, 1)
             ring.resume(third)
+            ring.await_normal(ring.nodes)
+            # It may have closed its subscriber, which has missed messages.
+            ring.call(third, "CLIENT", "KILL", "TYPE", "pubsub")
+            b = subscribe(*of_second)
+            subscribe(third, ("PSUBSCRIBE", "n*"), ("SSUBSCRIBE", "part"))
             await_counts(3, 1, 1)
             ring.kill(third)
             ring.start(third)
             ring.await_normal(ring.nodes)
+            self.assertTrue(b.read_until_closed(timeout=ring.patience)[1])
+            until(lambda: ring.call(first, "PUBSUB", "NUMPAT") == 0, "both have gone")
+            b = subscribe(*of_second)
             await_counts(2, 0, 1)
             b.close()
             await_counts(0, 0, 0)

@@ -100,16 +100,19 @@ class SentinelTest(unittest.TestCase):
             until(lambda: flags() == "s_down,slave,disconnected", "it is shown as down")
             ring.start(first)
             await_switch(second, first)
+            # It may have missed a message of the node that was killed, and has had no event.
+            heard, is_closed = application.read_until_closed(timeout=ring.patience)
+            self.assertTrue(is_closed)
+            self.assertNotIn(b"mymaster", heard)
+            application = self.enterContext(ring.client(third))
+            application.must("PSUBSCRIBE", "*")
             first.process.terminate()
             await_switch_to_a_survivor()
             first.process.wait()
 
             # Neither kind of subscriber hears what is meant for the other.
             ring.call(third, "PUBLISH", "news", "own")
-            heard = application.read()
-            # The other node's message may have been on its way when the application subscribed.
-            heard = application.read() if heard[-1] == b"unheard" else heard
-            self.assertEqual(heard, [b"pmessage", b"*", b"news", b"own"])
+            self.assertEqual(application.read(), [b"pmessage", b"*", b"news", b"own"])
             ring.kill(second)
             while (event := by_pattern.read())[2] != b"+sdown" or not is_about(event, second):
                 self.assertNotEqual(event[2], b"news")

@@ -97,6 +97,9 @@ class Subscribers(unittest.TestCase):
     def test_an_orderly_restart_closes_nobody(self):
         listeners = self.listen_to_all_kinds(self.third)
         self.publish(self.leader, "before")
+        stuck = self.enterContext(self.ring.client(self.leader))
+        stuck.send("ECHO", "x" * (16 << 20))
+        stuck.fill()
         self.leader.process.terminate()
         self.leader.process.wait()
         self.ring.await_nodes_up(self.third, 2)
@@ -120,6 +123,19 @@ class Subscribers(unittest.TestCase):
         self.check_closed(early)
         self.publish(self.second, "after")
         self.check_hear(late, b"after")
+
+    @heavy
+    def test_a_node_that_ends_while_it_is_cut_off_closes_later_subscribers(self):
+        self.ring.hold([self.second], [self.third])
+        self.check_closed([self.listen(self.third, "SUBSCRIBE", "other")])
+        listeners = self.listen_to_all_kinds(self.third)
+        self.publish(self.second, "lost")
+        self.ring.kill(self.second)
+        for pair in (self.second, self.third), (self.third, self.second):
+            self.ring.links[pair].sever()
+        self.ring.release()
+        self.ring.start(self.second)
+        self.check_closed(listeners)
 
     @heavy
     def test_a_node_that_falls_far_behind_closes_its_subscribers(self):

@@ -40,8 +40,17 @@ TEST_CASE("a pop's reply outlasts its link, however busy the others are") {
 TEST_CASE("a pop's reply that its own link has pushed out is forgotten") {
   PopReplies replies;
   replies.keep(at_second(0), 1, request_id_of(1, 10), 11, std::string(size_t{5} << 20, 'x'));
+  replies.keep(at_second(1), 1, request_id_of(2, 10), 12, "job");
   CHECK(replies.find(1, request_id_of(1, 10)).kind == Found::kTaken);
-  replies.keep(at_second(0), 1, request_id_of(2, 10), 12, "job");
+  SUBCASE("unless its node was cut off") {
+    replies.link_ended(1);
+    replies.keep(at_second(10), 1, request_id_of(3, 10), 13, "job");
+    CHECK(replies.find(1, request_id_of(1, 10)).kind == Found::kTaken);
+    replies.drop_old(at_second(301));
+  }
+  SUBCASE("by a later pop") {
+    replies.keep(at_second(10), 1, request_id_of(3, 10), 13, "job");
+  }
   CHECK(replies.find(1, request_id_of(1, 10)).kind == Found::kForgotten);
 }
 
