@@ -12,7 +12,7 @@ import resp_client
 from audit_lines import audited
 from authority import Authority
 from local_ring import WITH_SECRET, DiskRing
-from moved_data import PlainDyno, RingNode, download
+from moved_data import RingNode, download
 from ring_join import DURABLE, KEYS, GrowingRing, SingleNode
 from tally import PATIENCE
 
@@ -198,14 +198,19 @@ class TrialTest(unittest.TestCase):
             self.require_kept_out(ring, trial)
 
     def test_the_data_of_a_single_node_is_kept_from_the_flush_of_a_trial(self):
-        with PlainDyno() as single, DiskRing(options=DURABLE) as ring:
-            single.must("SET", "real", 1)
-            self.assertEqual(single.stop(), 0)
+        single = DiskRing(racks=1, options=DURABLE)
+        single.seeds = lambda _: []
+        self.addCleanup(single.__exit__, None)
+        (alone,) = single.nodes
+        single.start(alone)
+        single.await_true("it serves", lambda: single.call(alone, "SET", "real", 1) == b"OK")
+        single.kill(alone)
+        with DiskRing(options=DURABLE) as ring:
             node, *tried = ring.nodes
             ring.call(tried[0], "FLUSHALL")
             ring.await_settled()
             ring.empty(node)
-            shutil.copytree(single.folder, ring.path(node))
+            shutil.copytree(single.path(alone), ring.path(node))
             for attempt in range(2):
                 ring.start(node)
 

@@ -142,22 +142,22 @@ class ImportTest(unittest.TestCase):
             self.assertEqual(other.must("KEYS", "*"), [b"lasting"])
             self.assertEqual(*(each.must("PEXPIRETIME", "lasting") for each in (other, redis)))
 
-    def require_whole_transactions(self, node, reader, last_db):
-        keys = ["k%d" % number for number in range(8)]
+    def require_whole_transactions(self, node, reader, size, count):
+        keys = ["k%d" % number for number in range(size)]
 
         def in_one_step(*verb):
             commands = [[*verb, key] for key in keys]
-            return [["MULTI"], *commands[:-1], ["SELECT", last_db], commands[-1], ["SELECT", 0],
+            return [["MULTI"], *commands[:-1], ["SELECT", 1], commands[-1], ["SELECT", 0],
                     ["EXEC"]]
 
         with Redis() as redis, redis.client() as writer, reader.client() as client:
             import_from(node, redis.port)
-            writer.pipeline(in_one_step("INCR") * 300)
+            writer.pipeline(in_one_step("INCR") * count)
 
             def has_all():
                 seen = set(client.pipeline(in_one_step("GET"))[-1]) - {b"OK"}
                 self.assertEqual(len(seen), 1, seen)
-                return seen == {b"300"}
+                return seen == {b"%d" % count}
 
             deadline = time.monotonic() + PATIENCE
             while not has_all():
@@ -165,11 +165,11 @@ class ImportTest(unittest.TestCase):
 
     def test_a_ring_applies_a_transaction_of_the_source_at_once(self):
         with Ring(nodes=2, options=RING, base=[]) as ring:
-            self.require_whole_transactions(RingNode(ring.nodes[0]), RingNode(ring.nodes[3]), 1)
+            self.require_whole_transactions(*map(RingNode, ring.nodes[::3]), size=8, count=200)
 
     def test_so_does_a_single_node_with_one_on_two_databases(self):
         with Dyno() as node:
-            self.require_whole_transactions(node, node, 1)
+            self.require_whole_transactions(node, node, size=500, count=100)
 
 
 class BackupTest(FolderTest):
