@@ -7,6 +7,7 @@ import os
 import resource
 import struct
 import tempfile
+import threading
 import time
 import unittest
 
@@ -38,9 +39,9 @@ class EvictionTest(unittest.TestCase):
 class ReplyTest(unittest.TestCase):
     SLOW = """
         local function now() local time = redis.call('TIME') return time[1] + time[2] / 1e6 end
-        local began = now()
+        local began, count = now(), redis.call('INCR', KEYS[1])
         while now() - began < 3 do end
-        return redis.call('INCR', KEYS[1])"""
+        return count"""
 
     def test_a_slow_script_is_waited_for_while_its_node_lives(self):
         with Ring(options=["--ring-timeout=1s"], base=[]) as ring:
@@ -152,7 +153,9 @@ class ImportTest(unittest.TestCase):
 
         with Redis() as redis, redis.client() as writer, reader.client() as client:
             import_from(node, redis.port)
-            writer.pipeline(in_one_step("INCR") * count)
+            # So that the reader is busy while the writes arrive.
+            writing = threading.Thread(target=writer.pipeline, args=[in_one_step("INCR") * count])
+            writing.start()
 
             def has_all():
                 seen = set(client.pipeline(in_one_step("GET"))[-1]) - {b"OK"}
@@ -162,6 +165,7 @@ class ImportTest(unittest.TestCase):
             deadline = time.monotonic() + PATIENCE
             while not has_all():
                 self.assertLess(time.monotonic(), deadline, node.info())
+            writing.join()
 
     def test_a_ring_applies_a_transaction_of_the_source_at_once(self):
         with Ring(nodes=2, options=RING, base=[]) as ring:
