@@ -46,7 +46,7 @@ ImportFailure LiveImport::end(const SourceAddress* source) {
   if (ImportFailure failure = open(source); !failure.why.empty()) return failure;
   if (!importer_->release_deadlines() || !importer_->finish()) return importer_->failure();
   if (ledger_ != nullptr) files_.end(context_.ring != nullptr ? source : nullptr);
-  return release_abandoned();
+  return {};
 }
 
 ImportFailure LiveImport::release_abandoned() {

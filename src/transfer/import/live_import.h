@@ -27,7 +27,7 @@ class LiveImport {
   // Releases the held deadlines. `source` is null for an import of an earlier process.
   [[nodiscard]] ImportFailure end(const SourceAddress* source);
   // On a ring: releases those that the imports of lost nodes have left, unless another node is
-  // importing. end() does that, too.
+  // importing.
   [[nodiscard]] ImportFailure release_abandoned();
 
  private:

@@ -152,7 +152,9 @@ bool WritePipeline::check(Words words, std::string_view reply) {
     const auto db = is_repeatable_ ? std::optional(db_) : std::nullopt;
     what += " of " + describe_key(db, words[static_cast<size_t>(keys[0])]);
   }
-  return fail(what + " was refused: " + reply_line(error), is_transient_error(error));
+  // After ring.refuse_cross_slot has changed, the next attempt takes such writes apart.
+  return fail(what + " was refused: " + reply_line(error),
+              is_transient_error(error) || error.starts_with("-CROSSSLOT"));
 }
 
 bool WritePipeline::fail(std::string why, bool is_transient) {
