@@ -113,10 +113,10 @@ std::string Server::refusal_to_found() {
     return "a node of a ring loads no RDB file, so a restart would lose the data: restart with "
            "storage.mode = durable first, or for a pure cache send CONFIG SET save \"\"";
   }
-  if (disks_.storage() != nullptr && disks_.storage()->stamps_ahead_ms() != 0) {
+  if (disks_.storage() != nullptr && disks_.replica()->clock().has_strayed()) {
     // The stamps run on at nine tenths of the clock's pace.
     return "the clock was ahead when data was written: try again in " +
-           std::to_string(disks_.storage()->stamps_ahead_ms() / 100) +
+           std::to_string(disks_.storage()->stamps_ahead_ms() / 100 + 10) +
            " seconds, or import an RDB file of this node into an empty one";
   }
   for (int db = 0; db < keyspace_.database_end(); ++db) {

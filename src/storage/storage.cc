@@ -120,6 +120,30 @@ size_t queue_bytes_max(const StorageContext& context) {
   return share_of_memory(context, context.config.storage.queue_bytes_max.load(), kQueueShare);
 }
 
+// Finds out when stamps that have strayed no longer matter: the clock has caught up with them, and
+// all keys that may be newer than their deadlines have expired.
+class StrayEnd {
+ public:
+  [[nodiscard]] bool has_come(Replica& replica) {
+    const int64_t last_ms = stamp_ms(replica.clock().last());
+    if (!replica.clock().has_strayed() || last_ms > unix_time_ms()) return caught_up_ms_ = 0, false;
+    if (caught_up_ms_ == 0) caught_up_ms_ = last_ms;
+    bool has_none = true;
+    for (uint32_t index = 0; has_none && index < kSlotCount; ++index) {
+      Slot& slot = replica.keyspace().slot(static_cast<SlotIndex>(index));
+      const std::lock_guard lock(slot.lock);
+      if (slot.deadline_count == 0) continue;
+      slot.table.for_each([&](uint64_t* word) {
+        return has_none = has_none && !EntryTable::node(*word)->is_expired(caught_up_ms_ + 1);
+      });
+    }
+    return has_none;
+  }
+
+ private:
+  int64_t caught_up_ms_ = 0;
+};
+
 }  // namespace
 
 // No other node counts: its counters can continue where they were, so it is always the same actor.
@@ -237,7 +261,11 @@ std::string Storage::read_clock_and_flushes() {
   const Stamp clock = stamp_of_bytes(bytes);
   replica_->clock().advance_to(clock);
   if (std::string why = store_.get(record_names::kStrayed, &bytes); !why.empty()) return why;
-  replica_->clock().set_strayed(is_alone() && !bytes.empty());
+  if (!bytes.empty() && !is_alone()) {
+    return "it was written while the clock was ahead, so keys could lose their TTLs in a ring: run "
+           "it as a single node until the log says that the clock has caught up";
+  }
+  replica_->clock().set_strayed(!bytes.empty());
   if (const int64_t ahead_ms = stamps_ahead_ms(); !is_alone() && ahead_ms != 0) {
     context_.log.write(LogLevel::kWarning,
                        "the clock was ahead when this directory was last used: the node may be "
@@ -392,6 +420,7 @@ int64_t Storage::stamps_ahead_ms() const {
 void Storage::tend() {
   Tombstones tombstones;
   bool was_warm = false;
+  StrayEnd stray_end;
   std::unique_lock lock(mutex_);
   for (uint64_t i = 1; !wake_.wait_for(lock, kTendEvery, [this] { return stopping_; }); ++i) {
     lock.unlock();
@@ -400,6 +429,11 @@ void Storage::tend() {
     look_at_damaged();
     if (warm_up_->is_done() && !std::exchange(was_warm, true)) log_unreachable_keys();
     if (is_alone() && !log_->is_failing()) forget(&tombstones);
+    if (was_warm && stray_end.has_come(*replica_)) {
+      log_->put(record_names::kStrayed, "");
+      replica_->clock().set_strayed(false);
+      context_.log.write(LogLevel::kNotice, "the clock has caught up with the data");
+    }
     if (kept_.lacks_writes || kept_.has_holes || missed_epoch_.load() != 0) look_at_repair();
     if (uint64_t at = compacts_at_.load();
         log_->safe() >= at && compacts_at_.compare_exchange_strong(at, UINT64_MAX))

@@ -184,12 +184,11 @@ std::string Storage::keep_epoch(const Topology& topology, NodeIndex self, bool h
 void Storage::found_ring() {
   RingListener& ring = *context_.ring;
   ring.replica().set_directory(ring.incarnation());
-  ring.replica().clock().set_strayed(false);
   swap_keeper() = {};
   context_.refusals.set_for_role("");
   RocksStore::Batch batch;
   for (const auto name : {record_names::kHoles, record_names::kDropped, record_names::kWasStale,
-                          record_names::kRing, record_names::kStrayed}) {
+                          record_names::kRing}) {
     batch.erase(name);
   }
   batch.put(record_names::kFounder, std::to_string(ring.incarnation()));

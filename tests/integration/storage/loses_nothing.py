@@ -110,6 +110,8 @@ class ClockTest(unittest.TestCase):
         await_true("the list expires", lambda: node.must("DBSIZE") == 4)
         node.must("RPUSH", "list", "anew")
         self.restart(HOUR * 5 // 2)
+        await_true("it is sound again", lambda: "has caught up with the data" in node.log())
+        self.restart(HOUR * 5 // 2)
         self.assertEqual(sorted(node.must("KEYS", "*")), [b"hash", b"late", b"list", b"old"])
         self.assertEqual(node.must("LRANGE", "list", 0, -1), [b"anew"])
         self.assertEqual(node.must("TTL", "list"), -1)
