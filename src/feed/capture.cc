@@ -208,8 +208,8 @@ bool Capture::has_budget() const {
 }
 
 void Capture::add_from_budget(SlotIndex slot, const Name& name, std::string* changes) {
-  constexpr int64_t kUsPerByte = 4;  // 250 KB a second.
-  constexpr int64_t kSavedUsMax = 4'000'000;
+  constexpr int64_t kUsPerByte = 40;  // 25 KB a second.
+  constexpr int64_t kSavedUsMax = 40'000'000;
   const size_t before = changes->size();
   add_value(name.first, name.second, changes);
   const std::lock_guard lock(mutex_);
