@@ -71,6 +71,8 @@ bool may_have_missed(const Client& client, Missed missed) {
       // Sentinel's events come from this node, and Tracking deals with lost invalidations itself.
       if (is_of_sentinel && (name.starts_with('+') || name.starts_with('-'))) continue;
       if (name == "__redis__:invalidate") continue;
+      // The claim of an import only counts as a subscription, and expects no messages.
+      if (client.is_internal && name.starts_with("__dyno__:import:")) continue;
       if (missed == Missed::kAnything) return true;
       if (may_match_key_events(static_cast<ChannelKind>(index), name)) return true;
     }
