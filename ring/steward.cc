@@ -12,6 +12,22 @@
 #include "ring/repair/repair_exchange.h"
 
 namespace dyno {
+namespace {
+
+// Whether all keys of the node have a primary.
+bool has_primaries_for(const View& view, NodeIndex node) {
+  const Topology& topology = *view.epoch;
+  const Topology::Node& place = topology.node(node);
+  const auto has_primary = [&](TokenRange range) {
+    return view.primary_of(topology, place.dc_index, range.first) != kNoNode;
+  };
+  return std::ranges::all_of(place.sharers, [&](NodeIndex sharer) {
+    return std::ranges::all_of(intersected(place.ranges, topology.node(sharer).ranges),
+                               has_primary);
+  });
+}
+
+}  // namespace
 
 Steward::Steward(const Topology& topology, NodeIndex self, uint32_t incarnation,
                  const StewardOptions& options, Store store, SharedLogs& logs)
@@ -448,9 +464,11 @@ void Steward::look_at_all(Now now) {
 }
 
 void Steward::look_at_progress(Now now) {
+  // Only until it has been ready once: later writes must not hold up the change.
+  const bool is_indexing = are_indexes_behind_ && topology_.phase() == ChangePhase::kCopy &&
+                           topology_.node(self_).is_involved && !progress_.report().is_ready;
   progress_.look(
-      {.has_data = data_.bootstrap.is_filled() && repairs_.fill.is_done() &&
-                   (topology_.phase() != ChangePhase::kCopy || !are_indexes_behind_) &&
+      {.has_data = data_.bootstrap.is_filled() && repairs_.fill.is_done() && !is_indexing &&
                    (topology_.phase() != ChangePhase::kSwitch || consensus_.is_settled()),
        .published = claims_.published(),
        .copied = repairs_.fill.counts()});
@@ -581,7 +599,12 @@ void Steward::make_view(bool wants_marks) {
   view->wants_marks = wants_marks;
   handoff_.decide(view.get());
   if (view->awaits_handoff && !view->is_handoff_late) primacy_.hurry(Primacy::Hurry::kForRequests);
+  // A node that awaits its indexes stands aside like one that is late, while others run its keys.
+  const bool stands_aside = awaits_indexes_ && !primacy_.is_candidate() && view_ != nullptr &&
+                            has_primaries_for(*view_, self_);
+  const bool is_late = std::exchange(view->is_handoff_late, view->is_handoff_late || stands_aside);
   primacy_.decide(view.get());
+  view->is_handoff_late = is_late;
   const bool may_lead =
       own_state() == NodeState::kNormal && !view->is_handoff_late && !awaits_indexes_;
   const uint16_t rank = LogLinks::rank_of(primacy_.own_rank(), reachability_.cut_off_count());

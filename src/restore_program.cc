@@ -195,7 +195,8 @@ class RestoreProgram {
   const CommandTable commands_ = all_commands();
   ChangeFold fold_;
   RestorePoint::Extras extras_;
-  Omissions omissions_{/*may_skip=*/false, "", print_program_line};
+  // An index that the target refuses is named, and must not cost the keys.
+  Omissions omissions_{/*may_skip=*/true, "", print_program_line};
   std::optional<ServerLink> node_;
   std::optional<Importer> importer_;
   int64_t keys_ = 0;

@@ -159,7 +159,19 @@ class PartMaker {
       if (std::ranges::find(row->cells.begin(), end, cell.name, &Cell::name) != end) continue;
       row->cells.push_back(std::move(cell));
     }
+    put_in_order(&row->cells);
     return true;
+  }
+
+  // The values from the index have come before those that are loaded.
+  void put_in_order(std::vector<Cell>* cells) const {
+    const auto is_indexed = [this](const Shown& each) { return request_.is_in_index(each); };
+    if (std::ranges::none_of(request_.shown, is_indexed)) return;
+    const auto place_of = [this](const Cell& cell) -> ptrdiff_t {
+      if (std::ranges::count(request_.yields, cell.name, &Request::Yield::name) != 0) return -1;
+      return std::ranges::find(request_.shown, cell.name, &Shown::name) - request_.shown.begin();
+    };
+    std::ranges::stable_sort(*cells, {}, place_of);
   }
 
   void mark(const Row& row, Cell* cell) {

@@ -163,12 +163,15 @@ void IndexFiles::flush() {
   note_outcome(file->error());
 }
 
-bool IndexFiles::is_mostly_outdated(size_t documents) const {
+bool IndexFiles::needs_compaction(size_t documents) const {
   constexpr uint64_t kFewDocuments = 1000;
   constexpr uint64_t kFewBytes = uint64_t{64} << 20;
   if (!is_read_.load()) return false;
   if (failed_us_ != 0 && monotonic_us() - failed_us_ < kIndexSaveRetryUs) return false;
   const uint64_t current = documents + outsiders_;
+  // What has been deleted must not stay for ever.
+  constexpr int64_t kDayUs = 86'400'000'000;
+  if (written_.documents > documents && monotonic_us() - compacted_us_ > kDayUs) return true;
   // A few large documents may be written again and again.
   return written_.documents > 2 * current + kFewDocuments ||
          (written_.documents > current && written_.bytes > 2 * compacted_bytes_ + kFewBytes);
@@ -214,6 +217,7 @@ void IndexFiles::compact(search::KeyReader& reader, size_t documents,
   written_ = {file->size(),
               kept + written_.documents - std::min(written_.documents, before.documents)};
   compacted_bytes_ = kept_bytes;
+  compacted_us_ = monotonic_us();
   outsiders_ = kept - std::min<uint64_t>(kept, documents);
 }
 

@@ -45,7 +45,7 @@ class IndexFiles final : public search::IndexStore {
   // Appends the documents that were added.
   void flush();
   // `documents` are those of the index.
-  [[nodiscard]] bool is_mostly_outdated(size_t documents) const;
+  [[nodiscard]] bool needs_compaction(size_t documents) const;
   // `goes_on` is called often, and may flush.
   void compact(search::KeyReader& reader, size_t documents, const std::function<bool()>& goes_on);
   // Those that have changed much or long ago; with `is_last`, all that have changed.
@@ -88,6 +88,7 @@ class IndexFiles final : public search::IndexStore {
 
   Extent written_;
   uint64_t compacted_bytes_ = 0;
+  int64_t compacted_us_ = monotonic_us();
   uint64_t outsiders_ = 0;  // Current documents that are unfit, or that the filter keeps out.
   std::map<search::FieldId, GraphState> graphs_;
   int64_t failed_us_ = 0;  // 0: the last write has succeeded.

@@ -72,7 +72,7 @@ void IndexSaver::tend(const search::LiveIndex& index) const {
   files.save_graphs(index, /*is_last=*/false);
   size_t documents = 0;
   index.read([&](const search::Index& contents) { documents = contents.size(); });
-  if (!index.is_built() || !files.is_mostly_outdated(documents)) return;
+  if (!index.is_built() || !files.needs_compaction(documents)) return;
   search::Effort unused(0);
   search::KeyReader reader(*setting, unused);
   int64_t flushed_us = monotonic_us();

@@ -40,7 +40,10 @@ std::optional<Digest> KeyReader::version_of(std::string_view key) const {
   KeyLocks* locks = setting_.locks;
   if (locks != nullptr && locks->has_any() && locks->is_locked(hash.token)) return std::nullopt;
   if (keyspace.find_word(hash, db, key) == nullptr) return std::nullopt;
-  if (setting_.replica->word_of(hash.slot(), db, key) == 0) return std::nullopt;
+  // A timestamp that is ahead of the machine's clock may be drawn again after its write is lost.
+  constexpr int64_t kSkewMs = 1000;
+  const Stamp latest = setting_.replica->latest_of(hash.slot(), db, key);
+  if (latest == 0 || stamp_ms(latest) > unix_time_ms() + kSkewMs) return std::nullopt;
   const Digest version = key_version(*setting_.replica, db, key);
   return version == Digest{} ? std::nullopt : std::optional(version);
 }

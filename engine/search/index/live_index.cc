@@ -17,7 +17,11 @@ LiveIndex::LiveIndex(SharedDefinition definition, std::shared_ptr<IndexStore> st
 
 bool LiveIndex::is_nearly_current() const {
   constexpr size_t kFewNotes = 2000;
-  return is_built() && backlog_->noted_count() < kFewNotes;
+  // Waiting does not help if writes outrun the index, or if keys cannot be read.
+  constexpr int64_t kPatienceUs = 30'000'000;
+  const bool has_few_notes = backlog_->noted_count() < kFewNotes;
+  if (has_few_notes || !is_built()) lags_since_us_.store(monotonic_us());
+  return is_built() && (has_few_notes || monotonic_us() - lags_since_us_.load() > kPatienceUs);
 }
 
 void LiveIndex::read(const std::function<void(const Index&)>& visit) const {

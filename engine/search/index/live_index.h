@@ -25,7 +25,7 @@ class LiveIndex {
   [[nodiscard]] const SharedDefinition& definition() const { return definition_; }
   [[nodiscard]] const std::shared_ptr<Backlog>& backlog() const { return backlog_; }
   [[nodiscard]] IndexStore* store() const { return store_.get(); }
-  // A search would have little to catch up with.
+  // A search would have little to catch up with, or that has been waited for long enough.
   [[nodiscard]] bool is_searchable() const { return is_nearly_current() && !awaits_graphs_.load(); }
   [[nodiscard]] bool is_built() const { return backlog_->unscanned() == kSlotCount; }
   [[nodiscard]] double share_built() const { return backlog_->unscanned() / double{kSlotCount}; }
@@ -64,6 +64,7 @@ class LiveIndex {
   std::atomic<bool> awaits_documents_;  // From the store, as the next.
   std::atomic<bool> awaits_graphs_;
   std::atomic<size_t> restored_documents_{0};
+  mutable std::atomic<int64_t> lags_since_us_{monotonic_us()};
   mutable TurnLock lock_;
   std::unique_ptr<Index> index_;
   std::atomic<size_t> waiting_vectors_{0};

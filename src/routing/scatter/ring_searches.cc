@@ -50,6 +50,7 @@ Take RingSearches::take_cursor(Client& client, const CommandSpec& spec, Args arg
   }
   RoutedRequest request = planner.request_for(node, client, args, false);
   request.blocks_us = 0;
+  request.kind = RoutedRequest::Kind::kInquiry;
   parts_.in_flight.forward(client.id, parts_.replies.add_place(client, false, {}),
                            std::move(request));
   return Take::kTaken;

@@ -166,12 +166,15 @@ class Reader {
   }
 
   void read_rule(Command* command) {
-    command->insert(command->end(), {"ON", text()});
+    const std::string type = text();
+    command->insert(command->end(), {"ON", type});
     add_list("PREFIX", command);
     for (const char* option : {"FILTER", "LANGUAGE_FIELD", "SCORE_FIELD", "PAYLOAD_FIELD"}) {
       const std::string value = optional_text();
-      const bool is_default = value == "__language" || value == "__score" || value == "__payload";
-      if (!value.empty() && !is_default) command->insert(command->end(), {option, value});
+      // Older versions name these unasked, though in a JSON document they are no paths.
+      const bool is_void =
+          type == "JSON" && (value == "__language" || value == "__score" || value == "__payload");
+      if (!value.empty() && !is_void) command->insert(command->end(), {option, value});
     }
     command->insert(command->end(), {"SCORE", format_double(in_.take_double()), "LANGUAGE",
                                      named(kLanguages, in_.take_unsigned())});

@@ -38,7 +38,7 @@ std::string Omissions::leave_out_command(std::string_view name, std::string_view
 
 std::string Omissions::leave_out_definition(const std::string& problem, bool is_harmless) {
   if (!may_skip_ && !is_harmless) {
-    return option_.empty() ? problem : problem + "; " + option_ + " leaves such indexes out";
+    return problem + "; " + option_ + " leaves such indexes out";
   }
   warn_("left out: " + problem);
   return "";

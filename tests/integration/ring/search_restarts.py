@@ -15,7 +15,7 @@ from durable_node import Node
 from local_ring import DiskRing
 from moved_data import await_true
 from resp_client import info
-from search import NUMBERS, await_ready, described, models, total
+from search import NUMBERS, described, models, total
 from search_model import blob, pairs
 from tally import heavy
 
@@ -213,32 +213,42 @@ class OneNode(unittest.TestCase):
                 self.assertEqual(list(map(int, reads)), [0, 0])
 
 
-class ThreeRacks(unittest.TestCase):
-    @heavy
-    def test_a_node_leads_and_is_ready_only_with_its_indexes(self):
-        with DiskRing(base=[]) as ring:
-            await_ready(ring)
+class Rings(unittest.TestCase):
+    def check_return(self, racks):
+        def has_role(node):
+            if racks == 2:
+                return b"ring_primary:all" in ring.call(node, "INFO", "ring")
+            owners = ring.call(other, "RING", "OWNERS", "k1")
+            return b":%d leader" % ring.peer_port(other, node) in owners
+
+        def is_back():
+            signs = ring.is_ready(first), has_role(first)
+            if any(signs):
+                self.assertIn("an index is restored", ring.log(first))
+            return all(signs)
+
+        with DiskRing(racks=racks, base=["--storage-mode=durable"]) as ring:
             first, other = ring.nodes[:2]
-            ring.await_leader(first, "k1")
+            ring.await_true("ready", lambda: all(map(ring.is_ready, ring.nodes)))
+            ring.await_true("it has its keys", lambda: has_role(first))
             with ring.client(other) as client:
                 client.must(*NUMBERS, "w", "TEXT")
                 words = " ".join("w%d" % i for i in range(1000))
-                client.pipeline([("HSET", "k%d" % i, "w", words) for i in range(3000)])
+                client.pipeline([("HSET", "k%d" % i, "w", words) for i in range(500)])
                 await_true("it is built", lambda: described(client)[b"indexing"] == 0)
                 ring.kill(first)
-                ring.await_leader(other, "k1")
+                ring.await_true("another has its keys", lambda: has_role(other))
                 ring.start(first)
+                ring.await_true("it is back", is_back)
+                self.assertEqual(total(client), 500)
 
-                def is_back():
-                    is_ready = ring.is_ready(first)
-                    owners = ring.call(other, "RING", "OWNERS", "k1")
-                    leads = b":%d leader" % ring.peer_port(other, first) in owners
-                    if is_ready or leads:
-                        self.assertIn("an index is restored", ring.log(first))
-                    return is_ready and leads
+    @heavy
+    def test_a_node_leads_and_is_ready_only_with_its_indexes(self):
+        self.check_return(3)
 
-                ring.await_true("it leads again", is_back)
-                self.assertEqual(total(client), 3000)
+    @heavy
+    def test_a_node_is_primary_only_with_its_indexes(self):
+        self.check_return(2)
 
 
 if __name__ == "__main__":

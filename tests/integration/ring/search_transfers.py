@@ -76,6 +76,12 @@ class Imports(unittest.TestCase):
         same += "$.f VECTOR FLAT 6 TYPE FLOAT32 DIM 2 DISTANCE_METRIC L2"
         self.check(indexes(version, index), "other", same)
 
+    def test_the_fields_of_a_rule_keep_their_usual_names(self):
+        fields = 1, "__language", 1, "__score", 1, "__payload"
+        index = "i", USUAL, 1, "n", 2, 0, -1, "HASH", 1, "k", 0, *fields, 1.0, 0, 0, 0
+        same = "PREFIX 1 k LANGUAGE_FIELD __language SCORE_FIELD __score PAYLOAD_FIELD __payload "
+        self.check(indexes(17, index), "i", same + "SCHEMA n NUMERIC")
+
     def test_shapes_phonetics_and_vamana(self):
         vamana = "v", 0, 16, 0, -1, 8, 2, 3, 10240, 0, 2, 0, 0, 8, 40, 250, 0, 20, 0.01
         fields = *vamana, "s", 0, 32, 0, -1, 0, "w", 0, 1, 8, -1, 0, 1.0

@@ -19,7 +19,7 @@ struct Node {
     node.slots = {node.client.keyspace().hash("k").slot()};
     node.replica.set_log(&log);
   }
-  std::string shown() { return node("FT.SUGGET k '' WITHSCORES WITHPAYLOADS"); }
+  std::string shown() { return node("FT.SUGGET k t WITHSCORES WITHPAYLOADS"); }
 
   ReplicaNode node;
   FoldedLog log;
