@@ -8,14 +8,23 @@
 #include <string>
 #include <vector>
 
+#include "engine/search/suggest/entry_form.h"
+#include "engine/types/data_type.h"
 #include "tests/support/folded_log.h"
 #include "tests/support/replica_node.h"
 
 namespace dyno::suggestions_test {
 namespace {
 
+std::shared_ptr<const CommandTable> commands() {
+  auto table = std::make_shared<CommandTable>();
+  for (const auto& family : kEngineFamilies) table->add(family);
+  data_type(suggest::kSuggestions).add_commands(*table);
+  return table;
+}
+
 struct Node {
-  Node(uint8_t rack, uint32_t seed) : node(rack, 1), log(seed) {
+  Node(uint8_t rack, uint32_t seed) : node(rack, 1, commands()), log(seed) {
     node.slots = {node.client.keyspace().hash("k").slot()};
     node.replica.set_log(&log);
   }
