@@ -410,7 +410,7 @@ int Server::serve(Daemon& daemon) {
                   {"pid", std::to_string(::getpid())}});
       systemd_.await([this] { return obstacle_of(ring_, *index_keeper_); });
     }
-    auto expirer = std::make_unique<IndexExpirer>(index_keeper_->indexes(), transfers_->context());
+    auto expirer = std::make_unique<IndexExpirer>(index_keeper_->indexes(), *transfers_);
     Stay stay = Stay::kAborted;
     while (stay == Stay::kAborted) {
       (void)listener_.run();

@@ -139,6 +139,7 @@ std::vector<DocId> Finder::list_nearest(size_t count) {
     for (const DocId doc : list_matches()) {
       if (!effort_.spend()) break;
       if (!index_.has(doc, clause.field)) continue;
+      effort_.spend(vectors.count_of(doc) - 1);
       found->push_back({vectors.distance(clause.vector.data(), doc), doc});
     }
   }

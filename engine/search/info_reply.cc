@@ -53,9 +53,11 @@ class Pairs {
 void add_vamana(const Field& field, const VamanaOptions& options, Pairs* pairs) {
   pairs->add("graph_max_degree", options.degree);
   pairs->add("construction_window_size", field.building_breadth);
-  pairs->add("compression", options.compression.empty() ? "NO_COMPRESSION" : options.compression);
+  // RedisVL cannot read a schema that has Redis' NO_COMPRESSION.
+  if (options.compression.empty()) return;
+  pairs->add("compression", options.compression);
   if (options.reduced_dimensions != 0) pairs->add("reduced_dim", options.reduced_dimensions);
-  if (!options.compression.empty()) pairs->add("training_threshold", options.training_threshold);
+  pairs->add("training_threshold", options.training_threshold);
 }
 
 void reply_field(const Field& field, Reply& reply) {
@@ -122,7 +124,11 @@ void reply_info(const Definition& definition, const Part& whole, Reply& reply) {
   info.add("attributes").array(definition.fields.size());
   for (const Field& field : definition.fields) reply_field(field, reply);
   info.add("num_docs", whole.total);
-  for (const std::string_view name : plain_words(kFiguresNotKept)) info.add(name).null();
+  for (const std::string_view name : plain_words(kFiguresNotKept)) {
+    // With RESP2, node-redis fails on a null where Redis has a fraction.
+    const bool is_fraction = name.ends_with("_mb") || name.ends_with("_avg");
+    is_fraction&& reply.version() == 2 ? info.add(name, "nan") : info.add(name).null();
+  }
   info.add("hash_indexing_failures", whole.unfit);
   info.add("indexing", uint64_t{whole.share_built < 1});
   info.add("percent_indexed").number(whole.share_built);

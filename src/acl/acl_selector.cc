@@ -19,6 +19,13 @@ constexpr std::string_view kUnknownCommand = "Unknown command or category name i
 // The command whose work an option does, or null.
 const CommandSpec* implied_command(const CommandTable& commands, const CommandSpec& spec,
                                    Args args) {
+  if (spec.name.starts_with("FT.") && spec.name.find("CREATE") != spec.name.npos) {
+    // A temporary index deletes its documents in the end.
+    for (size_t i = 2; i + 1 < args.size(); ++i) {
+      const bool is_temporary = is_word(args[i], "TEMPORARY") && parse_int64(args[i + 1]);
+      if (is_temporary) return commands.find_name("ft.dropindex");
+    }
+  }
   if (args.size() <= 4 || spec.name != "RESTORE") return nullptr;
   const auto blesses = [](std::string_view word) { return is_word(word, "BLESSED"); };
   return std::ranges::any_of(args.subspan(4), blesses) ? commands.find_name("bless|set") : nullptr;

@@ -187,11 +187,21 @@ std::string refusal_to_skip(Context& c, const SharedDefinition& definition) {
          "out with PREFIX or FILTER";
 }
 
-std::string refusal_of_temporary(Context& c) {
+// A node of 0.3.0 would leave such an index out.
+bool has_new_features(const Definition& definition) {
+  const auto is_new = [](const Field& field) {
+    return field.is_phonetic || field.vamana || field.has_several_vectors() ||
+           field.kind == FieldKind::kGeoshape;
+  };
+  return definition.idle_s != 0 || definition.language == Language::kChinese ||
+         std::ranges::any_of(definition.fields, is_new);
+}
+
+std::string refusal_by_ring(Context& c, const Definition& definition) {
   const RingNode* ring = parts_of<SearchFamily>(c).ring;
-  if (ring != nullptr && ring->catalog() == nullptr)
+  if (definition.idle_s != 0 && ring != nullptr && ring->catalog() == nullptr)
     return "ERR TEMPORARY needs ring.scope = \"ring\"";
-  return refusal_by_version(c, "temporary indexes");
+  return has_new_features(definition) ? refusal_by_version(c, "indexes with these options") : "";
 }
 
 void ft_create(Context& c) {
@@ -199,7 +209,7 @@ void ft_create(Context& c) {
   std::string error;
   SharedDefinition definition = Definition::parse(c.args, &error);
   if (error.empty()) error = refusal_of(c, *definition);
-  if (error.empty() && definition->idle_s != 0) error = refusal_of_temporary(c);
+  if (error.empty()) error = refusal_by_ring(c, *definition);
   if (error.empty() && definition->skips_initial_scan() && !is_lenient(c)) {
     error = refusal_to_skip(c, definition);
     definition = definition->without_skipping();
@@ -230,6 +240,7 @@ void ft_alter(Context& c) {
     std::string error = former ? refusal_of(c, *former) : std::string(kUnknownIndex);
     if (!error.empty()) return error;
     if (auto next = former->with(c.args.subspan(in.position()), &error)) {
+      error = refusal_by_ring(c, *next);
       all.indexes[former->name] = std::move(next);
     }
     return is_lenient(c) && error.starts_with("Duplicate") ? "" : error;
@@ -273,7 +284,10 @@ std::string add_listed(Context& c, size_t name, size_t first, Declarations& all,
   if (c.args.size() - first > Lexicon::kWordsMax) return std::string(kTooMany);
   for (Arguments in(c.args, name); in.has_more();) {
     const std::string_view word = in.text("a word");
-    if (word.empty() || word.size() > Lexicon::kWordBytesMax) in.reject("1 to 256 bytes");
+    if (word.empty() || word.size() > Lexicon::kWordBytesMax ||
+        lower_case(word).size() > Lexicon::kWordBytesMax) {
+      in.reject("1 to 256 bytes");
+    }
     if (!in.error().empty()) return in.error();
   }
   Lexicon& lexicon = copy_lexicon(all);
@@ -485,9 +499,15 @@ void ft_drop(Context& c) {
   const bool deletes = deletes_documents(*c.spec, c.args);
   Arguments in(c.args, 2);
   if (!deletes) in.take_any({"KEEPDOCS", "_FORCEKEEPDOCS"});
-  if (!deletes && in.has_more()) in.expect("DD");
+  const bool is_expiry = c.spec->name == "FT._DROPINDEXIFX" && c.args.size() == 4;
+  if (!deletes && !is_expiry && in.has_more()) in.expect("DD");
   if (!in.error().empty()) return refuse(c, in.error());
-  if (is_lenient(c) && !keeper_of(c).indexes().find(c.args[1])) return c.reply.ok();
+  const SharedIndex named = keeper_of(c).indexes().find(c.args[1]);
+  if (is_lenient(c) && named == nullptr) return c.reply.ok();
+  // If a ring has deleted the documents, it is too late to keep the index.
+  if (named && client_of(c).gathered == nullptr && is_outdated_expiry(*c.spec, c.args, *named)) {
+    return refuse(c, "ERR the index is in use again");
+  }
   const SharedIndex index = find_index(c, c.args[1]);
   if (index == nullptr) return;
   const Definition& definition = *index->definition();

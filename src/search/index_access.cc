@@ -6,12 +6,29 @@
 
 namespace dyno {
 
+namespace {
+
+bool has_expiry_token(const CommandSpec& spec, Args args) {
+  return spec.name == "FT._DROPINDEXIFX" && args.size() == 4;
+}
+
+}  // namespace
+
+// Whoever waits with a token holds its index, so no other has that address.
+std::string expiry_token(const search::LiveIndex& index) {
+  return std::to_string(std::hash<const void*>()(&index)) + "-" + std::to_string(index.uses());
+}
+
+bool is_outdated_expiry(const CommandSpec& spec, Args args, const search::LiveIndex& index) {
+  return has_expiry_token(spec, args) && args[3] != expiry_token(index);
+}
+
 bool deletes_documents(const CommandSpec& spec, Args args) {
   if (spec.name == "FT.DROP" || spec.name == "FT._DROPIFX") {
     return args.size() == 2 || (args.size() == 3 && args[2].empty());
   }
-  return spec.name.find("DROPINDEX") != spec.name.npos && args.size() == 3 &&
-         is_word(args[2], "DD");
+  return spec.name.find("DROPINDEX") != spec.name.npos &&
+         (args.size() == 3 || has_expiry_token(spec, args)) && is_word(args[2], "DD");
 }
 
 bool alters_without_scan(const CommandSpec& spec, Args args) {

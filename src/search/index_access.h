@@ -15,6 +15,11 @@ namespace dyno {
 [[nodiscard]] bool deletes_documents(const CommandSpec& spec, Args args);
 // FT.ALTER or FT.SYNUPDATE with SKIPINITIALSCAN, from a client.
 [[nodiscard]] bool alters_without_scan(const CommandSpec& spec, Args args);
+// The last argument with which a temporary index is dropped. It is another after each use.
+[[nodiscard]] std::string expiry_token(const search::LiveIndex& index);
+// The command has such a token, and the index is another or has been used since.
+[[nodiscard]] bool is_outdated_expiry(const CommandSpec& spec, Args args,
+                                      const search::LiveIndex& index);
 // The error; empty if it may.
 [[nodiscard]] std::string refusal_of_index(const Session& session, const CommandSpec& spec,
                                            Args args, const search::Definition& definition);

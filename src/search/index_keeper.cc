@@ -317,6 +317,7 @@ std::shared_ptr<const search::Request> IndexKeeper::request_of(const Client& cli
   if (!needs_contents && !deletes && !creates) return nullptr;
   const search::SharedIndex index = indexes_.find(args[1]);
   if (creates != (index == nullptr)) return nullptr;
+  if (deletes && is_outdated_expiry(spec, args, *index)) return nullptr;
   std::string error;
   const search::SharedDefinition definition =
       creates ? search::Definition::parse(args, &error) : index->definition();

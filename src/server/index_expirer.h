@@ -20,6 +20,7 @@
 
 namespace dyno {
 
+class Transfers;
 namespace search {
 class Indexes;
 class LiveIndex;
@@ -28,7 +29,7 @@ class LiveIndex;
 class IndexExpirer {
  public:
   // Once the node serves clients.
-  IndexExpirer(const search::Indexes& indexes, const TransferContext& context);
+  IndexExpirer(const search::Indexes& indexes, Transfers& transfers);
   ~IndexExpirer();
 
  private:
@@ -38,20 +39,25 @@ class IndexExpirer {
     uint64_t activity = 0;
     int64_t used_us = 0;
     bool is_untold = false;
+    bool tells = false;  // With the next news.
     int64_t told_us = 0;
-    // The catalog's thread sets this to when any node has last told of a use.
+    // The catalog's thread sets this to when any node has last told of a use, in Unix time.
     std::shared_ptr<std::atomic<int64_t>> told_ms = std::make_shared<std::atomic<int64_t>>(0);
     int64_t seen_told_ms = 0;
   };
 
+  using Watches = std::map<std::string, Watch>;
+
   void run();
+  void exchange_news(Watches* watches) const;
   [[nodiscard]] bool is_due(const search::LiveIndex& index, Watch* watch) const;
   // Whether this is the first node of its ring, and hears from all others.
   [[nodiscard]] bool decides_for_ring() const;
-  void drop(const search::LiveIndex& index) const;
+  void drop(const search::LiveIndex& index, const std::string& token) const;
 
   const search::Indexes& indexes_;
-  const TransferContext context_;
+  Transfers& transfers_;
+  const TransferContext& context_;
   std::mutex mutex_;
   std::condition_variable stopped_;
   std::atomic<bool> is_stopped_{false};

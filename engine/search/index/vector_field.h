@@ -31,7 +31,10 @@ class VectorField : public memory::Counted {
   [[nodiscard]] size_t linked_count() const { return index_ ? index_->linked_count() : 0; }
   [[nodiscard]] size_t waiting_count() const { return index_ ? index_->waiting().size() : 0; }
 
-  // REQUIRES: it has a vector.
+  // These two REQUIRE that it has a vector.
+  [[nodiscard]] size_t count_of(DocId doc) const {
+    return has_several_ ? owned_rows_[doc].size() : 1;
+  }
   [[nodiscard]] double distance(const char* vector, DocId doc) const {
     return has_several_ ? least_distance(vector, doc) : rows_.distance(vector, doc);
   }

@@ -352,6 +352,7 @@ class NearMatcher final : public Matcher {
         vectors_(ground.index.vectors(clause.field)),
         scan_(ground, [this, ground](DocId doc) {
           return ground.index.has(doc, clause_.field) &&
+                 ground.effort.spend(vectors_.count_of(doc)) &&
                  vectors_.distance(clause_.vector.data(), doc) <= clause_.radius;
         }) {}
 

@@ -144,7 +144,11 @@ void read_field(Arguments& in, Definition* definition) {
   if (!kind) return in.expect("TAG, TEXT, NUMERIC, GEO, GEOSHAPE or VECTOR");
   field.kind = *kind;
   if (kind == FieldKind::kVector) read_vector_options(in, &field);
-  if (kind == FieldKind::kGeoshape) field.is_spherical = in.take("SPHERICAL") || !in.take("FLAT");
+  if (kind == FieldKind::kGeoshape) {
+    const bool is_announced = in.take("COORD_SYSTEM");  // By node-redis.
+    field.is_spherical = !in.take("FLAT");
+    if (field.is_spherical && !in.take("SPHERICAL") && is_announced) in.expect("FLAT or SPHERICAL");
+  }
   while (read_field_option(in, &field)) {
   }
   if (definition->find(field.name)) in.fail("Duplicate field in schema - " + cited(field.name));

@@ -5,6 +5,7 @@
 #include <geos_c.h>
 
 #include <algorithm>
+#include <array>
 #include <cmath>
 #include <numbers>
 
@@ -105,7 +106,9 @@ class WktParser {
     }
     if (is_point) return shape;
     const bool overlaps = is_spherical_ && shape[2] - shape[0] >= kFullTurn;
-    const std::string flaw = overlaps ? "it goes around the earth" : Geos().flaw_of(shape);
+    const std::string flaw = overlaps            ? "it goes around the earth"
+                             : is_tangled(rings) ? "too many of its edges run side by side"
+                                                 : Geos().flaw_of(shape);
     if (flaw.empty()) return shape;
     *error = "Invalid polygon: " + flaw;
     return {};
@@ -203,6 +206,30 @@ class WktParser {
     }
     add_arc(from, middle, depth + 1, points);
     add_arc(middle, to, depth + 1, points);
+  }
+
+  // GEOS compares each two edges whose boxes overlap, and cannot be interrupted.
+  static bool is_tangled(const std::vector<Ring>& rings) {
+    constexpr size_t kLooksMax = 10'000'000;
+    constexpr size_t kOverlapsMax = 200'000;
+    std::vector<std::array<double, kGeoshapeBoxNumbers>> boxes;
+    for (const Ring& each : rings) {
+      for (size_t i = 1; i < each.size(); ++i) {
+        const auto [west, east] = std::minmax(each[i - 1].x, each[i].x);
+        const auto [south, north] = std::minmax(each[i - 1].y, each[i].y);
+        boxes.push_back({west, south, east, north});
+      }
+    }
+    std::ranges::sort(boxes);
+    size_t looks = 0;
+    size_t overlaps = 0;
+    for (auto box = boxes.begin(); box != boxes.end(); ++box) {
+      for (auto other = box + 1; other != boxes.end() && (*other)[0] <= (*box)[2]; ++other) {
+        overlaps += (*other)[1] <= (*box)[3] && (*box)[1] <= (*other)[3] ? 1 : 0;
+        if (++looks > kLooksMax || overlaps > kOverlapsMax) return true;
+      }
+    }
+    return false;
   }
 
   // The outer ring begins in [-180, 180), and the holes lie within a turn from there.

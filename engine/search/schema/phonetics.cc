@@ -2,6 +2,7 @@
 #include "engine/search/schema/phonetics.h"
 
 #include <algorithm>
+#include <cstddef>
 #include <initializer_list>
 
 namespace dyno::search {

@@ -235,7 +235,12 @@ bool Importer::run_without_keys(const CommandSpec& spec, Words words) {
     return name == "FLUSHDB" ? remove_own(db_, db_) : remove_own(0, KeyLedger::kLibraries - 1);
   }
   if (spec.group == search::kSearchGroup && (spec.flags & kWrite) != 0) {
-    return define({{std::vector<std::string>(words.begin(), words.end())}, ""});
+    std::vector<std::string> command(words.begin(), words.end());
+    // As an imported index covers old keys, so do its synonyms.
+    if (name == "FT.SYNUPDATE" && words.size() > 4 && is_word(words[3], "SKIPINITIALSCAN")) {
+      command.erase(command.begin() + 3);
+    }
+    return define({{std::move(command)}, ""});
   }
   if (name == "SWAPDB") {
     if (options_.ledger == nullptr) return pipeline_.add(words);

@@ -19,6 +19,7 @@ from durable_node import Node
 from local_ring import Ring
 from moved_data import Dyno, await_true
 from resp_client import Error
+from ring_join import SingleNode
 from search import await_ready
 from search_model import Model, blob, distance, pairs
 from tally import heavy
@@ -459,7 +460,9 @@ class Answers:
         self.assertEqual(lying("DISJOINT", band), ["k1", "k2"])
         self.assertEqual(pairs(self.reader.must("FT.INFO", "i"))[b"hash_indexing_failures"], 2)
         many = ",".join("%f 0" % (n / 1000) for n in range(20_001))
+        zigzag = ",".join("%f %f" % (n / 1e6 + n % 2 / 100, n % 2 / 100) for n in range(5001))
         for error, shape in (
+            ("side by side", "POLYGON((%s, 0 -0.01))" % zigzag),
             ("offset 0", "GEOMETRYCOLLECTION(" * 10_000),
             ("offset 7", "POINT(1 x)"),
             ("three corners", "POLYGON((0 0, 1 1, 0 0))"),
@@ -503,22 +506,33 @@ class Answers:
 
     @heavy
     def test_a_temporary_index_goes_with_its_documents_once_it_is_idle(self):
-        self.client.must(*"FT.CREATE used TEMPORARY 3 PREFIX 1 u SCHEMA a TAG".split())
-        self.create("TEMPORARY 4 PREFIX 1 k SCHEMA a TAG")
+        self.client.must(*"FT.CREATE used TEMPORARY 6 PREFIX 1 u SCHEMA a TAG".split())
+        self.client.must(*"FT.CREATE written TEMPORARY 6 PREFIX 1 w SCHEMA a TAG".split())
+        self.create("TEMPORARY 8 PREFIX 1 k SCHEMA a TAG")
         self.put("a", "x", "y")
         self.client.must("HSET", "u1", "a", "x")
 
         def is_gone():
             self.assertEqual(self.reader.must("FT.SEARCH", "used", "*", "NOCONTENT"), [1, b"u1"])
+            self.reader.must("HINCRBY", "w1", "a", 1)
             return b"i" not in self.reader.must("FT._LIST")
 
         await_true("the index is gone", is_gone)
-        self.assertEqual(self.reader.must("KEYS", "*"), [b"u1"])
+        self.assertEqual(sorted(self.reader.must("KEYS", "*")), [b"u1", b"w1"])
+        self.assertEqual(sorted(self.reader.must("FT._LIST")), [b"used", b"written"])
+
+    def test_an_expiry_that_is_out_of_date_deletes_nothing(self):
+        self.create("SCHEMA a TAG")
+        self.put("a", "x")
+        self.refused("in use again", "FT._DROPINDEXIFX", "i", "DD", "1-0")
+        self.assertEqual(self.found("*"), ["k0"])
 
     def test_a_temporary_index_needs_the_right_to_write(self):
         self.client.must("ACL", "SETUSER", "looker", "on", "nopass", "%R~*", "+@all")
         self.addCleanup(self.client.must, "ACL", "DELUSER", "looker")
         self.reader.must("AUTH", "looker", "any")
+        self.refused("NOPERM", *"FT.CREATE i TEMPORARY 1 SCHEMA a TAG".split())
+        self.client.must("ACL", "SETUSER", "looker", "~*", "-ft.dropindex")
         self.refused("NOPERM", *"FT.CREATE i TEMPORARY 1 SCHEMA a TAG".split())
         self.reader.must(*"FT.CREATE i SCHEMA a TAG".split())
 
@@ -672,6 +686,21 @@ class Starts(unittest.TestCase):
             with node.client() as client:
                 self.assertEqual(client.must("FT.SEARCH", "i", "child", "NOCONTENT"), [1, b"k"])
                 self.assertEqual(client.must("FT.DICTDUMP", "d"), [b"slang"])
+
+    @heavy
+    def test_the_founder_of_a_ring_hears_that_a_temporary_index_is_used_elsewhere(self):
+        with SingleNode() as ring:
+            self.assertEqual(ring.create(), b"OK")
+            with ring.client(ring.join()) as client:
+                client.must(*"FT.CREATE used TEMPORARY 5 PREFIX 1 u SCHEMA a TAG".split())
+                client.must(*"FT.CREATE idle TEMPORARY 7 PREFIX 1 k SCHEMA a TAG".split())
+
+                def is_gone():
+                    client.must("FT.EXPLAIN", "used", "*")
+                    return b"idle" not in client.must("FT._LIST")
+
+                await_true("the index is gone", is_gone)
+                self.assertEqual(client.must("FT._LIST"), [b"used"])
 
     def test_the_settings_of_redis_modules_are_read(self):
         lines = "search-timeout 500", "search-default-dialect 2", "bf-error-rate 0.001"
