@@ -13,7 +13,6 @@
 #include "protocol/check.h"
 
 namespace dyno::search {
-namespace {
 
 constexpr double kFullTurn = 360;
 
@@ -74,6 +73,8 @@ class Geos {
  private:
   GEOSContextHandle_t context_;
 };
+
+namespace {
 
 // GEOS has a reader too, but that one recurses without a limit, and names no position.
 class WktParser {
