@@ -253,13 +253,14 @@ class AclTest(unittest.TestCase):
 
     def test_a_restore_blesses_only_for_who_may_bless(self):
         server = self.serve()
-        server.must("ACL", "SETUSER", "mover", "on", "nopass", "~*", "+@all", "-bless")
-        server.must("SET", "k", "v")
-        restore = "RESTORE", "copy", 0, server.must("DUMP", "k"), "REPLACE"
+        root = self.client(server)
+        root.must("ACL", "SETUSER", "mover", "on", "nopass", "~*", "+@all", "-bless")
+        root.must("SET", "k", "v")
+        restore = "RESTORE", "copy", 0, root.must("DUMP", "k"), "REPLACE"
         mover = self.client(server, "mover", "any")
         self.assertEqual(mover.must(*restore), b"OK")
         self.assert_refused(mover.call(*restore, "BLESSED"), no_command("mover", "restore"))
-        server.must("ACL", "SETUSER", "mover", "+bless|set")
+        root.must("ACL", "SETUSER", "mover", "+bless|set")
         self.assertEqual(mover.must(*restore, "BLESSED"), b"OK")
 
     def test_dangerous_commands(self):
