@@ -360,7 +360,6 @@ program_parts = static_library(
     '../../src/stats/log.cc',
     '../../src/stats/slow_log.cc',
     '../../src/stats/system_log.cc',
-    '../../src/storage/host/memory_budget.cc',
     '../../src/transfer/import/key_ledger.cc',
     '../../src/transfer/formats/plain_file.cc',
   ),
@@ -421,7 +420,7 @@ endif
 foreach path : unit_names
   name = path.split('/')[-1]
   if get_option('dev')
-    needs_loop = path.startswith('src/network/') or path.startswith('src/storage/writ') or name == 'old_entries'
+    needs_loop = path.startswith('src/network/') or path.startswith('src/storage/')
     kind = needs_loop ? loop_program : unit_program
     program = executable(name + '_test', path + '_test.cc', kwargs: kind)
   endif
