@@ -74,7 +74,8 @@ class Suggestions(unittest.TestCase):
                 self.assertEqual([shown(client), shown(client, "t")], [before] * 2)
 
     def test_an_emptied_replica_gets_them_back(self):
-        with DiskRing(base=["--storage-mode=durable"]) as ring, Dyno() as single, single.client() as alone:
+        durable = ["--storage-mode=durable"]
+        with DiskRing(base=durable) as ring, Dyno() as single, single.client() as alone:
             await_ready(ring)
             first, emptied = ring.nodes[:2]
             with ring.client(first) as client:
