@@ -177,7 +177,7 @@ TEST_CASE_FIXTURE(Churn, "replacing all documents again and again does not wear 
 }
 
 TEST_CASE("a walk finds each document once, at the distance of its nearest vector") {
-  constexpr DocId kDocuments = 300;
+  constexpr DocId kDocuments = 400;  // A graph of up to 1,024 vectors is not walked for a range.
   std::string error;
   search::Index index(search::Definition::parse(
       plain_words("FT.CREATE i ON JSON SCHEMA $.v[*] VECTOR HNSW 6 TYPE FLOAT32 DIM 1 "
@@ -202,7 +202,9 @@ TEST_CASE("a walk finds each document once, at the distance of its nearest vecto
     CHECK((*walked)[1].doc == 2);
     CHECK((*walked)[1].distance == 21 * 21);
     CHECK((*walked)[2].doc == 3);
-    CHECK(index.vectors(0).walk_within(at(-1), 15 * 15, 0.01)->size() == 2);
+    const auto within = index.vectors(0).walk_within(at(-1), 15 * 15, 0.01);
+    REQUIRE(within);
+    CHECK(within->size() == 2);
   }
 }
 
