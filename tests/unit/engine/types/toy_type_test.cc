@@ -270,7 +270,7 @@ TEST_CASE("a frame is refused if its part is malformed, or of an unknown type") 
     return a.node.receive(frame.finish()).refused;
   };
   CHECK(refusal(kToy, 0).ends_with("expected a part of the type dyno-toy0; got another"));
-  CHECK(refusal(Type{18}, 0).ends_with("expected a type that this release knows; got 18"));
+  CHECK(refusal(Type{20}, 0).ends_with("expected a type that this release knows; got 20"));
   CHECK(refusal(Type::kHash, 0).ends_with("expected a part of a type from 8 on; got 4"));
   CHECK(refusal(kToy, stamp + 256).find("a birth that is not later") != std::string::npos);
 }
