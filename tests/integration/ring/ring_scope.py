@@ -269,7 +269,13 @@ class KeyspaceTest(unittest.TestCase):
         with Ring(nodes=2, options=SCOPE) as ring:
             down = ring.nodes[1]
             others = [node for node in ring.nodes if node is not down]
+            # Each node closes its subscribers a second after the crash, also the newest ones.
+            early = [self.enterContext(ring.client(node)) for node in others]
+            for subscriber in early:
+                subscriber.must("SUBSCRIBE", "early")
             ring.kill(down)
+            for subscriber in early:
+                self.assertTrue(subscriber.read_until_closed(timeout=ring.patience)[1])
             ring.await_normal(others)
             with ring.client(others[2]) as client:
                 client.must("CONFIG", "SET", "notify-keyspace-events", "Eg$x")
