@@ -26,6 +26,24 @@ struct CatalogEntry {
   }
 };
 
+// An extension of CatalogNews (ring/membership/catalog_quorum.h). Peer protocol 2 lacks it.
+inline constexpr uint8_t kCatalogVoteTag = 128;
+struct CatalogVote {
+  int64_t sent_us = 0;   // On the sender's monotonic clock.
+  int64_t heard_us = 0;  // The latest `sent_us` of the receiver that the sender has got.
+  bool wants_answer = false;
+  uint64_t request = 0;  // The sender asks for the turn under this number; 0: it does not.
+  uint64_t age = 0;
+  uint64_t granted = 0;          // It grants this request of the receiver,
+  uint64_t grant = 0;            // under this number,
+  bool is_contested = false;     // though an older one is waiting.
+  std::vector<uint16_t> silent;  // The nodes that it has not heard for longer than a lease.
+
+  void visit(auto& codec) {
+    codec(sent_us, heard_us, wants_answer, request, age, granted, grant, is_contested, silent);
+  }
+};
+
 // Sent with the flag kSkip, on the sender's own link of lane 0.
 struct CatalogNews {
   uint64_t process = 0;  // Of the sender. Editions count within a process.

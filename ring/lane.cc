@@ -168,6 +168,9 @@ Handled Lane::handle_answer(Now now, NodeIndex node, const PeerMessage& message)
     case MessageKind::kRunning:
       coordinator_.handle_running(now, node, message.id);
       return Handled::kDone;
+    case MessageKind::kBusy:
+      if (steward_ != nullptr) steward_->note_busy(now, node);
+      return Handled::kDone;
     case MessageKind::kCompareAnswer: {
       CompareAnswer answer;
       if (!read_body(message.body, &answer)) return Handled::kBroken;
@@ -214,6 +217,11 @@ size_t Lane::accepted(Now now, LinkId id, std::string_view bytes) {
   link->reader.note_left(bytes.size() - read.taken);
   if (steward_ != nullptr && has_grown && from.node != kNoNode && link->reader.is_amid_large()) {
     steward_->note_busy(now, from.node);
+    // Its heartbeats are behind that message, so it would take this node for unreachable.
+    if (now.mono_us >= link->tells_busy_us) {
+      link->tells_busy_us = now.mono_us + FailureDetector::kHeartbeatUs;
+      write_message_bytes(MessageKind::kBusy, kSkip, 0, {}, &outbox_.to_links[id]);
+    }
   }
   return read.taken;
 }

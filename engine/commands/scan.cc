@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Commands that iterate over the keyspace: SCAN, KEYS, RANDOMKEY, and those on whole databases. An
-// iteration locks one slot at a time, and a slot with very many keys piece by piece, so that it
-// does not hold up other commands.
+// Commands that iterate over the keyspace: SCAN, KEYS, RANDOMKEY, and those on whole databases. SCAN
+// locks one slot at a time, and a slot with very many keys piece by piece, so that it does not hold
+// up other commands. KEYS and DBSIZE show one instant: they lock all slots, and KEYS releases each
+// when it has read it, first those that somebody waits for.
 //
 //   cursor := slot:14 position:32        the position in the slot's table; 0 begins and ends
 //
@@ -344,12 +345,21 @@ void keys(Context& c) {
       at = next.value_or(kTableEnd);
     }
   };
+  const auto visit_locked = [&](SlotIndex index) {
+    const bool held_all = std::exchange(c.holds_all, true);
+    visit_slot(index, 0);
+    c.holds_all = held_all;
+  };
   if (goes_on) {
     for (const auto& [index, position] : std::exchange(walk.left, {})) visit_slot(index, position);
   } else if (const auto only = slot_of_pattern(c, pattern)) {
-    visit_slot(*only, 0);
+    const auto lock = c.lock_slot(*only);
+    visit_locked(*only);
+  } else if (c.holds_all) {
+    for (SlotIndex i = 0; i < kSlotCount; ++i) visit_slot(i, 0);
   } else {
-    for (uint32_t i = 0; i < kSlotCount; ++i) visit_slot(static_cast<SlotIndex>(i), 0);
+    if (!c.executor.lock_for_instant(c)) return;
+    c.keyspace.sweep().release_after(visit_locked);
   }
   if (walk.left.empty()) {
     c.reply.raw(walk.names);
@@ -432,11 +442,14 @@ void randomkey(Context& c) {
 
 void dbsize(Context& c) {
   const ShownKeys shown(c.keyspace);
-  if (!shown.are_all() && c.in_exec && !c.holds_all) {
-    return c.error("ERR DBSIZE is not possible in a transaction or script of this ring");
-  }
+  // A flush keeps slots locked while it empties them.
   c.keyspace.sweep().await();
-  c.reply.integer(count_keys(c, shown));
+  // It would have to look at the keys, and holds up others for no longer than one slot takes.
+  if (c.holds_all || !shown.are_all()) return c.reply.integer(count_keys(c, shown));
+  if (!c.executor.lock_for_instant(c)) return;
+  const int64_t count = c.keyspace.key_count(c.session.db);
+  c.keyspace.unlock_all();
+  c.reply.integer(count);
 }
 
 // --- Whole databases.
@@ -570,7 +583,7 @@ const CommandSpec kRows[] = {
      keys},
     {"RANDOMKEY", 1, kReadonly | kLocksItself, {}, kGroup, "1.0.0", "O(1)",
      "Returns the name of some key.", "", randomkey},
-    {"DBSIZE", 1, kReadonly | kFast, {}, kServer, "1.0.0", "O(1)",
+    {"DBSIZE", 1, kReadonly | kFast | kLocksItself, {}, kServer, "1.0.0", "O(1)",
      "Counts the keys of the database.", "", dbsize},
     {"FLUSHDB", -1, kWrite | kDangerous | kLocksItself, {}, kServer, "1.0.0", kFlushComplexity,
      "Removes all keys of the database.", "[ASYNC | SYNC]", flushdb},

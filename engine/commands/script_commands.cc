@@ -232,9 +232,7 @@ class KeyCommands : public ScriptCommands {
 
   [[nodiscard]] std::string refuse_keys(const CommandSpec& spec, Args args) {
     bool locks_all = spec.locks_all != nullptr && spec.locks_all(args);
-    // DBSIZE needs no lock, but would count the keys of this node only.
-    const bool counts_part = spec.name == "DBSIZE" && !script_library().all_keys_here();
-    if ((spec.flags & kNeedsOtherLocks) != 0 || locks_all || counts_part) {
+    if ((spec.flags & kNeedsOtherLocks) != 0 || locks_all) {
       if (may_reach(std::nullopt) || leave()) return "";
       script_.keys_used.store(ScriptKeys::kWide);
       return "ERR Script attempted to access non declared keys: " + to_lower(spec.name) +

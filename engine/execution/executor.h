@@ -161,6 +161,9 @@ class Executor {
   // may yet be undone has keys there. If so, and the command `waits`, it must end without a reply,
   // and runs again later.
   [[nodiscard]] bool is_undecided(Context& context, SlotIndex index, bool waits) const;
+  // For a command with kLocksItself that shows all keys at one instant: locks all slots. False if
+  // it has its error instead, or has to wait for a transaction over several owners.
+  [[nodiscard]] bool lock_for_instant(Context& context);
   // The command has locked all slots, and changes any.
   void note_write_of_all() const;
   // It is also to serve those who wait behind this one. REQUIRES: set_key_locks().

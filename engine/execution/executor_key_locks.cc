@@ -71,6 +71,17 @@ bool Executor::is_undecided(Context& context, SlotIndex index, bool waits) const
   return true;
 }
 
+bool Executor::lock_for_instant(Context& context) {
+  if (refuse_busy(context, keyspace_.lock_all_giving_way().busy_with)) return false;
+  // A node that runs only some of the keys may never be free of transactions. An instant of such a
+  // ring takes locks of its own.
+  if (context.session.script_reach != ScriptReach::kAll) return true;
+  bool waits = false;
+  for (SlotIndex i = 0; i < kSlotCount; ++i) waits |= is_undecided(context, i, /*waits=*/true);
+  if (waits) keyspace_.unlock_all();
+  return !waits;
+}
+
 void Executor::note_atomic_write(const Context& context, const LockSet& locks) const {
   const auto differ = [](KeyHash a, KeyHash b) { return a.token != b.token; };
   const bool has_several = locks.all || locks.slots.size() > 1 ||

@@ -142,7 +142,8 @@ Keyspace::Tokens Keyspace::foreign_tokens() const {
 }
 
 template <class SlotAt>
-Keyspace::Locking Keyspace::lock_in_order(size_t count, const SlotAt& slot_at, bool gives_up) {
+Keyspace::Locking Keyspace::lock_in_order(size_t count, const SlotAt& slot_at, bool gives_up,
+                                          int gives_way) {
   constexpr int64_t kLookUs = 2000;  // How soon it gives way, or gives up.
   Locking locking;
   size_t held = 0;
@@ -167,7 +168,7 @@ Keyspace::Locking Keyspace::lock_in_order(size_t count, const SlotAt& slot_at, b
     }
     if (next.lock_within(kLookUs)) {
       ++held;
-    } else if (held > 0 && out_of_order_.load() != 0) {
+    } else if (held > 0 && (out_of_order_.load() != 0 || gives_way-- > 0)) {
       unlock_held();
       while (!next.lock_within(gives_up ? kLookUs : SlotLock::kForEver)) {
         if (is_busy(index)) return locking;
@@ -194,6 +195,11 @@ Keyspace::Locking Keyspace::lock_unless_busy(std::span<const SlotIndex> slots) {
 
 Keyspace::Locking Keyspace::lock_all_unless_busy() {
   return lock_in_order(kSlotCount, std::identity(), /*gives_up=*/true);
+}
+
+Keyspace::Locking Keyspace::lock_all_giving_way() {
+  constexpr int kTimes = 8;
+  return lock_in_order(kSlotCount, std::identity(), /*gives_up=*/true, kTimes);
 }
 
 void Keyspace::unlock_all() {

@@ -139,6 +139,8 @@ class Keyspace {
   };
   [[nodiscard]] Locking lock_unless_busy(std::span<const SlotIndex> slots);
   [[nodiscard]] Locking lock_all_unless_busy();
+  // Likewise, but it holds no slot while it waits for a long command, the first few times.
+  [[nodiscard]] Locking lock_all_giving_way();
   [[nodiscard]] BusySlots& busy_slots() { return *busy_slots_; }
   // While one of these exists, its command, which holds slots already, may lock others in any
   // order: all who wait for a slot in lock() give way, and hold none meanwhile.
@@ -268,7 +270,7 @@ class Keyspace {
 
  private:
   template <class SlotAt>
-  Locking lock_in_order(size_t count, const SlotAt& slot_at, bool gives_up);
+  Locking lock_in_order(size_t count, const SlotAt& slot_at, bool gives_up, int gives_way = 0);
   void note_element_deadline(Slot& slot, uint64_t* word);
   void count_cold(const Slot& slot, int delta);
   // The cold entry at `word` is removed, or gets a new value.

@@ -31,7 +31,7 @@ class SlotSweep {
   // Before other threads use the slots. Without it, release() does the work itself.
   void set_aside(Aside aside) { aside_ = std::move(aside); }
 
-  // These four require that all slots are locked. Each slot gets its work in the order of the
+  // These five require that all slots are locked. Each slot gets its work in the order of the
   // calls. A slot that clients watch or wait in gets it at once.
   void defer(Work work);
   // Does what was deferred. The slots stay locked.
@@ -39,6 +39,8 @@ class SlotSweep {
   [[nodiscard]] bool has_work() const { return !deferred_.empty(); }
   // Unlocks all slots, each when its work is done.
   void release(bool is_much);
+  // Does other work in that way, but on this thread. So it sees all slots as they were at the call.
+  void release_after(Work work) const { sweep({std::move(work)}, {}); }
 
   // Any thread, whatever it has locked: waits until the work that was released is done.
   void await() const;

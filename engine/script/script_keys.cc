@@ -305,9 +305,7 @@ class Examiner {
     if (spec == nullptr) {
       return std::max(ScriptKeys::kOpaque, use_of(given[std::min<size_t>(1, given.size() - 1)]));
     }
-    if ((spec->flags & (kLocksAll | kLocksItself)) != 0 || spec->name == "DBSIZE") {
-      return ScriptKeys::kWide;
-    }
+    if ((spec->flags & (kLocksAll | kLocksItself)) != 0) return ScriptKeys::kWide;
     // Its patterns may be in variables.
     const bool has_patterns = spec->name.starts_with("SORT") && args.size() > 3;
     if (has_patterns && (spec->locks_all(args) || concatenates_)) return ScriptKeys::kWide;

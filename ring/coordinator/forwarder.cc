@@ -62,6 +62,7 @@ void Forwarder::send_withdrawal(const Operation& op) {
 
 NextStep Forwarder::handle_reply(Operation& op, NodeIndex from, const ForwardReply& reply) const {
   ForwardState& state = op.forward;
+  std::erase(state.abandoned, from);
   const auto pending = std::ranges::find(state.pending, from);
   if (pending == state.pending.end()) return NextStep::kWait;
   state.pending.erase(pending);

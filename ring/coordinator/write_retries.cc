@@ -48,12 +48,10 @@ WriteRetries::Way WriteRetries::issue(Now now, Operation& op, NodeIndex node) co
                   .after = leaders.by_group[group].commit};
     return Way::kGo;
   }
+  if (!is_leader || leaders.groups->all()[group].id != request_id.group) return Way::kGiveUp;
   // The reply to an earlier try would be taken for that to the next.
-  if (!is_leader || leaders.groups->all()[group].id != request_id.group ||
+  if (leaders.by_group[group].term <= op.forward.doubted_term ||
       contains(op.forward.abandoned, node)) {
-    return Way::kGiveUp;
-  }
-  if (leaders.by_group[group].term <= op.forward.doubted_term) {
     return now.mono_us - op.forward.doubted_us < kInDoubtUs ? Way::kWait : Way::kGiveUp;
   }
   request_id.term = leaders.by_group[group].term;

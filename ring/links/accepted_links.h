@@ -24,6 +24,7 @@ class AcceptedLinks {
     StreamSource peer;         // Without a node before its hello.
     bool is_welcomed = false;  // The peer has seen the welcome.
     bool is_node_up = false;
+    int64_t tells_busy_us = 0;  // When the peer is next told that its large message is arriving.
     LinkReader reader;
   };
 

@@ -36,7 +36,7 @@ CatalogEntry Catalog::entry_of(const Items::value_type& item) {
 }
 
 uint64_t Catalog::draw(int64_t unix_ms) {
-  const auto time = static_cast<uint64_t>(std::max<int64_t>(unix_ms, 0));
+  const auto time = static_cast<uint64_t>(std::max<int64_t>(stopped_ms_.value_or(unix_ms), 0));
   latest_ = std::max(latest_ + 1, time << kCountBits);
   return latest_;
 }

@@ -34,6 +34,8 @@ enum class CatalogKind : uint8_t {
   kSynonym = 8,
   kDictionaryWord = 9,
   kIndexUse = 10,
+  kLevel = 11,
+  kSettingFiles = 12,
 };
 
 // Views in the entries that it returns are valid until the next change.
@@ -44,6 +46,9 @@ class Catalog {
 
   // A stamp above all that are known, and not before this time.
   [[nodiscard]] uint64_t draw(int64_t unix_ms);
+  // Until the next call, stamps are drawn as at this time. So a node that was paused during its turn
+  // (catalog_quorum.h) does not outrank the turns that have followed.
+  void stop_clock(std::optional<int64_t> unix_ms) { stopped_ms_ = unix_ms; }
   // Without a value, the name is removed. REQUIRES: the name is not empty.
   void put(CatalogKind kind, std::string_view name, std::optional<std::string_view> value,
            int64_t unix_ms);
@@ -88,6 +93,7 @@ class Catalog {
   Items items_;
   Names merged_;
   uint64_t latest_ = 0;
+  std::optional<int64_t> stopped_ms_;
   uint64_t digest_ = 0;
   uint64_t edition_ = 0;
 };

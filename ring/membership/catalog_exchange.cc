@@ -11,15 +11,16 @@
 
 namespace dyno {
 
-CatalogExchange::CatalogExchange(Catalog& catalog, uint64_t process,
+CatalogExchange::CatalogExchange(Catalog& catalog, NodeIndex self, uint64_t process,
                                  const std::vector<NodeIndex>& peers)
-    : catalog_(catalog), process_(process) {
+    : catalog_(catalog), process_(process), quorum_(self, process >> 1) {
   set_peers(peers);
 }
 
 void CatalogExchange::set_peers(const std::vector<NodeIndex>& peers) {
   std::erase_if(peers_, [&](const auto& each) { return !contains(peers, each.first); });
   for (NodeIndex node : peers) peers_.try_emplace(node);
+  quorum_.set_peers(peers);
 }
 
 void CatalogExchange::greeted(NodeIndex node, bool shares) {
@@ -31,11 +32,14 @@ void CatalogExchange::greeted(NodeIndex node, bool shares) {
 bool CatalogExchange::received(Now now, NodeIndex from, std::string_view body) {
   CatalogNews news;
   if (!read_body(body, &news) || news.process == 0 || news.upto > news.edition) return false;
+  CatalogVote vote;
+  if (!read_extension(news.extensions, kCatalogVoteTag, &vote)) return false;
   Peer& peer = peers_.at(from);
   Peer::Process& known = peer.process;
   peer.shares = true;
   if (known.id != news.process) {
     known = {.id = news.process};
+    quorum_.forget(from);
     peer.first_edition = news.edition;
     peer.is_due = true;
   }
@@ -64,6 +68,10 @@ bool CatalogExchange::received(Now now, NodeIndex from, std::string_view body) {
     if (from == pulled_from_) next_pull_us_ = 0;
     if (progress_us_ && !news.entries.empty()) progress_us_ = now.mono_us;
   }
+  // It may be answering an earlier process, whose clock was another.
+  if (news.your_process != process_) vote.heard_us = 0;
+  quorum_.heard(now, {from, !peer.is_ahead(), known.confirmed},
+                news.extensions.empty() ? std::nullopt : std::optional(std::move(vote)));
   look_at_start(now);
   return true;
 }
@@ -122,15 +130,25 @@ NodeIndex CatalogExchange::begin_pull(Now now) {
   return kNoNode;
 }
 
-std::map<NodeIndex, std::string> CatalogExchange::drain(Now now) {
+std::map<NodeIndex, std::string> CatalogExchange::drain(Now now, bool keeps_lease) {
   std::map<NodeIndex, std::string> out;
+  for (const auto& [node, peer] : peers_) {
+    // One that has not spoken yet may be about to say that it is starting.
+    const bool is_starting = peer.process.id != 0 && !peer.process.is_current;
+    quorum_.set_needed(node, peer.is_up && peer.shares.value_or(true) && !is_starting);
+  }
+  quorum_.advance(now, keeps_lease);
   const NodeIndex asked = begin_pull(now);
   for (auto& [node, peer] : peers_) {
     const std::optional<uint64_t> since = std::exchange(peer.owed_since, std::nullopt);
+    peer.is_due |= quorum_.take_due(node);
     const bool is_due = std::exchange(peer.is_due, false) || since || node == asked;
     if (!is_due || !peer.shares.value_or(false)) continue;
     Catalog::Changes changes;
     if (since) changes = catalog_.changes_since(*since, kPieceBytes);
+    CatalogVote vote = quorum_.vote_for(now, node);
+    std::string extensions;
+    append_extension(kCatalogVoteTag, vote, &extensions);
     CatalogNews news{.process = process_,
                      .edition = catalog_.edition(),
                      .digest = catalog_.digest(),
@@ -140,7 +158,8 @@ std::map<NodeIndex, std::string> CatalogExchange::drain(Now now) {
                      .wants = node == asked,
                      .since = since.value_or(0),
                      .upto = changes.upto,
-                     .entries = std::move(changes.entries)};
+                     .entries = std::move(changes.entries),
+                     .extensions = extensions};
     write_message(MessageKind::kCatalog, 0, news, &out[node], kSkip);
   }
   return out;
@@ -150,6 +169,16 @@ std::vector<NodeIndex> CatalogExchange::lagging(uint64_t edition) const {
   std::vector<NodeIndex> nodes;
   for (const auto& [node, peer] : peers_) {
     if (peer.is_up && peer.shares.value_or(true) && peer.process.confirmed < edition) {
+      nodes.push_back(node);
+    }
+  }
+  return nodes;
+}
+
+std::vector<NodeIndex> CatalogExchange::absent(uint64_t edition) const {
+  std::vector<NodeIndex> nodes;
+  for (const auto& [node, peer] : peers_) {
+    if (!peer.is_up && peer.shares.value_or(true) && peer.process.confirmed < edition) {
       nodes.push_back(node);
     }
   }

@@ -19,6 +19,7 @@
 #include "ring/core/machine.h"
 #include "ring/core/topology.h"
 #include "ring/membership/catalog.h"
+#include "ring/membership/catalog_quorum.h"
 
 namespace dyno {
 
@@ -32,7 +33,11 @@ class CatalogExchange {
   static constexpr int64_t kStallUs = 10'000 * kMicrosPerMs;
 
   // `process` differs from that of all earlier processes of this node, and from 0.
-  CatalogExchange(Catalog& catalog, uint64_t process, const std::vector<NodeIndex>& peers);
+  CatalogExchange(Catalog& catalog, NodeIndex self, uint64_t process,
+                  const std::vector<NodeIndex>& peers);
+
+  [[nodiscard]] CatalogQuorum& quorum() { return quorum_; }
+  [[nodiscard]] const CatalogQuorum& quorum() const { return quorum_; }
 
   // The members of the ring have changed.
   void set_peers(const std::vector<NodeIndex>& peers);
@@ -46,7 +51,8 @@ class CatalogExchange {
   // To be called more often than kRepeatUs, from when the node can reach its peers.
   void handle_timeout(Now now);
   // Whole messages, by receiver. They confirm what was merged, so apply and store that first.
-  [[nodiscard]] std::map<NodeIndex, std::string> drain(Now now);
+  // See CatalogQuorum::advance() for `keeps_lease`.
+  [[nodiscard]] std::map<NodeIndex, std::string> drain(Now now, bool keeps_lease = false);
 
   // Since its start, this node has got what the ring has, or has found nobody to get it from.
   [[nodiscard]] bool is_current() const { return is_current_; }
@@ -54,6 +60,8 @@ class CatalogExchange {
   [[nodiscard]] bool has_heard() const;
   // The peers that are up and keep a catalog, but have not confirmed this edition.
   [[nodiscard]] std::vector<NodeIndex> lagging(uint64_t edition) const;
+  // The same for those that are down.
+  [[nodiscard]] std::vector<NodeIndex> absent(uint64_t edition) const;
   // Those that are up and keep none.
   [[nodiscard]] std::vector<NodeIndex> outsiders() const;
 
@@ -88,6 +96,7 @@ class CatalogExchange {
 
   Catalog& catalog_;
   const uint64_t process_;
+  CatalogQuorum quorum_;
   std::map<NodeIndex, Peer> peers_;
   NodeIndex pulled_from_ = kNoNode;  // Last.
   int64_t next_pull_us_ = 0;

@@ -4,6 +4,7 @@ ring_sources += files(
   'admission.cc',
   'catalog.cc',
   'catalog_exchange.cc',
+  'catalog_quorum.cc',
   'clock_fence.cc',
   'clock_vote.cc',
   'failure_detector.cc',

@@ -56,6 +56,10 @@ class OrderRun {
   // For LockOrder::may_end: the commands need more keys. What they have written is withheld, if
   // they still have their slots.
   void withhold(CommitWait* commit_wait) const { commit_wait->withhold_in(participant_.get()); }
+  // After an abort, the keys that it writes are replaced from another member.
+  void keep_no_images() const {
+    if (images_ != nullptr) images_->give_up();
+  }
   void go_on() { order_.may_end = false; }
   // Returns the answer. `commit_wait` and `frames` are those of the commands, and get the order's
   // own.

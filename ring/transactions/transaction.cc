@@ -2,6 +2,7 @@
 #include "ring/transactions/transaction.h"
 
 #include <algorithm>
+#include <set>
 #include <utility>
 
 #include "protocol/check.h"
@@ -319,7 +320,7 @@ void Transaction::ask(const std::shared_ptr<Round>& round, Part* part) {
                  });
   Request request;
   request.write = true;
-  request.level = lock.is_whole ? Level::kDcOne : level_;
+  request.level = !lock.is_whole ? level_ : locks_leaders_ ? Level::kDcQuorum : Level::kDcOne;
   request.is_under_locks = lock.extends || lock.is_whole || is_of_former_layout;
   if (request.is_under_locks) request.only_node = part->node;
   request.keys = part->keys;
@@ -392,6 +393,28 @@ void Transaction::extend_to_nodes(const std::vector<Owner>& nodes, bool writes, 
   lock.is_whole = true;
   lock.is_exclusive = writes;
   lock_further(std::move(parts), lock, std::move(then));
+}
+
+void Transaction::extend_to_leaders(const std::vector<Owner>& leaders, bool writes, Then then) {
+  DYNO_CHECK(is_atomic_);
+  locks_leaders_ = true;
+  extend_to_nodes(leaders, writes, [this, then = std::move(then)](std::string error) {
+    if (!error.empty() || has_all_groups()) return then(std::move(error));
+    // This node has yet to learn who leads.
+    host_.call_at(host_.now().mono_us + kReaderPatienceUs,
+                  [then, error = failure(std::string(kLocksLost))] { then(error); });
+  });
+}
+
+bool Transaction::has_all_groups() const {
+  std::set<GroupId> joined;
+  for (const auto& [node, asked] : asked_) {
+    for (const auto& each : asked.standing.groups) joined.insert(each.group_term.group);
+  }
+  const uint16_t dc = host_.topology().serving_dc(host_.self());
+  return std::ranges::all_of(host_.leaders()->groups->all(), [&](const Group& group) {
+    return group.dc != dc || joined.contains(group.id);
+  });
 }
 
 void Transaction::lock_further(std::vector<Part> parts, LockOrder order, Then then) {
@@ -517,7 +540,8 @@ void Transaction::step(Step step, std::function<void(LockReply)> then) {
   request.repeatable = false;
   // Other data centers get nothing of an intent.
   const bool is_withheld = is_atomic_ && (!step.is_whole || step.writes);
-  request.level = is_withheld ? Level::kDcQuorum : step.is_whole ? Level::kDcOne : level_;
+  const bool is_led = is_withheld || (step.is_whole && locks_leaders_);
+  request.level = is_led ? Level::kDcQuorum : step.is_whole ? Level::kDcOne : level_;
   request.context += step.work.context;
   request.command = std::move(step.work.commands);
   ++counts_.round_trips;
@@ -575,7 +599,7 @@ void Transaction::release() {
                [](const std::string&) {});
   }
   id_ = {};
-  has_turn_ = has_intents_ = is_locking_ = false;
+  has_turn_ = has_intents_ = is_locking_ = locks_leaders_ = false;
   interrupt_ = {};
   commit_.reset();
   placed_.clear();
@@ -610,7 +634,11 @@ void Transaction::renew_later() {
 
 bool Transaction::is_overtaken() const {
   const Leaders& leaders = *host_.leaders();
-  const auto waits = [this](const Part& part) { return awaits_leader(part); };
+  const auto waits = [&](const Part& part) {
+    const auto is_its = [&](const auto& each) { return each.node == part.node; };
+    return awaits_leader(part) ||
+           (locks_leaders_ && std::ranges::none_of(leaders.by_group, is_its));
+  };
   // A request that may end the transaction cannot be taken back.
   const bool may_give_way = is_locking_ && !has_written_ && !(locked_ && may_end());
   const bool lacks_leader =

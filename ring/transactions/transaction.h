@@ -117,6 +117,9 @@ class Transaction : public std::enable_shared_from_this<Transaction> {
   void extend(std::vector<RequestKey> keys, Then then);
   // Locks all keys of these nodes.
   void extend_to_nodes(const std::vector<Owner>& nodes, bool writes, Then then);
+  // The same for the leaders of all groups. What its steps then read of all their keys is committed,
+  // and of one instant. REQUIRES: is_atomic().
+  void extend_to_leaders(const std::vector<Owner>& leaders, bool writes, Then then);
   struct Step {
     NodeIndex node = kNoNode;
     std::vector<RequestKey> keys;
@@ -178,6 +181,7 @@ class Transaction : public std::enable_shared_from_this<Transaction> {
   // A later leader serves one of its groups. Or it has some locks and waits for others, while the
   // layout has switched or a leader is missing.
   [[nodiscard]] bool is_overtaken() const;
+  [[nodiscard]] bool has_all_groups() const;
   void end_commit(const std::vector<LockReply>& replies, const Then& then);
   void renew_later();
   [[nodiscard]] bool has_lost_locks() const;
@@ -212,6 +216,7 @@ class Transaction : public std::enable_shared_from_this<Transaction> {
   std::weak_ptr<AtomicCommit> commit_;
   bool is_locking_ = false;
   bool has_turn_ = false;
+  bool locks_leaders_ = false;
   NodeIndex turn_node_ = kNoNode;
   std::vector<Part> parts_;
   std::vector<Part> further_;

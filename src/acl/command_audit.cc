@@ -27,6 +27,7 @@ constexpr AuditedCommand kAuditedCommands[] = {
     {"ACL|SAVE", AuditTopic::kUsers},
     {"CONFIG|SET", AuditTopic::kSettings, AuditedWords::kNamesOfPairs},
     {"FT.CONFIG|SET", AuditTopic::kSettings, AuditedWords::kNamesOfPairs},
+    {"CONFIG|UNSET", AuditTopic::kSettings, AuditedWords::kAll},
     {"CONFIG|REWRITE", AuditTopic::kSettings},
     {"RING|CONSISTENCY", AuditTopic::kSettings, AuditedWords::kAll},
     {"FUNCTION|LOAD", AuditTopic::kFunctions, AuditedWords::kLibrary},

@@ -36,6 +36,7 @@
 
 namespace dyno {
 
+struct CatalogTurn;
 struct GatheredParts;
 class ClientHome;
 struct CommandSpec;
@@ -257,9 +258,12 @@ class Client : public LoopMember, public Session {
   size_t parked_until = 0;     // Continues when at most this many replies are pending.
   bool waits_on_ring = false;  // Parked until a blocking command, or WAIT, is served.
   bool pops_on_ring = false;   // It is the former, which may have taken an element already.
-  std::optional<Unblocking> unblocking;     // How CLIENT UNBLOCK wants that command to end.
-  std::optional<CatchUp> catch_up;          // For its next request, which was parked meanwhile.
-  std::shared_ptr<GatheredParts> gathered;  // Likewise: see src/routing/scatter/ring_searches.h.
+  std::optional<Unblocking> unblocking;  // How CLIENT UNBLOCK wants that command to end.
+  bool has_scanned = false;
+  std::optional<CatchUp> catch_up;            // For its next request, which was parked meanwhile.
+  std::shared_ptr<GatheredParts> gathered;    // Likewise: see src/routing/scatter/ring_searches.h.
+  std::shared_ptr<CatalogTurn> catalog_turn;  // Likewise, as is the next: see catalog_gate.h.
+  std::string catalog_error;
   LedCommand led;
   std::optional<Level> read_level;
   std::optional<Level> write_level;

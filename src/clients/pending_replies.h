@@ -62,6 +62,7 @@ class PendingReply {
     bytes_ = std::move(bytes);
     total_ += static_cast<int64_t>(bytes_.size());
     done = true;
+    kept.reset();
     if (sent.observer != nullptr) sent.observer->on_reply(sent, bytes_);
   }
   // REQUIRES: done.
@@ -86,6 +87,7 @@ class PendingReply {
   uint64_t position = 0;     // Among all places of its client.
   bool is_reported = false;  // The executor or its observer knows of the request already.
   SentCommand sent;
+  std::shared_ptr<const void> kept;  // Until the reply is there.
 
  private:
   std::string bytes_;
@@ -126,8 +128,9 @@ class PendingReplies {
     return std::ranges::all_of(waiting_, [](const Waiting& each) { return each.place->done; });
   }
   // REQUIRES: handed_over() <= position < added().
-  [[nodiscard]] PendingReply& at(uint64_t position) const {
-    return *waiting_[position - handed_over_].place;
+  [[nodiscard]] PendingReply& at(uint64_t position) const { return *place_at(position); }
+  [[nodiscard]] const Place& place_at(uint64_t position) const {
+    return waiting_[position - handed_over_].place;
   }
   // The place that was added last. REQUIRES: !empty().
   [[nodiscard]] PendingReply& last() const { return *waiting_.back().place; }
@@ -163,6 +166,27 @@ class PendingReplies {
     ++waiting_.back().replies;
     waiting_.back().place->add_behind(bytes);
   }
+  // See src/routing/ordered_writes.h.
+  struct Write {
+    uint64_t position = UINT64_MAX;
+    Token token = 0;  // Of one of its keys.
+    bool has_run_here = false;
+  };
+  // The last place is that of a write.
+  void note_write(Token token, bool has_run_here) {
+    last_write_ = {added() - 1, token, has_run_here};
+  }
+  // The client's last write, unless that is answered.
+  [[nodiscard]] const Write* open_write() const {
+    const uint64_t index = last_write_.position - handed_over_;
+    const bool is_open = last_write_.position >= handed_over_ && index < waiting_.size() &&
+                         !waiting_[index].place->done;
+    return is_open ? &last_write_ : nullptr;
+  }
+  // Its last pipeline has gone back and forth between owners, and so will the next.
+  [[nodiscard]] bool alternates() const { return alternates_; }
+  void set_alternates(bool alternates) { alternates_ = alternates; }
+
   // The requests since the last call have arrived together: they are a batch.
   void end_batch() {
     if (!waiting_.empty()) waiting_.back().ends_batch = true;
@@ -261,6 +285,8 @@ class PendingReplies {
   // A bit for each token of all requests, and of exclusive ones, since nothing was last pending.
   Marks keys_;
   Marks exclusive_;
+  Write last_write_;
+  bool alternates_ = false;
   bool has_several_keys_ = false;
   bool is_held_up_ = false;
   bool is_chained_ = false;

@@ -55,6 +55,18 @@ void config_set(Context& c) {
   set_config(c, parts.config_table, parts.log, pairs);
 }
 
+void config_unset(Context& c) {
+  const auto& parts = parts_of<ConfigFamily>(c);
+  if (const std::optional<std::string> error = parts.config_table.unset(c.args.subspan(2))) {
+    return c.error("ERR " + *error);
+  }
+  for (const std::string_view name : c.args.subspan(2)) {
+    parts.log.write(LogLevel::kNotice, "configuration unset",
+                    {{"client", client_of(c).facts.address}, {"name", std::string(name)}});
+  }
+  c.reply.ok();
+}
+
 void search_config_get(Context& c) {
   const ConfigTable& table = parts_of<ConfigFamily>(c).config_table;
   std::vector<std::pair<std::string_view, std::string>> found;
@@ -124,6 +136,9 @@ const CommandSpec kRows[] = {
     {"CONFIG|SET", -4, kPower, {}, kGroup, "2.0.0",
      "O(N) with N the number of settings given", "Changes settings, all of them or none.",
      "<parameter value [parameter value ...]>", config_set},
+    {"CONFIG|UNSET", -3, kPower, {}, kGroup, "7.2.0", "O(N) with N the number of settings given",
+     "Lets each node of a ring follow its own configuration again.",
+     "parameter [parameter ...]", config_unset},
     {"CONFIG|RESETSTAT", 2, kPower, {}, kGroup, "2.0.0", "O(1)", "Sets the counters of INFO to 0.",
      "", config_resetstat},
     {"CONFIG|REWRITE", 2, kPower, {}, kGroup, "2.8.0", "O(N) with N the size of the file",

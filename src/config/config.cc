@@ -44,6 +44,16 @@ ConfigTable::ConfigTable(Config& config, Limits& limits)
   }
   config.ring.levels.read.set_default();
   config.ring.levels.write.set_default();
+  remember_loaded();
+}
+
+void ConfigTable::remember_loaded() {
+  loaded_.clear();
+  for (const ConfigRow& row : rows_) {
+    loaded_.push_back(row.change == ConfigChange::kLive ? read(row) : ConfigValue());
+  }
+  config_.ring.levels.read.set_configured();
+  config_.ring.levels.write.set_configured();
 }
 
 ConfigTable::~ConfigTable() = default;
@@ -118,6 +128,38 @@ std::optional<std::string> ConfigTable::set(std::span<const Pair> pairs) {
     changes.push_back({rows[i], name, std::move(parsed.value), std::move(old_value)});
   }
   return apply(std::move(changes));
+}
+
+std::optional<std::string> ConfigTable::unset(std::span<const std::string_view> names) {
+  const std::lock_guard lock(mutex_);
+  std::vector<Change> changes;
+  std::vector<SharedLevel*> levels;
+  for (const std::string_view name : names) {
+    const ConfigRow* const row = find(name);
+    if (row == nullptr || (!is_shared(name) && level(row->name) == nullptr)) {
+      return "expected a setting that the nodes of a ring share, or a consistency level; got '" +
+             std::string(name) + "'";
+    }
+    const ConfigValue& loaded = loaded_[static_cast<size_t>(row - rows_.data())];
+    if (SharedLevel* shared = level(row->name)) {
+      levels.push_back(shared);
+    } else if (read(*row) != loaded && std::ranges::count(changes, row, &Change::row) == 0) {
+      changes.push_back({row, name, loaded, read(*row)});
+    }
+  }
+  if (std::optional<std::string> error = apply(std::move(changes))) return error;
+  for (SharedLevel* each : levels) each->unset(INT64_MAX);
+  return std::nullopt;
+}
+
+std::vector<ConfigTable::Pair> ConfigTable::given_to_share() const {
+  std::vector<Pair> pairs;
+  for (size_t i = 0; i < rows_.size(); ++i) {
+    const std::string_view name = rows_[i].name;
+    if (!is_given(name) || (!is_shared(name) && level(name) == nullptr)) continue;
+    pairs.emplace_back(name, format_config_value(rows_[i].shape, loaded_[i]));
+  }
+  return pairs;
 }
 
 // What may be refused comes first, so that nothing else has to be undone.

@@ -200,6 +200,7 @@ struct Config {
     std::atomic<int64_t> wan_rate{0};  // bytes per second; 0: no limit
 
     [[nodiscard]] bool redirects() const { return redis_cluster && redirect; }
+    [[nodiscard]] bool allows_locks() const { return !refuses_cross_slot && !redirects(); }
     // As in Redis, a lag of 0 turns it off.
     [[nodiscard]] bool demands_replicas() const {
       return min_replicas.load(std::memory_order_relaxed) != 0 && min_replicas_lag_s != 0;
@@ -336,6 +337,12 @@ class ConfigTable {
   // CONFIG SET: all or nothing. Returns the error as Redis words it, without "ERR ".
   [[nodiscard]] std::optional<std::string> set(std::span<const Pair> pairs);
 
+  // CONFIG UNSET: gives them the values with which the process has started. Likewise.
+  [[nodiscard]] std::optional<std::string> unset(std::span<const std::string_view> names);
+  // The shared settings and levels that the file, the environment or a flag has set, with those
+  // values.
+  [[nodiscard]] std::vector<Pair> given_to_share() const;
+
   // CONFIG REWRITE: edits changed values in place, adds what is missing, leaves all else as it is.
   // Returns the error as Redis words it, without "ERR ". `users` replace those of a redis.conf.
   [[nodiscard]] std::optional<std::string> rewrite(
@@ -379,6 +386,7 @@ class ConfigTable {
  private:
   [[nodiscard]] const ConfigRow* find(std::string_view name) const;
   [[nodiscard]] const ConfigView* find_view(std::string_view name) const;
+  void remember_loaded();
   [[nodiscard]] std::string_view fixed(const ConfigRow& row) const;
   [[nodiscard]] ConfigValue read(const ConfigRow& row) const;
   void write(const ConfigRow& row, const ConfigValue& value);
@@ -419,7 +427,8 @@ class ConfigTable {
   std::vector<ConfigView> views_;
   std::vector<std::pair<const ConfigRow*, Apply>> callbacks_;
   std::vector<std::pair<const ConfigRow*, std::function<void()>>> followers_;
-  std::vector<std::string> given_;  // Constant after load().
+  std::vector<std::string> given_;   // Constant after load(),
+  std::vector<ConfigValue> loaded_;  // as are the values that it has left, by row.
   // The secrets that flags or the environment have set, with their values. Likewise constant.
   std::vector<std::pair<const ConfigRow*, ConfigValue>> secrets_above_file_;
   std::string file_path_;

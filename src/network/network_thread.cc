@@ -73,9 +73,11 @@ void NetworkThread::join_ring(RingNode& node) {
   const auto is_followed = [this](const Client& client, std::string_view key) {
     return gate_->is_followed(client, key, news_->feeds());
   };
-  const auto await_catalog = [this, catalog = node.catalog()](RingHandoff::Then then) {
-    catalog->await(context_.config.ring.timeout_ms, std::move(then));
+  const auto await_catalog = [this, catalog = node.catalog()](std::shared_ptr<CatalogTurn> turn,
+                                                              RingHandoff::Then then) {
+    catalog->await(context_.config.ring.timeout_ms, std::move(then), std::move(turn));
   };
+  if (node.catalog() != nullptr) gate_->share_through(*node.catalog());
   handoff_ = std::make_unique<RingHandoff>(
       RingHandoff::Parts{context_, *gate_, *this, is_followed, await_catalog});
   batch_.join_ring(*gate_);
@@ -299,7 +301,9 @@ void NetworkThread::close_client(uint64_t id, CloseReason reason) {
 
 void NetworkThread::judge_listener(uint64_t id) {
   reach(id, [](ClientHome& home, Client& client) {
-    if (!may_hear(client)) of(home).sockets_.close(client, CloseReason::kAsked);
+    if (!may_hear(client)) return of(home).sockets_.close(client, CloseReason::kAsked);
+    // The owner of its keys does not know the user. It is judged before it waits there again.
+    if (client.pops_on_ring && is_limited(client)) of(home).gate_->end_waiting(client);
   });
 }
 

@@ -222,7 +222,9 @@ RingNode::RingNode(RingContext context, RingMembership membership, int lanes)
     LaneDriver& lane = lane_of(0);
     lane.run_here([&lane, node, message = std::move(message)] { (void)lane.offer(node, message); });
   };
-  catalog_ = std::make_unique<CatalogKeeper>(*this, identity_.claim.draw, context_.log, send);
+  catalog_ =
+      std::make_unique<CatalogKeeper>(*this, identity_.claim.draw, context_.log, send,
+                                      [this](const View& view) { return needs_leaders(view); });
 }
 
 RingNode::~RingNode() = default;

@@ -644,6 +644,14 @@ void BlockingPops::answer(Blocking& blocking, std::string reply) {
     reply.clear();
     if (client != nullptr) client->close_after_reply = true;
   }
+  // The user's rules may have changed while the request was on its way.
+  if (client != nullptr && !reply.empty() && !is_error_reply(reply) && !is_null_reply(reply)) {
+    const std::string refusal =
+        permission_error(*client, *blocking.spec, blocking.words(), Permissions::When::kComes);
+    if (!refusal.empty() && (is_read_only(*blocking.spec) || put_back(blocking, reply))) {
+      reply = "-" + refusal + "\r\n";
+    }
+  }
   replies_.settle(blocking.client, blocking.place, std::move(reply));
   for (const RequestKey& key : blocking.called) {
     RoutedRequest leave{.keys = {key}, .facts = blocking.request.facts, .level = Level::kDcQuorum};

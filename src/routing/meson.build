@@ -1,6 +1,8 @@
 dyno_routing_sources = files(
   'blocking_pops.cc',
+  'catalog_gate.cc',
   'moved_requests.cc',
+  'ordered_writes.cc',
   'pop_recovery.cc',
   'request_router.cc',
   'ring_compactions.cc',

@@ -96,13 +96,16 @@ void MovedRequests::go_on(const SharedJob& job) {
 
 void MovedRequests::begin_simple(const SharedJob& job) {
   std::map<std::pair<uint32_t, Token>, std::vector<size_t>> shares;
+  const bool keeps_order = job->whole.write && planner_.rule(job->whole.level).has_leader();
   for (size_t i = job->replies.size(); i < job->commands.size(); ++i) {
     const Command& command = job->commands[i];
     if (!command.is_simple()) break;
     DYNO_CHECK(!command.tokens.empty());
     const Token token = command.tokens.front();
     const uint32_t companions = job->was_shared ? planner_.companions(token, job->whole.level) : 0;
-    shares[{companions, companions == 0 ? token : 0}].push_back(i);
+    const std::pair share(companions, companions == 0 ? token : 0);
+    if (keeps_order && !shares.empty() && !shares.contains(share)) break;
+    shares[share].push_back(i);
     job->replies.emplace_back();
   }
   job->missing = shares.size();

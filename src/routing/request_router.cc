@@ -105,6 +105,14 @@ Take RequestRouter::take_on_named_keys(Client& client, const KeyedCommand& comma
     tokens_.push_back(is_known ? command.hash->token
                                : planner_.token_of(command.args[static_cast<size_t>(index)]));
   }
+  if (ordered_ != nullptr && ordered_->has_queue(client)) [[unlikely]] {
+    if (client.pending.size() >= kPendingMax) return park(client, kPendingMax / 2);
+    return enqueue(client, command) ? Take::kTaken : park(client);
+  }
+  if (client.pending.alternates() && client.in.size() > command.bytes.size() &&
+      client.pending.size() < kPendingMax && enqueue(client, command)) [[unlikely]] {
+    return Take::kTaken;
+  }
   if (!client.pending.has_requests()) return dispatch(client, command, may_use_any);
   if (!is_read_only(command.spec)) {
     if (!client.pending.speculative.admit_write(tokens_)) return park(client);
@@ -114,6 +122,26 @@ Take RequestRouter::take_on_named_keys(Client& client, const KeyedCommand& comma
   const Take taken = dispatch(client, command, may_use_any);
   if (taken != Take::kParked) speculate(client, command, taken, now_us);
   return taken;
+}
+
+bool RequestRouter::enqueue(Client& client, const KeyedCommand& command) {
+  if (ordered_ == nullptr ||
+      !ordered_->may_queue(client, command.spec, command.args, command.bytes, tokens_)) {
+    return false;
+  }
+  ordered_->add(client, command.spec, command.args, command.bytes, command.indexes, tokens_);
+  return true;
+}
+
+Take RequestRouter::take_in_turn(Client& client, const KeyedCommand& command, Level level) {
+  const uint32_t companions = planner_.companions(tokens_, level);
+  if (companions != 0 &&
+      companions == planner_.companions(client.pending.open_write()->token, level)) {
+    client.pending.hold_up();
+    return park(client);
+  }
+  client.pending.set_alternates(true);
+  return enqueue(client, command) ? Take::kTaken : park(client);
 }
 
 void RequestRouter::speculate(Client& client, const KeyedCommand& command, Take taken,
@@ -180,6 +208,10 @@ Take RequestRouter::dispatch(Client& client, const KeyedCommand& command, bool m
                          planner_.has_follower_in_rack(tokens, level);
   if (member.may_use_lease) hold_pipeline(client);
   if (plan.kind == Plan::Kind::kBegin) batcher_.find_companions(client, &member);
+  const bool is_local = plan.kind == Plan::Kind::kLocal;
+  member.follows_write = client.pending.open_write() != nullptr && rule.has_leader() &&
+                         !is_read_only(spec) &&
+                         !(is_local && planner_.follows_here(client, tokens.front()));
   PendingReplies::Meeting meeting = batcher_.meeting_of(client, member);
   if (meeting == PendingReplies::Meeting::kElsewhere && !write && !rule.awaits_other_dcs) {
     // As a write, a read can go in the group of the write before it.
@@ -188,12 +220,12 @@ Take RequestRouter::dispatch(Client& client, const KeyedCommand& command, bool m
   }
   // Not even one link keeps the order: the earlier request may be tried again in another rack.
   if (meeting == PendingReplies::Meeting::kElsewhere) {
+    if (member.follows_write) return take_in_turn(client, command, level);
     client.pending.hold_up();
     return park(client);
   }
   // An earlier read of one of its keys may still wait in a group, or be this node's part of an
   // MGET, which runs at the end of the turn. An exclusive request has waited for those already.
-  const bool is_local = plan.kind == Plan::Kind::kLocal;
   const bool may_overtake = is_local ? client.pending.has_several_keys() : member.companions == 0;
   if (may_overtake && !planner_.is_exclusive(client, member.write) &&
       client.pending.has_any(tokens)) {
@@ -259,7 +291,7 @@ Take RequestRouter::take_without_owner(Client& client, const KeyedCommand& comma
                         planner_.plan_in_any_rack(tokens, route.write, true, route.level).kind !=
                             Plan::Kind::kRefuse);
   if (gathers) return scatter_gather_.gather(client, command.spec, command.args, command.indexes);
-  replies_.settle(client.id, replies_.add_place(client, route.write, tokens), std::move(refusal));
+  replies_.settle(client.id, replies_.add_place(client, false, tokens), std::move(refusal));
   return Take::kTaken;
 }
 
@@ -321,7 +353,7 @@ void RequestRouter::begin_alone(Client& client, const KeyedCommand& command,
   if (may_block(command.spec, command.args)) {
     return pops_.begin(client, command.spec, command.args, std::move(request));
   }
-  ReplyPlace place = replies_.add_place(client, request.write, tokens);
+  ReplyPlace place = replies_.add_place(client, request.write, tokens, request.only_reads);
   in_flight_.forward(client.id, std::move(place), std::move(request));
 }
 

@@ -7,8 +7,8 @@
 // A pipeline continues meanwhile, except where order could show. A request for a key of a pending
 // one waits, unless both go in one group, or only read without leaders. Blocking
 // commands wait until nothing is pending. So do commands that may use keys which they do not name:
-// scripts, and SORT with patterns. With leaders, a read that does not wait is speculative
-// (stale_reads.h).
+// scripts, and SORT with patterns. With leaders, a write also waits for earlier ones that its log
+// does not order (ordered_writes.h), and a read that does not wait is speculative (stale_reads.h).
 #pragma once
 
 #include <span>
@@ -17,6 +17,7 @@
 #include <vector>
 
 #include "src/routing/blocking_pops.h"
+#include "src/routing/ordered_writes.h"
 #include "src/routing/requests/in_flight_requests.h"
 #include "src/routing/requests/request_batcher.h"
 #include "src/routing/scatter/scatter_gather.h"
@@ -38,14 +39,15 @@ class RequestRouter {
  public:
   RequestRouter(const RoutePlanner& planner, ClientReplies& replies, InFlightRequests& in_flight,
                 RequestBatcher& batcher, BlockingPops& pops, ScatterGather& scatter_gather,
-                CrossOwner* cross = nullptr)
+                CrossOwner* cross = nullptr, OrderedWrites* ordered = nullptr)
       : planner_(planner),
         replies_(replies),
         in_flight_(in_flight),
         batcher_(batcher),
         pops_(pops),
         scatter_gather_(scatter_gather),
-        cross_(cross) {}
+        cross_(cross),
+        ordered_(ordered) {}
 
   // REQUIRES: the command has keys.
   [[nodiscard]] Take take(Client& client, const KeyedCommand& command);
@@ -58,7 +60,11 @@ class RequestRouter {
   [[nodiscard]] Take take_on_any_key(Client& client, const KeyedCommand& command);
   [[nodiscard]] Take take_on_named_keys(Client& client, const KeyedCommand& command,
                                         bool may_use_any = false);
-  // These two find the command's tokens in tokens_.
+  // These four find the command's tokens in tokens_.
+  // False if the command may not go into the client's queue.
+  [[nodiscard]] bool enqueue(Client& client, const KeyedCommand& command);
+  // For a write that cannot follow the client's open write at once.
+  [[nodiscard]] Take take_in_turn(Client& client, const KeyedCommand& command, Level level);
   [[nodiscard]] Take dispatch(Client& client, const KeyedCommand& command, bool may_use_any);
   // For a read that was just dispatched, while earlier requests are pending.
   void speculate(Client& client, const KeyedCommand& command, Take taken, int64_t now_us);
@@ -88,8 +94,9 @@ class RequestRouter {
   RequestBatcher& batcher_;
   BlockingPops& pops_;
   ScatterGather& scatter_gather_;
-  CrossOwner* const cross_;    // May be null.
-  std::vector<Token> tokens_;  // Of the command that is being taken; keeps its capacity.
+  CrossOwner* const cross_;       // May be null.
+  OrderedWrites* const ordered_;  // Likewise.
+  std::vector<Token> tokens_;     // Of the command that is being taken; keeps its capacity.
 };
 
 }  // namespace dyno

@@ -23,6 +23,7 @@ RingGate::RingGate(const RingState& ring, Replica& replica, Executor& executor,
                    const Config& config, Lane& lane, ClientHome& home, NodeLocks* locks,
                    SearchHost* search)
     : ring_(ring),
+      home_(home),
       executor_(executor),
       config_(config),
       specials_(executor.commands()),
@@ -39,7 +40,9 @@ RingGate::RingGate(const RingState& ring, Replica& replica, Executor& executor,
       batcher_(lane, planner_, replies_, in_flight_),
       pops_(home, config, planner_, replies_, in_flight_, cross_.get()),
       scatter_gather_(home, executor, config, planner_, replies_, in_flight_),
-      router_(planner_, replies_, in_flight_, batcher_, pops_, scatter_gather_, cross_.get()),
+      ordered_({home, executor.commands(), planner_, replies_, in_flight_, writers_, cross_.get()}),
+      router_(planner_, replies_, in_flight_, batcher_, pops_, scatter_gather_, cross_.get(),
+              &ordered_),
       transactions_(ring, executor, replica, specials_, planner_, replies_, in_flight_,
                     cross_.get()),
       waits_(ring, lane, replica.clock(), planner_, writers_, replies_, in_flight_),
@@ -50,6 +53,10 @@ RingGate::RingGate(const RingState& ring, Replica& replica, Executor& executor,
     compactions_ =
         std::make_unique<RingCompactions>(home, executor.commands(), planner_, replies_, *cross_);
     in_flight_.set_compactor(*compactions_);
+    wide_.set_locks([this](const Client& client, Args args, RoutedRequest request, auto then) {
+      cross_->run_command(client, *executor_.commands().find(args), args, std::move(request),
+                          std::move(then));
+    });
   }
   if (search == nullptr) return;
   searches_ = std::make_unique<RingSearches>(RingSearches::Parts{
@@ -105,6 +112,11 @@ Take RingGate::take(Client& client, Args args, std::string_view bytes, const Key
   if (client.in_multi && (spec->flags & kControlsMulti) == 0) {
     client.queues_for_ring = true;
     return Take::kHere;
+  }
+  if (catalog_ && catalog_->may_stop(client, *spec)) [[unlikely]] {
+    const Take taken = catalog_->take(client, *spec, args);
+    if (taken == Take::kTaken && special == Special::kExec) transactions_.leave_multi(client);
+    if (taken != Take::kHere) return taken;
   }
   // The owner of the key could not tell a client's from the steps of a transaction.
   if ((spec->flags & kNoMulti) != 0 && (spec->name == "TS._ASK" || spec->name == "TS._TELL")) {
@@ -231,6 +243,7 @@ void RingGate::look_at_waits() {
 }
 
 int64_t RingGate::next_look_us() const {
+  if (ordered_.has_ready()) return 0;
   return std::min({pops_.alarms().next_us(), waits_.alarms().next_us(), held_.next_deadline_us(),
                    cross_ ? cross_->timers().next_look_us() : kNever});
 }
@@ -240,7 +253,7 @@ uint64_t RingGate::lock_epoch() const {
 }
 
 bool RingGate::is_closed() const {
-  return is_closed_ && held_.empty() && (!cross_ || cross_->is_idle());
+  return is_closed_ && held_.empty() && ordered_.empty() && (!cross_ || cross_->is_idle());
 }
 
 void RingGate::close() {

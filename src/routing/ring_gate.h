@@ -5,12 +5,14 @@
 //
 //   RequestRouter        commands with keys; it passes some on to
 //     RequestBatcher       small ones that go to the same nodes
+//     OrderedWrites        writes that must wait for earlier ones at other owners
 //     BlockingPops         those that wait for an element
 //     ScatterGather        those with several owners, at DC_ONE
 //   TransactionRouter    WATCH and EXEC
 //   CrossOwner           what both find to need locks at several owners
 //   ReplicaWaits         WAIT and WAITAOF
 //   ClusterWideCommands  commands over all keys or all nodes, and cursors
+//   CatalogGate          changes of users, functions, indexes and settings
 //   RingSearches         FT.*
 //   RingCompactions      what the rules of time series owe to other tokens
 //
@@ -33,6 +35,7 @@
 #include <vector>
 
 #include "src/peers/host/lane_host.h"
+#include "src/routing/catalog_gate.h"
 #include "src/routing/moved_requests.h"
 #include "src/routing/request_router.h"
 #include "src/routing/requests/held_replies.h"
@@ -60,6 +63,15 @@ class RingGate final : public LaneGate {
 
   // `bytes` is the request as it was sent; `hash` is the hash of args[1], or null.
   [[nodiscard]] Take take(Client& client, Args args, std::string_view bytes, const KeyHash* hash);
+
+  // Changes of the catalog take their turns from now on.
+  void share_through(CatalogAccess& catalog) {
+    catalog_.emplace(catalog, executor_.commands(), config_, replies_, home_);
+  }
+  [[nodiscard]] bool changes_catalog(const Client& client, const CommandSpec& spec,
+                                     Args args) const {
+    return catalog_ && catalog_->is_change(client, spec, args);
+  }
 
   // See HeldReplies::hold().
   [[nodiscard]] bool hold_reply(Client& client) { return held_.hold(client); }
@@ -90,7 +102,10 @@ class RingGate final : public LaneGate {
   [[nodiscard]] uint64_t lock_epoch() const;
 
   // LaneGate.
-  void begin_groups() override { batcher_.begin_groups(); }
+  void begin_groups() override {
+    ordered_.begin_ready();
+    batcher_.begin_groups();
+  }
   void answer(Outbox::Answer& answer, int64_t now_us) override {
     in_flight_.answer(answer, now_us);
   }
@@ -114,6 +129,7 @@ class RingGate final : public LaneGate {
                                         std::span<const int> indexes);
 
   const RingState& ring_;
+  ClientHome& home_;
   Executor& executor_;
   const Config& config_;
   const SpecialCommands specials_;
@@ -129,11 +145,13 @@ class RingGate final : public LaneGate {
   RequestBatcher batcher_;
   BlockingPops pops_;
   ScatterGather scatter_gather_;
+  OrderedWrites ordered_;
   RequestRouter router_;
   TransactionRouter transactions_;
   ReplicaWaits waits_;
   ClusterWideCommands wide_;
   std::unique_ptr<RingSearches> searches_;  // May be null.
+  std::optional<CatalogGate> catalog_;
   std::vector<int> indexes_;  // Of the keys of the request that is being taken; keeps its capacity.
   std::shared_ptr<const ClusterMap> cluster_map_;  // Kept for a turn; may be null.
   bool is_closed_ = false;

@@ -261,7 +261,8 @@ void IndexKeeper::clear() {
 }
 
 void IndexKeeper::note_flush(const Session& session, const CommandSpec& spec) {
-  const bool is_inner = session.last_command != &spec || session.owns_locks;
+  const bool is_inner =
+      session.last_command != &spec || (session.owns_locks && session.part_of == nullptr);
   const RingNode* ring = parts_.ring;
   // Else it is a part of the ring's flush, which may yet fail: see drop_all().
   const bool is_whole = ring == nullptr || (is_inner && (catalog() || !session.is_forwarded));

@@ -11,6 +11,7 @@ dyno_server_sources += files(
   'ring_founding.cc',
   'ring_start.cc',
   'sentinel.cc',
+  'shared_settings.cc',
   'shared_state.cc',
   'user_file_edits.cc',
 )

@@ -9,6 +9,7 @@
 #include "engine/script/lua_interpreter.h"
 #include "engine/script/sha1.h"
 #include "engine/script/shebang.h"
+#include "engine/search/schema/search_module.h"
 #include "engine/search/schema/settings.h"
 #include "protocol/words.h"
 #include "src/clients/client.h"
@@ -61,7 +62,10 @@ void apply_scripts(const Catalog& catalog, const std::set<std::string>& names) {
 }  // namespace
 
 SharedState::SharedState(Parts parts)
-    : parts_(parts), file_edits_(parts.acl, parts.self), changes_(parts.commands.all().size()) {
+    : parts_(parts),
+      file_edits_(parts.acl, parts.self),
+      settings_(parts.config_table, parts.log, parts.self),
+      changes_(parts.commands.all().size()) {
   static constexpr std::pair<std::string_view, Change> kChanges[] = {
       {"ACL|SETUSER", Change::kUser},
       {"ACL|DELUSER", Change::kUsersGone},
@@ -76,13 +80,55 @@ SharedState::SharedState(Parts parts)
       {"SCRIPT|FLUSH", Change::kAllScripts},
       {"CONFIG|SET", Change::kSettings},
       {"FT.CONFIG|SET", Change::kSettings},
+      {"CONFIG|UNSET", Change::kUnset},
+      {"RING|CONSISTENCY", Change::kLevels},
   };
   for (const auto& [name, change] : kChanges) {
     changes_[parts.commands.index_of(*parts.commands.find_name(name))] = change;
   }
 }
 
+// Scripts are named by their hashes, so their order does not matter. A level can be set without a
+// majority, which is how a ring goes on without one.
+bool SharedState::is_change(const CommandSpec& spec, Args args) const {
+  const ConfigTable& table = parts_.config_table;
+  switch (changes_[parts_.commands.index_of(spec)]) {
+    case Change::kNone:
+      return spec.group == search::kSearchGroup && (spec.flags & kWrite) != 0 &&
+             spec.keys.first == 0;
+    case Change::kUserFiles:
+    case Change::kScript:
+    case Change::kAllScripts:
+    case Change::kLevels:
+      return false;
+    case Change::kSettings:
+      for (size_t i = 2; i < args.size(); i += 2) {
+        if (table.is_shared(args[i]) || table.name_in_file(args[i]) == "client.requirepass")
+          return true;
+      }
+      return spec.group == search::kSearchGroup;
+    default:
+      return true;
+  }
+}
+
+bool SharedState::guards_users() const {
+  const Acl& acl = parts_.acl;
+  return !acl.config().ring.trust_own_users && (acl.requires_password() || acl.users().size() > 1);
+}
+
 bool SharedState::record(Change change, Args args) {
+  if (change == Change::kLevels) {
+    parts_.keeper.change([this](Catalog& catalog) { settings_.record_levels(catalog); });
+    return false;
+  }
+  if (change == Change::kUnset) {
+    for (const std::string_view given : args.subspan(2)) {
+      parts_.keeper.change([this, name = parts_.config_table.name_in_file(given)](
+                               Catalog& catalog) { settings_.record_unset(catalog, name); });
+    }
+    return true;
+  }
   if (change == Change::kSettings && is_word(args[0], "FT.CONFIG")) {
     const std::string_view pair[] = {search::setting_of_option(args[2]), args[3]};
     return record_settings(pair);
@@ -132,15 +178,11 @@ bool SharedState::record_settings(Args pairs) {
       const std::string_view rules[] = {"resetpass", by};
       [[maybe_unused]] const std::string refused = parts_.acl.adopt("default", rules);
       parts_.keeper.change([this](Catalog& catalog) { record_user(catalog, "default"); });
-    } else if (parts_.config_table.is_shared(name)) {
-      parts_.keeper.change([this, name](Catalog& catalog) {
-        const std::string value = parts_.config_table.get({&name, 1}).front().second;
-        catalog.put(CatalogKind::kSetting, name, value, unix_time_ms());
-      });
-    } else {
-      continue;
+      is_shared = true;
+    } else if (parts_.config_table.is_shared(name) || parts_.config_table.level(name) != nullptr) {
+      parts_.keeper.change([this, name](Catalog& catalog) { settings_.record(catalog, name); });
+      is_shared |= parts_.config_table.is_shared(name);
     }
-    is_shared = true;
   }
   return is_shared;
 }
@@ -203,13 +245,16 @@ void SharedState::begin(Catalog& catalog) {
 
 void SharedState::note_current(Catalog& catalog, bool has_heard) {
   const Config& config = parts_.acl.config();
+  settings_.record_levels(catalog);
   if (has_taken_edits_ || (!has_heard && !config.ring.trust_own_users)) return;
   has_taken_edits_ = true;
   // A node with an empty disk may be another machine, with files from before the last changes.
   if (config.storage.mode != StorageMode::kDurable || parts_.keeper.is_restored()) {
     take_edits(catalog);
+    settings_.take_edits(catalog);
   }
   file_edits_.remember(catalog);
+  settings_.remember(catalog);
   const bool is_configured_open = parts_.acl.configured_rules("default")->is_open();
   if (parts_.acl.overrules_password() || (is_configured_open && parts_.acl.requires_password())) {
     parts_.log.write(LogLevel::kWarning,
@@ -242,7 +287,8 @@ void SharedState::apply(Catalog& catalog, const Catalog::Names& merged) {
     if (kind == CatalogKind::kScript) apply_scripts(catalog, names);
     for (const std::string& name : names) {
       if (kind == CatalogKind::kUser && !name.empty()) apply_user(catalog, name);
-      if (kind == CatalogKind::kSetting) apply_setting(catalog, name);
+      if (kind == CatalogKind::kSetting || kind == CatalogKind::kLevel)
+        settings_.apply(catalog, name);
       const bool may_close =
           kind == CatalogKind::kUserFiles && name == UserFileEdits::kClosedDefault;
       if (may_close) apply_user(catalog, name);
@@ -317,22 +363,6 @@ void SharedState::apply_libraries(Catalog& catalog) {
   } else if (error != kUnchanged) {
     parts_.log.write(LogLevel::kWarning, "the libraries of the ring cannot be installed",
                      {{"reason", error}});
-  }
-}
-
-void SharedState::apply_setting(const Catalog& catalog, const std::string& name) const {
-  const std::optional<std::string_view> value = catalog.find(CatalogKind::kSetting, name);
-  if (!value) return;
-  const ConfigTable::Pair pair{name, *value};
-  const std::optional<std::string> error = parts_.config_table.is_shared(name)
-                                               ? parts_.config_table.set({&pair, 1})
-                                               : "this version does not share it";
-  if (error) {
-    parts_.log.write(LogLevel::kWarning, "a setting of the ring is refused",
-                     {{"name", name}, {"reason", *error}});
-  } else {
-    parts_.log.write(LogLevel::kNotice, "configuration taken from the ring",
-                     {{"name", name}, {"value", pair.second}});
   }
 }
 

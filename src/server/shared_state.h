@@ -7,11 +7,10 @@
 //   user      its name             its rules, as in ACL LIST     ACL LOAD
 //   library   its name             its code                      FUNCTION FLUSH
 //   script    its SHA-1            its text                      SCRIPT FLUSH, or too many scripts
-//   setting   its name in a file   as CONFIG GET gives it
 //
 // An entry is the whole result of a command, never the change: rules that were merged could grant
 // what nobody intended. What a node's files say holds until there is an entry or a floor;
-// user_file_edits.h makes entries of their edits.
+// user_file_edits.h makes entries of their edits. shared_settings.h has the settings.
 #pragma once
 
 #include <cstdint>
@@ -24,6 +23,7 @@
 #include "src/clients/client_registry.h"
 #include "src/config/config.h"
 #include "src/peers/members/catalog_keeper.h"
+#include "src/server/shared_settings.h"
 #include "src/server/user_file_edits.h"
 
 namespace dyno {
@@ -56,6 +56,8 @@ class SharedState final : public CatalogContents {
   void begin(Catalog& catalog) override;
   void apply(Catalog& catalog, const Catalog::Names& merged) override;
   void note_current(Catalog& catalog, bool has_heard) override;
+  [[nodiscard]] bool guards_users() const override;
+  [[nodiscard]] bool is_change(const CommandSpec& spec, Args args) const override;
 
  private:
   enum class Change : uint8_t {
@@ -69,6 +71,8 @@ class SharedState final : public CatalogContents {
     kScript,
     kAllScripts,
     kSettings,
+    kUnset,
+    kLevels,
   };
   using Libraries = std::map<std::string, FunctionSet::Library>;
 
@@ -83,11 +87,11 @@ class SharedState final : public CatalogContents {
   void take_edits(Catalog& catalog) const;
   void apply_user(const Catalog& catalog, const std::string& name) const;
   void apply_libraries(Catalog& catalog);
-  void apply_setting(const Catalog& catalog, const std::string& name) const;
   [[nodiscard]] FunctionSet libraries_of(const Catalog& catalog) const;
 
   const Parts parts_;
   const UserFileEdits file_edits_;
+  const SharedSettings settings_;
   bool has_taken_edits_ = false;
   std::vector<Change> changes_;  // By the index of the command's row.
   Libraries libraries_;  // As the registry had them when they were last recorded or applied.

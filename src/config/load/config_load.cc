@@ -159,6 +159,7 @@ ConfigTable::LoadResult ConfigTable::load(std::span<const char* const> args,
   load_environment(env, load);
   load_flags(line, load);
   for (const auto& [name, place] : load.places) given_.emplace_back(name);
+  remember_loaded();
   if (!config_.ring.join.empty() && !is_given("ring.tokens")) config_.ring.tokens.set("auto");
   if (!load.ignored.empty()) load.notices.push_back(tell_ignored(load.ignored));
 

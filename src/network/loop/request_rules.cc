@@ -28,7 +28,9 @@ Ruling RequestRules::while_dormant(const Client& client, Args args) const {
   const CommandSpec* spec = judged_command(client, args);
   if (spec == nullptr) return {};
   if ((spec->flags & kLoading) == 0) return {Ruling::kRefused, spec, kLoadingError};
-  return {needs_lane_or_data(client, *spec, args) ? Ruling::kWaits : Ruling::kRuns};
+  const bool waits =
+      needs_lane_or_data(client, *spec, args) || gate_->changes_catalog(client, *spec, args);
+  return {waits ? Ruling::kWaits : Ruling::kRuns};
 }
 
 Ruling RequestRules::as_replica(const Client& client, Args args) const {

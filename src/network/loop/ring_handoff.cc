@@ -29,6 +29,10 @@ Take RingHandoff::take(const ParsedRequest& request, Args args) {
     transaction = forwarded_.queue_of(client, args);
   const Take taken = parts_.gate.take(client, args, bytes, hash);
   if (taken != Take::kTaken) return taken;
+  if (client.catalog_turn != nullptr) [[unlikely]] {
+    if (!client.pending.last().done) client.pending.last().kept = client.catalog_turn;
+    client.catalog_turn.reset();
+  }
   if (client.tracks_keys) [[unlikely]] {
     tracking.note_read_elsewhere(client, args, queued, [&](std::string_view key) {
       return parts_.is_followed(client, key);
@@ -57,17 +61,16 @@ void RingHandoff::await_catalog(Client& client) {
   const bool may_fail =
       name != "EXEC" && name != "SCRIPT|LOAD" && name != "ACL|SAVE" && name != "CONFIG|REWRITE";
   const auto settle = [&home, may_fail, id = client.id, reply = std::move(reply),
-                       weak = std::weak_ptr(place)](const std::string& trouble) {
+                       weak = std::weak_ptr(place)](const std::string& error) {
     const ReplyPlace kept = weak.lock();
     if (kept == nullptr) return;
-    const std::string error = "CLUSTERDOWN the change was made, but " + trouble;
-    const bool fails = may_fail && !trouble.empty();
+    const bool fails = may_fail && !error.empty();
     if (fails) count_error(error);
     kept->settle(fails ? "-" + error + "\r\n" : reply);
     home.hand_over_pending(id);
   };
-  parts_.await_catalog([&home, settle](std::string trouble) {
-    home.post([settle, trouble = std::move(trouble)] { settle(trouble); });
+  parts_.await_catalog(std::move(client.catalog_turn), [&home, settle](std::string error) {
+    home.post([settle, error = std::move(error)] { settle(error); });
   });
 }
 

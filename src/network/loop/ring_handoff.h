@@ -7,6 +7,7 @@
 
 #include <cstdint>
 #include <functional>
+#include <memory>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -21,7 +22,7 @@ namespace dyno {
 
 class RingHandoff {
  public:
-  using Then = std::function<void(std::string trouble)>;
+  using Then = std::function<void(std::string error)>;
   struct Parts {
     const NetworkContext& context;
     RingGate& gate;
@@ -29,7 +30,7 @@ class RingHandoff {
     // See RingGate::is_followed().
     std::function<bool(const Client&, std::string_view key)> is_followed;
     // See CatalogKeeper::await().
-    std::function<void(Then)> await_catalog;
+    std::function<void(std::shared_ptr<CatalogTurn>, Then)> await_catalog;
   };
   explicit RingHandoff(Parts parts) : parts_(std::move(parts)), forwarded_(parts_.context) {}
 
@@ -48,6 +49,7 @@ class RingHandoff {
       client.pending.add_ready(client.out.view().substr(client.reply_begun));
       client.out.truncate(client.reply_begun);
     }
+    client.catalog_turn.reset();
   }
 
  private:

@@ -15,6 +15,17 @@ namespace {
 
 constexpr std::string_view kCatalogRecords[] = {record_names::kCatalog, record_names::kScripts};
 
+constexpr std::string_view kNoTurn =
+    "TRYAGAIN nothing was changed: a node has not answered, or another change takes long";
+constexpr std::string_view kNoMajority =
+    "CLUSTERDOWN nothing was changed: this node reaches no majority of its datacenter";
+constexpr std::string_view kNoLease =
+    "CLUSTERDOWN this node reaches no majority of its datacenter, and cannot confirm its users";
+constexpr std::string_view kUnsafe =
+    "UNKNOWN no majority has confirmed the change; it may or may not take effect";
+// A client that is paused, or whose command takes long, must not keep out all others.
+constexpr int64_t kTurnLapsesUs = 10'000 * kMicrosPerMs;
+
 struct CatalogRecord {
   std::vector<CatalogEntry> entries;
   void visit(auto& codec) { codec(entries); }
@@ -41,14 +52,16 @@ Now catalog_now() {
 
 }  // namespace
 
-CatalogKeeper::CatalogKeeper(const RingState& ring, uint64_t process, const Log& log, Send send)
+CatalogKeeper::CatalogKeeper(const RingState& ring, uint64_t process, const Log& log, Send send,
+                             NeedsLeaders needs_leaders)
     : ring_(ring),
       log_(log),
       send_(std::move(send)),
+      needs_leaders_(std::move(needs_leaders)),
       shares_(kNodesMax),
       epoch_(ring.topology()->epoch()),
       peers_(other_nodes_of(ring)),
-      exchange_(catalog_, process, peers_),
+      exchange_(catalog_, ring.self(), process, peers_),
       thread_("catalog") {}
 
 std::optional<std::string> CatalogKeeper::start(CatalogContents& contents, Storage* storage) {
@@ -118,13 +131,124 @@ void CatalogKeeper::change(std::function<void(Catalog&)> edit) {
     const uint64_t before = catalog_.edition();
     edit(catalog_);
     exchange_.push(before);
+    if (!turn_) return;
+    for (const CatalogEntry& entry : catalog_.changes_since(before).entries) {
+      turn_->changes_users |= CatalogKind{entry.kind} == CatalogKind::kUser;
+    }
   });
 }
 
-void CatalogKeeper::await(int64_t timeout_ms, Then then) {
-  post([this, timeout_ms, then = std::move(then)] {
-    waits_.push_back({catalog_.edition(), monotonic_us() + timeout_ms * kMicrosPerMs, then});
+void CatalogKeeper::await(int64_t timeout_ms, Then then, std::shared_ptr<CatalogTurn> turn) {
+  post([this, timeout_ms, then = std::move(then), turn = std::move(turn)] {
+    waits_.push_back({catalog_.edition(), monotonic_us() + timeout_ms * kMicrosPerMs, then, turn});
   });
+}
+
+void CatalogKeeper::request_turn(int64_t timeout_ms, TurnThen then) {
+  post([this, timeout_ms, then = std::move(then)] {
+    turn_requests_.push_back({monotonic_us() + timeout_ms * kMicrosPerMs, then});
+  });
+}
+
+void CatalogKeeper::await_lease(int64_t timeout_ms, Then then) {
+  post([this, timeout_ms, then = std::move(then)] {
+    lease_waits_.push_back({0, monotonic_us() + timeout_ms * kMicrosPerMs, then});
+  });
+}
+
+// Two racks cannot outvote one that has failed.
+std::vector<NodeIndex> CatalogKeeper::voters() const {
+  const SharedTopology topology = ring_.topology();
+  const std::vector<RackNumber>& racks = topology->dcs()[topology->serving_dc(ring_.self())].racks;
+  const std::vector<NodeIndex> outsiders = exchange_.outsiders();
+  std::vector<NodeIndex> voters;
+  for (const RackNumber rack : racks) {
+    for (const NodeIndex node : topology->rack(rack).nodes) {
+      const bool is_member = node == ring_.self() || contains(peers_, node);
+      if (racks.size() > 2 && is_member && !contains(outsiders, node)) voters.push_back(node);
+    }
+  }
+  return voters;
+}
+
+bool CatalogKeeper::lacks_majority(const View& view) const {
+  const auto up = std::ranges::count_if(
+      voters_, [&](NodeIndex node) { return view.nodes[node].state != NodeState::kDown; });
+  return !voters_.empty() && 2 * up <= std::ssize(voters_);
+}
+
+void CatalogKeeper::advance_turn(Now now, const View& view) {
+  CatalogQuorum& quorum = exchange_.quorum();
+  if (turn_ && turn_->number != 0) {
+    const auto is_its = [this](const Wait& wait) {
+      return wait.turn != nullptr && wait.turn->number == turn_->number;
+    };
+    if (now.mono_us >= turn_->lapses_us && std::ranges::none_of(waits_, is_its)) end_turn();
+  } else if (turn_ && quorum.has_turn()) {
+    *turn_ = {.number = ++turns_, .lapses_us = now.mono_us + kTurnLapsesUs};
+    catalog_.stop_clock(now.unix_ms);
+    // Its end comes after the changes that were made in it, since tasks run in order.
+    const auto end = [keeper = std::weak_ptr(self_)](CatalogTurn* turn) {
+      const std::unique_ptr<CatalogTurn> owned(turn);
+      const auto alive = keeper.lock();
+      if (alive == nullptr) return;
+      (*alive)->post([&self = **alive, number = turn->number] {
+        if (self.turn_ && self.turn_->number == number) self.end_turn();
+      });
+    };
+    std::shared_ptr<CatalogTurn> given(new CatalogTurn{turn_->number}, end);
+    turn_->given = given;
+    turn_requests_.front().then(std::move(given), "");
+    turn_requests_.pop_front();
+    // Those behind it wait for as long as the turns go on.
+    for (TurnRequest& each : turn_requests_) {
+      each.end_us = std::max(each.end_us, now.mono_us + CatalogQuorum::kLeaseUs);
+    }
+  }
+  const std::string_view refusal = lacks_majority(view) ? kNoMajority : kNoTurn;
+  std::erase_if(turn_requests_, [&](const TurnRequest& each) {
+    if (now.mono_us < each.end_us && refusal != kNoMajority) return false;
+    each.then(nullptr, std::string(refusal));
+    return true;
+  });
+  if (turn_ && turn_->number == 0 && turn_requests_.empty()) end_turn();
+  if (turn_ || turn_requests_.empty() || !exchange_.is_current()) return;
+  turn_.emplace();
+  quorum.request_turn(now);
+}
+
+void CatalogKeeper::end_turn() {
+  if (const auto given = turn_->given.lock()) given->has_lapsed.store(true);
+  turn_.reset();
+  catalog_.stop_clock(std::nullopt);
+  exchange_.quorum().end_turn();
+}
+
+bool CatalogKeeper::end_wait(Now now, Wait& wait) {
+  const CatalogQuorum& quorum = exchange_.quorum();
+  const bool is_late = now.mono_us >= wait.end_us;
+  if (wait.turn != nullptr) {
+    const bool has_turn = turn_ && turn_->number == wait.turn->number;
+    if (has_turn && quorum.is_safe(wait.edition))
+      wait.safe_us = std::min(wait.safe_us, now.mono_us);
+    if (wait.safe_us == kNever) {
+      if (has_turn && !is_late) return false;
+      wait.then(std::string(kUnsafe));
+      return true;
+    }
+    const auto may_have_lease = [&](NodeIndex node) {
+      return !quorum.has_no_lease_before(now, node, wait.edition);
+    };
+    if (has_turn && turn_->changes_users && has_leases_ &&
+        now.mono_us - wait.safe_us < CatalogQuorum::kLeaseOverUs &&
+        std::ranges::any_of(exchange_.absent(wait.edition), may_have_lease)) {
+      return false;
+    }
+  }
+  if (!is_late && !exchange_.lagging(wait.edition).empty()) return false;
+  const std::string trouble = trouble_of(wait);
+  wait.then(trouble.empty() ? "" : "CLUSTERDOWN the change was made, but " + trouble);
+  return true;
 }
 
 void CatalogKeeper::conclude() {
@@ -140,10 +264,25 @@ void CatalogKeeper::conclude() {
   }
   store();
   const Now now = catalog_now();
-  for (auto& [node, message] : exchange_.drain(now)) send_(node, std::move(message));
-  std::erase_if(waits_, [&](const Wait& wait) {
-    if (now.mono_us < wait.end_us && !exchange_.lagging(wait.edition).empty()) return false;
-    wait.then(trouble_of(wait));
+  voters_ = voters();
+  exchange_.quorum().set_voters(voters_);
+  const auto has_owners = [](const Topology::DataCenter& dc) { return !dc.racks.empty(); };
+  has_leases_ = !voters_.empty() && needs_leaders_(*view) &&
+                std::ranges::count_if(ring_.topology()->dcs(), has_owners) == 1;
+  const bool keeps_lease = has_leases_ && contents_->guards_users();
+  // The first may request the turn, and the second gives it to a client.
+  for (int round = 0; round < 2; ++round) {
+    advance_turn(now, *view);
+    for (auto& [node, message] : exchange_.drain(now, keeps_lease)) send_(node, std::move(message));
+  }
+  for (auto wait = waits_.begin(); wait != waits_.end();) {
+    wait = end_wait(now, *wait) ? waits_.erase(wait) : std::next(wait);
+  }
+  lease_us_.store(keeps_lease ? exchange_.quorum().lease_us() : kNever);
+  std::erase_if(lease_waits_, [&](const Wait& wait) {
+    const bool has_lease = now.mono_us < lease_us();
+    if (!has_lease && now.mono_us < wait.end_us && !lacks_majority(*view)) return false;
+    wait.then(has_lease ? "" : std::string(kNoLease));
     return true;
   });
 

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Drives the catalog of a node with ring.scope = "ring" (ring/membership/catalog_exchange.h): puts
-// into effect what arrives, stores it, and tells when other nodes have a change. All that happens
-// on a thread of its own, since it may compile libraries and wait for the disk.
+// into effect what arrives, stores it, gives its clients the turn one after another, and tells when
+// other nodes have a change. All that happens on a thread of its own, since it may compile libraries and wait for the disk.
 //
 //   a record on disk := entries:list     as in a kCatalog
 //
@@ -11,7 +11,9 @@
 
 #include <atomic>
 #include <cstdint>
+#include <deque>
 #include <functional>
+#include <memory>
 #include <mutex>
 #include <optional>
 #include <string>
@@ -20,6 +22,7 @@
 #include "ring/core/view.h"
 #include "ring/membership/catalog_exchange.h"
 #include "src/os/side_thread.h"
+#include "src/peers/host/catalog_access.h"
 #include "src/peers/host/ring_state.h"
 #include "src/stats/log.h"
 
@@ -35,16 +38,24 @@ class CatalogContents {
   virtual void apply(Catalog& catalog, const Catalog::Names& merged) = 0;
   // After each task, once the catalog is current. See CatalogExchange::has_heard().
   virtual void note_current(Catalog& catalog, bool has_heard) = 0;
+  // This node must stop serving if it may have missed the revocation of a user.
+  [[nodiscard]] virtual bool guards_users() const = 0;
+  // See CatalogAccess. Any thread.
+  [[nodiscard]] virtual bool is_change(const CommandSpec& spec, Args args) const = 0;
 
  protected:
   ~CatalogContents() = default;
 };
 
-class CatalogKeeper {
+class CatalogKeeper final : public CatalogAccess {
  public:
   using Send = std::function<void(NodeIndex node, std::string message)>;
 
-  CatalogKeeper(const RingState& ring, uint64_t process, const Log& log, Send send);
+  // Whether the levels of the ring refuse requests without a majority.
+  using NeedsLeaders = std::function<bool(const View&)>;
+
+  CatalogKeeper(const RingState& ring, uint64_t process, const Log& log, Send send,
+                NeedsLeaders needs_leaders);
 
   // Before the network threads start. `storage` is null on a node that is not durable. Returns why
   // the stored catalog cannot be read.
@@ -59,10 +70,18 @@ class CatalogKeeper {
 
   // Runs `edit` after all earlier ones, and sends what it has changed.
   void change(std::function<void(Catalog&)> edit);
-  // Calls `then` when the nodes that are up have all earlier changes, or the time is over. It gets
-  // what does not hold; empty if all does.
-  using Then = std::function<void(std::string trouble)>;
-  void await(int64_t timeout_ms, Then then);
+  // Calls `then` when the nodes that are up have all earlier changes, or the time is over. Those of
+  // a turn must also be safe, and those of users must hold everywhere. It gets the error for the
+  // client; empty if there is none.
+  using Then = std::function<void(std::string error)>;
+  void await(int64_t timeout_ms, Then then, std::shared_ptr<CatalogTurn> turn = nullptr);
+
+  // CatalogAccess.
+  [[nodiscard]] bool is_change(const CommandSpec& spec, Args args) const override {
+    return contents_ != nullptr && contents_->is_change(spec, args);
+  }
+  void request_turn(int64_t timeout_ms, TurnThen then) override;
+  void await_lease(int64_t timeout_ms, Then then) override;
 
   // See CatalogExchange.
   [[nodiscard]] bool is_current() const { return is_current_.load(); }
@@ -83,6 +102,18 @@ class CatalogKeeper {
     uint64_t edition = 0;
     int64_t end_us = 0;
     Then then;
+    std::shared_ptr<CatalogTurn> turn = {};
+    int64_t safe_us = kNever;  // Since when its changes are safe.
+  };
+  struct TurnRequest {
+    int64_t end_us = 0;
+    TurnThen then;
+  };
+  struct Turn {
+    uint64_t number = 0;  // 0: it is only requested.
+    std::weak_ptr<CatalogTurn> given = {};
+    int64_t lapses_us = kNever;
+    bool changes_users = false;
   };
 
   void post(std::function<void()> task);
@@ -91,11 +122,19 @@ class CatalogKeeper {
   // Follows each task.
   void conclude();
   void store();
+  [[nodiscard]] std::vector<NodeIndex> voters() const;
+  // Nothing has answered for long, so a request need not wait.
+  [[nodiscard]] bool lacks_majority(const View& view) const;
+  void advance_turn(Now now, const View& view);
+  void end_turn();
+  // False if it goes on.
+  [[nodiscard]] bool end_wait(Now now, Wait& wait);
   [[nodiscard]] std::string trouble_of(const Wait& wait) const;
 
   const RingState& ring_;
   const Log& log_;
   const Send send_;
+  const NeedsLeaders needs_leaders_;
   CatalogContents* contents_ = nullptr;
   Storage* storage_ = nullptr;
   bool is_restored_ = false;
@@ -112,10 +151,18 @@ class CatalogKeeper {
   std::optional<uint64_t> stored_edition_;
   std::string store_failure_;
   int64_t next_store_us_ = 0;
+  std::vector<NodeIndex> voters_;
+  bool has_leases_ = false;  // The nodes of the ring keep them, if they have users.
+  std::deque<TurnRequest> turn_requests_;
+  std::optional<Turn> turn_;
+  uint64_t turns_ = 0;
   std::vector<Wait> waits_;
+  std::vector<Wait> lease_waits_;
   std::vector<NodeIndex> told_outsiders_;
 
   SideThread thread_;
+  // A client, and with it a turn, may outlive the keeper.
+  const std::shared_ptr<CatalogKeeper*> self_ = std::make_shared<CatalogKeeper*>(this);
 };
 
 }  // namespace dyno

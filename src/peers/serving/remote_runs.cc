@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "engine/base/system_clock.h"
+#include "engine/memory/memory.h"
 #include "engine/replica/key_prefetch.h"
 #include "protocol/check.h"
 #include "protocol/resp_request.h"
@@ -42,6 +43,7 @@ constexpr int64_t kTurnUs = 50 * kMicrosPerMs;
 constexpr size_t kAwayMax = 4;
 // Transactions hold their locks for less, unless they are slow.
 constexpr int64_t kSharedWaitUs = 20 * kMicrosPerMs;
+constexpr int64_t kImagesOfFlushBytes = int64_t{4} << 20;
 constexpr std::string_view kTooManyReplies =
     "TRYAGAIN too many large replies at once: ask for less";
 constexpr std::string_view kTooLate = "TRYAGAIN the request has waited too long";
@@ -49,7 +51,7 @@ constexpr std::string_view kTooLate = "TRYAGAIN the request has waited too long"
 bool may_use_any_key(const CommandTable& commands, Args args) {
   const CommandSpec* spec = commands.find(args);
   return spec != nullptr && spec->has_arity(args) &&
-         ((spec->flags & kRunsScript) != 0 || spec->name == "FT._PART" ||
+         ((spec->flags & (kRunsScript | kLocksItself)) != 0 ||
           (spec->locks_all != nullptr && spec->locks_all(args)));
 }
 
@@ -325,6 +327,11 @@ void RemoteRuns::try_current(bool is_late) {
     session.given_up_us = job.order ? kNever : job.run.begins_by_us;
     made.commit_wait.begin(job.run.leader_states, job.run.request_id);
     if (job.order) job.order->begin(&made.commit_wait);
+    // A flush by itself is aborted only if a node fails now, which is not worth a copy of all data.
+    if (job.order && facts->part_of.starts_with("FLUSH") &&
+        memory::used_bytes() > kImagesOfFlushBytes) {
+      job.order->keep_no_images();
+    }
     const RunningPart part(job.order ? &job.order->order().id : nullptr, made.commit_wait);
     const WrittenFrames::AsLeader scope(
         &node_.logs.messages(), job.run.leader_states ? &made.commit_wait : nullptr,

@@ -11,11 +11,15 @@
 
 namespace dyno {
 
-ReplyPlace ClientReplies::add_place(Client& client, bool write, std::span<const Token> tokens) {
+ReplyPlace ClientReplies::add_place(Client& client, bool write, std::span<const Token> tokens,
+                                    bool only_reads) {
   ReplyPlace place = home_.make_place();
   place->silent = client.reply_mode != ReplyMode::kOn;
   if (client.reply_mode == ReplyMode::kSkipThis) client.reply_mode = ReplyMode::kOn;
   client.pending.add(place, planner_.is_exclusive(client, write), tokens);
+  if (write && !only_reads) {
+    client.pending.note_write(tokens.empty() ? 0 : tokens.front(), /*has_run_here=*/false);
+  }
   return place;
 }
 

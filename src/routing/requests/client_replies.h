@@ -59,8 +59,9 @@ class ClientReplies {
  public:
   ClientReplies(ClientHome& home, const RoutePlanner& planner) : home_(home), planner_(planner) {}
 
-  // `tokens` are those of the keys that the request touches.
-  [[nodiscard]] ReplyPlace add_place(Client& client, bool write, std::span<const Token> tokens);
+  // `tokens` are those of the keys that the request touches. See RoutedRequest for the flags.
+  [[nodiscard]] ReplyPlace add_place(Client& client, bool write, std::span<const Token> tokens,
+                                     bool only_reads = false);
   // A place for no request, to keep the client waiting. It leaves CLIENT REPLY SKIP to the next.
   [[nodiscard]] ReplyPlace add_barrier(Client& client);
   // For replies of commands that have run here: see held_replies.h.

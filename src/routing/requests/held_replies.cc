@@ -22,7 +22,8 @@ bool HeldReplies::hold(Client& client) {
   LedCommand& led = client.led;
   led.is_on = false;
   const std::string_view reply = client.out.view().substr(client.reply_begun);
-  if (reply.empty()) {
+  // A write without a reply still has to be committed before one in another log may follow it.
+  if (reply.empty() && (led.only_reads || !led.commit_wait.has_written())) {
     if (led.is_speculative) client.pending.speculative.drop_last();
     return false;
   }
@@ -49,8 +50,11 @@ bool HeldReplies::hold(Client& client) {
     is_last_open_ = !led.is_speculative;
     watch_.note_added();
   }
+  if (!led.only_reads) {
+    client.pending.note_write(led.tokens.empty() ? 0 : led.tokens.front(), /*has_run_here=*/true);
+  }
   held->bytes += reply;
-  held->kinds += led.only_reads ? kRead : kWrite;
+  if (!reply.empty()) held->kinds += led.only_reads ? kRead : kWrite;
   replies_.bytes() += static_cast<int64_t>(reply.size());
   client.out.truncate(client.reply_begun);
   return true;

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "src/routing/requests/request_batcher.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "engine/replica/key_prefetch.h"
@@ -40,14 +41,8 @@ void RequestBatcher::find_companions(const Client& client, Member* member) const
                         member->bytes.starts_with('*') && member->bytes.size() <= kMemberBytesMax &&
                         !may_change_db(spec);
   if (!is_chained && (!is_plain || is_safe_read)) return;
-  const auto companions_of = [&](Token token) {
-    return lane_.replicas().companions(token, member->level);
-  };
-  const uint32_t companions = companions_of(member->tokens.front());
-  for (Token token : member->tokens.subspan(1)) {
-    if (companions_of(token) != companions) return;
-  }
-  member->companions = companions;
+  member->companions = planner_.companions(member->tokens, member->level);
+  if (member->companions == 0) return;
   member->chain = is_chained ? client.id : 0;
 }
 
@@ -70,14 +65,18 @@ PendingReplies::Meeting RequestBatcher::meeting_of(const Client& client, const M
   using Meeting = PendingReplies::Meeting;
   if (client.pending.empty()) return Meeting::kNone;
   const Group* group = open_group(client, member);
-  const Meeting meeting =
-      client.pending.meeting(planner_.is_exclusive(client, member.write), member.tokens,
-                             group == nullptr ? 0 : group->number);
+  const uint64_t number = group == nullptr ? 0 : group->number;
+  Meeting meeting =
+      client.pending.meeting(planner_.is_exclusive(client, member.write), member.tokens, number);
+  if (member.follows_write) {
+    const uint64_t of_write = client.pending.at(client.pending.open_write()->position).group;
+    meeting = std::max(meeting,
+                       number != 0 && of_write == number ? Meeting::kInGroup : Meeting::kElsewhere);
+  }
   if (group == nullptr || meeting != Meeting::kInGroup) return meeting;
-  const CommandSpec& spec = *member.spec;
-  const bool is_quick = (spec.flags & kFast) != 0 || spec.complexity.starts_with("O(1)");
-  const bool has_room = group->owed.size() < (is_quick ? kFollowedMembersMax : kMembersMax) &&
-                        group->request.command.size() < kGroupBytesMax;
+  const bool has_room =
+      group->owed.size() < (is_quick(*member.spec) ? kFollowedMembersMax : kMembersMax) &&
+      group->request.command.size() < kGroupBytesMax;
   return has_room ? meeting : Meeting::kElsewhere;
 }
 
@@ -113,7 +112,8 @@ void RequestBatcher::join(Client& client, const Member& member, bool follows) {
     request.add_keys(*member.spec, member.args, member.indexes, member.tokens, client.db);
   }
   request.add_command(client, *member.spec, member.args, member.bytes);
-  ReplyPlace place = replies_.add_place(client, member.write, member.tokens);
+  ReplyPlace place =
+      replies_.add_place(client, member.write, member.tokens, is_read_only(*member.spec));
   place->group = group->number;
   group->owed.push_back({client.id, std::move(place), is_read_only(*member.spec)});
 }

@@ -39,15 +39,21 @@ class RequestBatcher {
     std::span<const Token> tokens;  // and their tokens.
     std::string_view bytes;
     bool may_use_lease = false;  // See Request.
+    bool follows_write = false;
   };
 
   RequestBatcher(const Lane& lane, const RoutePlanner& planner, ClientReplies& replies,
                  InFlightRequests& in_flight)
       : lane_(lane), planner_(planner), replies_(replies), in_flight_(in_flight) {}
 
+  [[nodiscard]] static bool is_quick(const CommandSpec& spec) {
+    return (spec.flags & kFast) != 0 || spec.complexity.starts_with("O(1)");
+  }
+
   // Sets the member's `companions` and `chain`, if it may go in a group.
   void find_companions(const Client& client, Member* member) const;
   // kInGroup: all pending requests that it meets are in a group that has room for it after them.
+  // One that `follows_write` meets the client's open write too.
   [[nodiscard]] PendingReplies::Meeting meeting_of(const Client& client, const Member& member);
   // `follows`: meeting_of() has just said kInGroup. REQUIRES: the member has companions.
   void join(Client& client, const Member& member, bool follows);

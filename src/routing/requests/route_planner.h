@@ -5,6 +5,7 @@
 // It starts nothing. Network thread only.
 #pragma once
 
+#include <algorithm>
 #include <cstddef>
 #include <optional>
 #include <span>
@@ -110,6 +111,20 @@ class RoutePlanner {
   }
   [[nodiscard]] uint32_t companions(Token token, Level level) const {
     return replicas_.companions(token, level);
+  }
+  // 0 unless all have the same.
+  [[nodiscard]] uint32_t companions(std::span<const Token> tokens, Level level) const {
+    const uint32_t first = companions(tokens.front(), level);
+    const auto is_same = [&](Token token) { return companions(token, level) == first; };
+    return std::ranges::all_of(tokens.subspan(1), is_same) ? first : 0;
+  }
+  // Whether a write that runs here at once gets into the log behind the client's open write.
+  [[nodiscard]] bool follows_here(const Client& client, Token token) const {
+    const PendingReplies::Write* open = client.pending.open_write();
+    if (open == nullptr) return true;
+    const LeaderStates& states = *leader_states();
+    return open->has_run_here &&
+           (states.all.size() == 1 || states.of(open->token) == states.of(token));
   }
   // The lane's plan as it is.
   [[nodiscard]] Plan plan_in_any_rack(std::span<const Token> tokens, bool write, bool may_split,

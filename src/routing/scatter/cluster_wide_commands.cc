@@ -14,6 +14,8 @@
 #include "engine/types/timeseries/label_search.h"
 #include "protocol/contains.h"
 #include "protocol/words.h"
+#include "ring/consensus/proposals/leaders.h"
+#include "ring/coordinator/error_replies.h"
 #include "ring/membership/failure_detector.h"
 #include "src/clients/client_registry.h"
 #include "src/clients/tracking.h"
@@ -84,15 +86,27 @@ Take ClusterWideCommands::take_wide(Client& client, Special special, Args args) 
   const std::optional<CatchUp> last = std::exchange(client.catch_up, std::nullopt);
   const uint64_t cursor =
       special == Special::kScan ? parse_cursor(args[place_of_cursor(args[0])]).value_or(0) : 0;
-  const bool catches_up =
-      special != Special::kFlush && cursor == 0 && planner_.may_be_behind(client);
+  // A cursor may come from a node that has failed, and whose rack was ahead of this one.
+  const bool begins = cursor == 0 || !client.has_scanned;
+  const bool catches_up = special != Special::kFlush && begins && planner_.may_be_behind(client);
   // Clients of Redis Cluster ask each node for the keys that it shows (Keyspace::is_hidden()).
   if (config_.ring.redis_cluster && special != Special::kFlush && special != Special::kLabels &&
       !client.is_transfer) {
     if (!planner_.may_ask(ring_.self(), /*write=*/true)) {
       return replies_.refuse(client, "CLUSTERDOWN this node serves no slots at present");
     }
-    return catches_up ? catch_up(client, ring_.self(), last) : read_here(client);
+    const Take taken = catches_up ? catch_up(client, ring_.self(), last) : Take::kHere;
+    client.has_scanned |= special == Special::kScan && taken == Take::kHere;
+    return taken == Take::kHere ? read_here(client) : taken;
+  }
+  if (reads_at_leaders(client, special)) {
+    if (group_count() == 1 && planner_.is_sole_runner(false, planner_.level_of(client, false))) {
+      return read_here(client);
+    }
+    const ReplyPlace place = replies_.add_place(client, false, {});
+    read_at_leaders(client, {client.id, place, special, {args.begin(), args.end()}});
+    hold_pipeline(client);
+    return Take::kTaken;
   }
   const NodeSpan rack = rack_to_ask(special);
   const bool is_flush = special == Special::kFlush;
@@ -102,6 +116,7 @@ Take ClusterWideCommands::take_wide(Client& client, Special special, Args args) 
   if (catches_up) {
     if (const Take taken = catch_up(client, rack.front(), last); taken != Take::kHere) return taken;
   }
+  client.has_scanned |= special == Special::kScan;
   const bool drops_indexes =
       is_flush && searches_ != nullptr && searches_->are_dropped_by(client, args);
   if (is_all_here(rack) && cursor <= kNodeCursorMask && !drops_indexes &&
@@ -116,7 +131,62 @@ Take ClusterWideCommands::take_wide(Client& client, Special special, Args args) 
   return Take::kTaken;
 }
 
+size_t ClusterWideCommands::group_count() const {
+  const SharedView view = ring_.view();
+  return static_cast<size_t>(
+      std::ranges::count(view->leaders->groups->all(), planner_.near_dc(), &Group::dc));
+}
+
+bool ClusterWideCommands::needs_locks() const {
+  return run_locked_ && config_.ring.allows_locks() && group_count() > 1 &&
+         planner_.topology().phase() == ChangePhase::kStable;
+}
+
+bool ClusterWideCommands::reads_at_leaders(const Client& client, Special special) const {
+  const LevelRule& rule = planner_.rule_of(client, /*write=*/false);
+  if (special != Special::kCount && special != Special::kNames) return false;
+  if (!rule.has_leader() || rule.awaits_other_dcs) return false;
+  return needs_locks() ||
+         (group_count() == 1 && planner_.topology().phase() == ChangePhase::kStable);
+}
+
+void ClusterWideCommands::read_at_leaders(const Client& client, const Wide& wide) {
+  const Level level = planner_.level_of(client, /*write=*/false);
+  if (std::string refusal = planner_.refusal_for_all(level); !refusal.empty()) {
+    return settle(wide, std::move(refusal));
+  }
+  const auto then = [this, wide](const std::vector<std::string>& replies) {
+    const bool has_gone = says_away(replies.front()) || replies.front().starts_with("-TRYAGAIN");
+    if (!repeats(wide, {}, has_gone ? std::vector{std::string(kMovedError)} : replies)) {
+      settle(wide, replies.front());
+    }
+  };
+  const std::vector<NodeIndex> leaders = planner_.leaders();
+  if (leaders.empty()) return then({std::string(kNoLeaderError)});
+  if (needs_locks()) return run_locked(client, wide, then);
+  RoutedRequest request =
+      planner_.request_for_keys_of(leaders.front(), client, wide.words(), /*write=*/false);
+  request.level = level;
+  in_flight_.ask_all(client.id, {std::move(request)}, then);
+}
+
+void ClusterWideCommands::run_locked(const Client& client, const Wide& wide,
+                                     InFlightRequests::AllThen then) {
+  const bool writes = wide.special == Special::kFlush;
+  RoutedRequest request{.facts = planner_.facts_of(client),
+                        .level = planner_.level_of(client, writes),
+                        .only_reads = !writes};
+  run_locked_(
+      client, wide.words(), std::move(request), [then = std::move(then)](std::string reply) {
+        // The last is for leaders that have come to hold the same keys.
+        const bool may_repeat = reply.starts_with("-TRYAGAIN") || says_away(reply) ||
+                                reply.starts_with("-ERR a script or a transaction cannot flush");
+        then({may_repeat ? std::string(kMovedError) : std::move(reply)});
+      });
+}
+
 Take ClusterWideCommands::read_here(Client& client) const {
+  client.script_reach = planner_.script_reach(client, /*write=*/false);
   return dyno::run_here(planner_, client, planner_.level_of(client, false), {},
                         /*only_reads=*/true);
 }
@@ -216,6 +286,9 @@ void ClusterWideCommands::settle(const Wide& wide, std::string reply) {
 void ClusterWideCommands::begin_again(Wide wide) {
   const Client* client = replies_.find_client(wide.client);
   if (client != nullptr && wide.special == Special::kFlush) return flush(*client, std::move(wide));
+  if (client != nullptr && reads_at_leaders(*client, wide.special)) {
+    return read_at_leaders(*client, wide);
+  }
   std::string refusal =
       wide.special == Special::kInfo ? with_keyspace_of(wide.own_info, {}) : resp_error(kNeedsAll);
   ask_other_rack(std::move(wide), kNoNode, std::move(refusal));
@@ -445,9 +518,13 @@ void ClusterWideCommands::flush_in_order(const Client& client, const Wide& wide,
   for (NodeIndex node : nodes) {
     flushes.push_back(planner_.request_for_keys_of(node, client, wide.words(), true));
   }
+  const bool locks = planner_.rule_of(client, true).has_leader() && !overlaps && needs_locks();
   waits_.await_writes(
-      client, planner_.near_nodes(), racks, patience_ms,
-      [=, this, id = client.id](bool) { in_flight_.ask_all(id, flushes, flushed); });
+      client, planner_.near_nodes(), racks, patience_ms, [=, this, id = client.id](bool) {
+        if (!locks) return in_flight_.ask_all(id, flushes, flushed);
+        const Client* found = replies_.find_client(id);
+        found == nullptr ? settle(wide, resp_error(kNeedsAll)) : run_locked(*found, wide, flushed);
+      });
 }
 
 // Not through the lane, which would refuse it while this node serves no reads.

@@ -7,7 +7,11 @@
 // messages do not reach their subscribers either. RING CONSISTENCY names the nodes that it missed.
 // CLIENT does as PUBSUB, but PAUSE and UNPAUSE name the nodes that they missed.
 //
-// A read at a quorum level still asks one rack, but first waits until that has *caught up*: it has
+// With leaders, KEYS, DBSIZE and a flush are one instant. If the data center has one group, they
+// run at its leader. Otherwise they are a transaction that locks all leaders, unless keys are
+// moving, the settings allow no locks, or for a flush, leaders hold the same keys.
+//
+// Any other read at a quorum level asks one rack, but first waits until that has *caught up*: it has
 // applied all that the nodes of the data center had written when the command came. A scan does so
 // when it begins, since it promises nothing about keys that are written later. It fails if some
 // keys have no quorum. A read at DC_PRIMARY catches up too. Neither does if this node runs all
@@ -62,6 +66,10 @@ class ClusterWideCommands {
   // A flush that has succeeded then drops the indexes.
   void set_searches(RingSearches& searches) { searches_ = &searches; }
 
+  // Runs a command as a transaction, and calls its last argument with the reply.
+  using RunLocked = std::function<void(const Client&, Args, RoutedRequest, InFlightRequests::Then)>;
+  void set_locks(RunLocked run) { run_locked_ = std::move(run); }
+
   // DBSIZE, KEYS, SCAN, RANDOMKEY, the flushes, and queries by label.
   [[nodiscard]] Take take_wide(Client& client, Special special, Args args);
   [[nodiscard]] Take take_pubsub(Client& client, Special special, Args args);
@@ -90,6 +98,12 @@ class ClusterWideCommands {
   // The command may run here, as on a node without a ring.
   [[nodiscard]] Take read_here(Client& client) const;
   [[nodiscard]] bool is_all_here(NodeSpan rack) const;
+  [[nodiscard]] size_t group_count() const;
+  [[nodiscard]] bool needs_locks() const;
+  [[nodiscard]] bool reads_at_leaders(const Client& client, Special special) const;
+  void read_at_leaders(const Client& client, const Wide& wide);
+  // `then` gets kMovedError in place of any error after which it may be tried again.
+  void run_locked(const Client& client, const Wide& wide, InFlightRequests::AllThen then);
   void ask_rack(const Client& client, NodeSpan rack, Wide wide);
   // `refusal` is the reply if there is none.
   void ask_other_rack(Wide wide, NodeIndex away, std::string refusal);
@@ -138,6 +152,7 @@ class ClusterWideCommands {
   InFlightRequests& in_flight_;
   ReplicaWaits& waits_;
   RingSearches* searches_ = nullptr;
+  RunLocked run_locked_;  // May be empty.
   size_t racks_asked_ = 0;
 };
 

@@ -358,6 +358,9 @@ void CrossOwner::run_program(Job& job, StepWorkers::Worker& worker) const {
     job.failure = steps.failure();
     return;
   }
+  if (!job.is_multi && specials_.of(*job.commands.front().spec) == Special::kFlush) {
+    steps.work_for(*job.commands.front().spec);
+  }
   std::vector<std::string> replies;
   for (const QueuedCommand& command : job.commands) {
     const std::string refusal = !job.is_multi

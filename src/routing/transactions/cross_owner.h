@@ -35,9 +35,7 @@ class CrossOwner {
   ~CrossOwner();
 
   // The settings allow locks.
-  [[nodiscard]] bool is_enabled() const {
-    return !config_.ring.refuses_cross_slot && !config_.ring.redirects();
-  }
+  [[nodiscard]] bool is_enabled() const { return config_.ring.allows_locks(); }
   // The next two REQUIRE is_enabled().
   // Whether a request on these keys needs locks.
   [[nodiscard]] bool spans_owners(std::span<const Token> tokens, Route route) const;

@@ -189,10 +189,14 @@ LockedSteps::Nodes LockedSteps::lock_nodes(bool writes) {
         return done();
       }
       has_nodes_to_write_ = writes;
-      transaction_.extend_to_nodes(nodes_.owners, writes, [this, done](std::string error) {
+      const auto then = [this, done](std::string error) {
         failure_ = std::move(error);
         done();
-      });
+      };
+      // While keys move, the groups change.
+      transaction_.is_atomic() && !nodes_.are_moving
+          ? transaction_.extend_to_leaders(nodes_.owners, writes, then)
+          : transaction_.extend_to_nodes(nodes_.owners, writes, then);
     });
   }
   return failure_.empty() ? nodes_ : Nodes{};

@@ -64,7 +64,9 @@ class LockedSteps {
   [[nodiscard]] std::string run(const StepWords& words);
   // The same, but it publishes the events of `whole`, of which it does a part.
   [[nodiscard]] std::string run_for(const CommandSpec& whole, const StepWords& words);
-  // Likewise for several with keys, in one step for each owner.
+  // All further steps are the parts of this command.
+  void work_for(const CommandSpec& whole) { part_of_ = whole.name; }
+  // Like run() for several with keys, in one step for each owner.
   [[nodiscard]] std::vector<std::string> run_all(const std::vector<StepWords>& commands);
 
   // Locks all keys of the nodes that run the ring's writes, and returns those. They `overlap` if

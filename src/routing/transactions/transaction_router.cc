@@ -314,6 +314,11 @@ Take TransactionRouter::take_exec(Client& client, Args exec) {
   }
   std::vector<Token> tokens;
   for (const RequestKey& key : request.keys) tokens.push_back(key.token);
+  if (!request.only_reads && client.pending.open_write() != nullptr) {
+    const bool follows = !tokens.empty() && planner_.runs_here(tokens, true, request.level) &&
+                         planner_.follows_here(client, tokens.front());
+    if (!follows) return park(client);
+  }
   if (uses_locks()) {
     const Route route{request.write, request.level};
     const auto leaves = [&](const QueuedCommand& each) { return may_leave_owner(client, each); };
@@ -351,8 +356,7 @@ Take TransactionRouter::take_exec(Client& client, Args exec) {
   }
   if (plan.kind == Plan::Kind::kRefuse) {
     leave_multi(client);
-    replies_.settle(client.id, replies_.add_place(client, request.write, tokens),
-                    std::move(plan.refusal));
+    replies_.settle(client.id, replies_.add_place(client, false, tokens), std::move(plan.refusal));
     return Take::kTaken;
   }
   if (const std::string why = is_here ? "" : why_only_here(client, request); !why.empty())
@@ -362,7 +366,7 @@ Take TransactionRouter::take_exec(Client& client, Args exec) {
     return discard(client,
                    "the ring would have to carry more than 64 MiB of scripts and libraries");
   }
-  ReplyPlace place = replies_.add_place(client, request.write, tokens);
+  ReplyPlace place = replies_.add_place(client, request.write, tokens, request.only_reads);
   // The keys were watched at one owner, and the transaction would run at another: whether they have
   // changed is unknown.
   if (is_here || (!client.watched.empty() && (request.write || !pass_watches(client, &request)))) {

@@ -43,6 +43,8 @@ class TransactionRouter {
   // Both REQUIRE that all earlier requests of the client are answered.
   [[nodiscard]] Take take_watch(Client& client, Args args);
   [[nodiscard]] Take take_exec(Client& client, Args exec);
+  // Ends its transaction, which does not run here.
+  void leave_multi(Client& client);
 
  private:
   [[nodiscard]] bool is_wide(const QueuedCommand& queued) const {
@@ -52,7 +54,6 @@ class TransactionRouter {
   [[nodiscard]] std::optional<int> selected_db(const QueuedCommand& select) const;
   [[nodiscard]] bool selects_too_much(const QueuedCommand& queued) const;
   [[nodiscard]] bool has_lost_watches(const Client& client) const;
-  void leave_multi(Client& client);
   [[nodiscard]] Take discard(Client& client, const std::string& why);
   [[nodiscard]] std::string exec_keys(Client& client, Args exec, RoutedRequest* request,
                                       int* db) const;

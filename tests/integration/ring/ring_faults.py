@@ -214,9 +214,13 @@ class FaultTest(unittest.TestCase):
                 self.assertGreaterEqual(int(info["ring_gateway_writes"]), 200)
                 self.assertGreaterEqual(int(info["ring_gateway_copies"]), 600)
                 gateway = max(by_node, key=by_node.get)
-                ring.kill(gateway)
+                # Streams that have been idle for a second use no gateway, so writes go on.
+                ring.await_true("all go over one gateway again", all_share_it)
                 for i in range(50):
                     client.must("SET", "k%d" % i, "short")
+                    if i == 10:
+                        gateway.process.kill()
+                gateway.process.wait()
                 others = [node for node in ring.nodes[3:] if node is not gateway]
 
                 def arrived():

@@ -7,7 +7,7 @@ import contextlib
 import unittest
 
 import local_ring
-from held_link import HeldLink
+from held_link import HeldLink, Line
 from ring_atomic import ACCOUNTS, Bank, check_books, transaction
 from tally import ALLOWANCE, until
 
@@ -78,6 +78,22 @@ class PartialCutTest(unittest.TestCase):
 
     def test_nobody_can_dial_a_leader(self):
         self.check_all_are_served(lambda one, other: [(node, one[0]) for node in one[1:] + other])
+
+    def test_a_large_request_on_a_slow_link_is_no_cut(self):
+        slow = Line()
+
+        def route(dialer, node):
+            is_slow = (dialer.rack, node.rack) == ("rack2", "rack0")
+            return HeldLink(node.peer, (slow, Line())) if is_slow else None
+
+        options = ["--server-threads=1", "--ring-timeout=60s"]
+        with local_ring.Ring(base=(), options=options, route=route) as ring:
+            leader, _, sender = ring.nodes
+            ring.await_leader(leader, "large")
+            slow.bytes_per_second = 2 << 20
+            before = ring.log(sender)
+            self.assertEqual(ring.call(sender, "SET", "large", "x" * (6 << 20)), b"OK")
+            self.assertNotIn('to="DOWN"', ring.log(sender).removeprefix(before))
 
     def test_a_node_that_reaches_no_leader_of_some_keys_locks_no_others(self):
         """Some node is cut off from each member of the first group, so that its leader stays."""

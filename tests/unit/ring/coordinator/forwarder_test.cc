@@ -52,6 +52,13 @@ TEST_CASE_FIXTURE(Sender, "without a reply, a read is tried elsewhere and a writ
   CHECK(write.outcome == Outcome::kUnknown);
 }
 
+TEST_CASE_FIXTURE(Sender, "a former leader that has replied may get the write again") {
+  Operation& write = sent("a=1");
+  write.forward.abandoned = std::exchange(write.forward.pending, {});
+  CHECK(reply(write, Outcome::kElsewhere) == NextStep::kWait);
+  CHECK(write.forward.abandoned.empty());
+}
+
 TEST_CASE_FIXTURE(Sender, "the refusal of a leader that still serves is final") {
   CHECK(reply(sent("a=1"), Outcome::kElsewhere) == NextStep::kTryElsewhere);
   Operation& write = sent("a=1");

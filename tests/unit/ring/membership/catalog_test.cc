@@ -27,7 +27,7 @@ constexpr NodeIndex kNodes = 4;
 using Nodes = std::vector<NodeIndex>;
 
 struct Process {
-  Process(uint64_t id, const Nodes& peers) : exchange(catalog, id, peers) {}
+  Process(NodeIndex self, uint64_t id, const Nodes& peers) : exchange(catalog, self, id, peers) {}
   Catalog catalog;
   CatalogExchange exchange;
 };
@@ -43,7 +43,7 @@ struct World {
     for (NodeIndex peer = 0; peer < kNodes; ++peer) {
       if (peer != node) peers.push_back(peer);
     }
-    nodes[node] = std::make_unique<Process>(++started, peers);
+    nodes[node] = std::make_unique<Process>(node, ++started << 32, peers);
     for (NodeIndex peer : peers) {
       if (nodes[peer] == nullptr) continue;
       for (const auto& [a, b] : {std::pair(node, peer), std::pair(peer, node)}) {

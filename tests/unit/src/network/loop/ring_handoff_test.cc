@@ -32,12 +32,12 @@ struct Rig : RoutingRig {
     gate.flush_answered();
     return received(client);
   }
-  std::string after_catalog(std::string_view line, const std::string& trouble) {
+  std::string after_catalog(std::string_view line, const std::string& error) {
     client.has_changed_catalog = true;
     reply_here(line, "+OK\r\n");
     CHECK(received(client) == "");
     CHECK(client.parked);
-    catalog_then(trouble);
+    catalog_then(error);
     home.run_posted();
     return received(client);
   }
@@ -45,9 +45,9 @@ struct Rig : RoutingRig {
   LoopProcess process{config, executor};
   RingGate gate{state, replica, executor, config, lane, home};
   RingHandoff::Then catalog_then;
-  RingHandoff handoff{{process.context, gate, home,
-                       [](const Client&, std::string_view) { return true; },
-                       [this](RingHandoff::Then then) { catalog_then = std::move(then); }}};
+  RingHandoff handoff{
+      {process.context, gate, home, [](const Client&, std::string_view) { return true; },
+       [this](const auto&, RingHandoff::Then then) { catalog_then = std::move(then); }}};
 };
 
 TEST_CASE_FIXTURE(Rig, "a request that is to run here stays in the input") {
@@ -71,12 +71,12 @@ TEST_CASE_FIXTURE(Rig, "a change of the catalog is answered when the other nodes
 }
 
 TEST_CASE_FIXTURE(Rig, "it fails if they do not get it") {
-  CHECK(after_catalog("SCRIPT FLUSH", "n1 lacks it") ==
+  CHECK(after_catalog("SCRIPT FLUSH", "CLUSTERDOWN the change was made, but n1 lacks it") ==
         "-CLUSTERDOWN the change was made, but n1 lacks it\r\n");
 }
 
 TEST_CASE_FIXTURE(Rig, "the replies of a transaction are not lost for that") {
-  CHECK(after_catalog("EXEC", "n1 lacks it") == "+OK\r\n");
+  CHECK(after_catalog("EXEC", "CLUSTERDOWN the change was made, but n1 lacks it") == "+OK\r\n");
 }
 
 }  // namespace dyno::ring_handoff_test
