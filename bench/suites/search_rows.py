@@ -2,6 +2,8 @@
 """The rows of bench/compare about search. One connection sends its requests without waiting.
 
 search, KIND       CPU for a query with about ten matches, among a tenth of --keys and among all.
+search ring, KIND  The same queries and the ten nearest vectors, among a fiftieth of --keys, from 16
+                   connections: CPU of all nodes of a ring, beside that of one node.
 search DIM, ...    A tenth of --keys clustered vectors: CPU for an insert, and for the ten nearest
                    at a recall, interpolated between the breadths (EF_RUNTIME) on either side; and a
                    plot of all breadths. The peer is a vector set, if --redis has them, and hnswlib
@@ -14,13 +16,18 @@ import importlib
 import math
 import random
 import re
+import struct
 import time
+from concurrent.futures import ThreadPoolExecutor
 from typing import Any, Callable, Iterable, Iterator
 
 from contestant import Contestant, start_node, start_redis
+from ring_cost import await_leases
+from ring_rows import primary_of, start_ring
 from stream_rows import exchange, request
 
 QUERIES, ROUNDS = 500, 5
+CONNECTIONS = 16
 RECALLS = 0.95, 0.99
 RECALL_MAX = 0.998
 BREADTHS = 10, 14, 20, 28, 40, 56, 80, 112, 160, 224, 320
@@ -72,13 +79,34 @@ def timed(server: Contestant, requests: Iterable[bytes]) -> tuple[list[int], flo
     return [int(each) for each in re.findall(rb"\r\nk(\d+)(?=\r\n)", replies)], seconds
 
 
+def await_graph(server: Contestant) -> None:
+    exchange(server, command("FT.SEARCH i * NOCONTENT TIMEOUT 0"))
+    while b"awaiting_graph\r\n:0\r" not in exchange(server, command("FT.INFO i")):
+        time.sleep(0.2)
+
+
+def at_port(ring: Contestant, port: int) -> Contestant:
+    return Contestant(ring.process, ring.pids, [port])
+
+
+def shared_us(server: Contestant, requests: list[bytes]) -> float:
+    """CPU for one of the requests, which several connections share."""
+    shares = [b"".join(requests[first::CONNECTIONS]) for first in range(CONNECTIONS)]
+    began = server.cpu_seconds()
+    with ThreadPoolExecutor(CONNECTIONS) as threads:
+        list(threads.map(lambda share: exchange(server, share), shares))
+    return float(server.cpu_seconds() - began) * 1e6 / len(requests)
+
+
 class SearchRows:
-    def __init__(self, comparison: Any) -> None:
-        self.comparison = comparison
+    def __init__(self, comparison: Any, root: str) -> None:
+        self.comparison, self.root = comparison, root
         self.arguments: argparse.Namespace = comparison.arguments
 
     def run(self) -> None:
         self.selective_rows()
+        if self.comparison.wanted("search ring"):
+            self.ring_rows()
         for dimensions in 128, 768:
             if self.comparison.wanted(f"search {dimensions}"):
                 self.vector_rows(dimensions)
@@ -108,6 +136,44 @@ class SearchRows:
         for kind, us in figures.items():
             self.report(f"search, {kind}", us, 1.5, ("a tenth", "all"))
 
+    def ring_rows(self) -> None:
+        count, draw = self.arguments.keys // 50, random.Random(1)
+
+        def vector() -> bytes:
+            return struct.pack("16f", *(draw.random() for _ in range(16)))
+
+        def by(query: str) -> list[bytes]:
+            numbers = draw.choices(range(count // 10), k=10 * QUERIES)
+            return [command(f"FT.SEARCH i {query % n} RETURN 2 t w") for n in numbers]
+
+        nearest = b"*=>[KNN 10 @v $q]", b"NOCONTENT", b"PARAMS", b"2", b"q"
+        kinds = {"tag": by("@t:{%d}"), "text": by("w%d")}
+        kinds["vector"] = [command("FT.SEARCH i", *nearest, vector()) for _ in range(4 * QUERIES)]
+        create = "FT.CREATE i SCHEMA t TAG w TEXT v VECTOR HNSW 6 TYPE FLOAT32 DIM 16"
+        form = "HSET k%d t %d w w%d v"
+        writes = [command(form % (n, n // 10, n // 10), vector()) for n in range(count)]
+        with contextlib.ExitStack() as running:
+            node = running.enter_context(start_node(self.arguments))
+            whole = running.enter_context(start_ring(self.arguments, self.root))
+            divided = running.enter_context(start_ring(self.arguments, self.root, nodes=2))
+            for ring in whole, divided:
+                await_leases(ring)
+            for server in node, whole, divided:
+                timed(server, [command(create + " DISTANCE_METRIC L2"), *writes])
+                await_graph(server)
+            leader = primary_of(whole)
+            sides = {
+                "one node": node,
+                "leader": at_port(whole, leader),
+                "follower": at_port(whole, next(port for port in whole.ports if port != leader)),
+                "racks of two": divided,
+            }
+            for kind, requests in kinds.items():
+                rounds = [[shared_us(s, requests) for s in sides.values()] for _ in range(ROUNDS)]
+                alone, *others = map(min, zip(*rounds))
+                for side, us in zip(list(sides)[1:], others):
+                    self.report(f"search ring, {kind}", [alone, us], 1.5, ("one node", side))
+
     @contextlib.contextmanager
     def dyno(self, vectors: Any, queries: Any) -> Iterator[tuple[float, Search]]:
         def search(breadth: int) -> tuple[list[int], float]:
@@ -120,9 +186,7 @@ class SearchRows:
             exchange(server, command("FT.CREATE i SCHEMA v VECTOR HNSW 6 " + shape))
             began = server.cpu_seconds()
             timed(server, (command(f"HSET k{n} v", v.tobytes()) for n, v in enumerate(vectors)))
-            exchange(server, command("FT.SEARCH i * NOCONTENT TIMEOUT 0"))
-            while b"awaiting_graph\r\n:0\r" not in exchange(server, command("FT.INFO i")):
-                time.sleep(0.2)
+            await_graph(server)
             yield server.cpu_seconds() - began, search
 
     @contextlib.contextmanager
@@ -196,10 +260,10 @@ class SearchRows:
         }
         print(plot(name, curves))
         names = "insert", *(f"recall {recall}" for recall in RECALLS)
-        for peer, goal in ("vector set", 0.5), ("hnswlib", 1.2):
-            for what, theirs, ours in zip(names, figures.get(peer, []), figures["dyno"]):
+        for peer, goals in ("vector set", (1, 0.5, 0.5)), ("hnswlib", (0.5, 1.2, 1.2)):
+            rows = zip(names, goals, figures.get(peer, []), figures["dyno"])
+            for what, goal, theirs, ours in rows:
                 if theirs is None or ours is None:
                     print(f"{name}, {what}: not reached by {peer if ours else 'dyno'}")
                 else:
-                    aim = 1 if what == "insert" else goal
-                    self.report(f"{name}, {what}", [theirs, ours], aim, (peer, "dyno"))
+                    self.report(f"{name}, {what}", [theirs, ours], goal, (peer, "dyno"))

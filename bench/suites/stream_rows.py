@@ -44,8 +44,8 @@ def exchange(server: Contestant, requests: bytes) -> bytes:
                 raise OSError("the server has closed the connection")
             replies += part
         sender.join()
-    if replies.startswith(b"-") or b"\r\n-" in replies:
-        raise OSError("the server has answered with an error")
+    if (at := (b"\r\n" + replies).find(b"\r\n-")) >= 0:
+        raise OSError(f"the server has answered with {bytes(replies[at:at + 100])!r}")
     return bytes(replies)
 
 

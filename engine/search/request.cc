@@ -12,11 +12,6 @@
 namespace dyno::search {
 namespace {
 
-// 0 asks for as long as is allowed.
-int64_t allowed_timeout(int64_t timeout_ms) {
-  return std::min(timeout_ms == 0 ? INT64_MAX : timeout_ms, Request::kTimeoutMsMax);
-}
-
 class RequestReader {
  public:
   RequestReader(Args args, const Synonyms* synonyms, Request* request)
@@ -41,7 +36,7 @@ class RequestReader {
       request_.kind = Request::Kind::kInfo;
     } else if (name == "FT.CREATE" || name == "FT.ALTER" || name == "FT.SYNUPDATE") {
       request_.kind = Request::Kind::kPresence;
-      request_.timeout_ms = Request::kTimeoutMsMax;
+      request_.timeout_ms = kTimeoutMsMax;
     } else if (name == "FT.HYBRID") {
       request_.kind = Request::Kind::kHybrid;
       read_hybrid();
@@ -53,7 +48,7 @@ class RequestReader {
       request_.tag_field = field_of(FieldKind::kTag);
     } else if (name.find("DROP") != name.npos) {
       request_.kind = Request::Kind::kKeys;
-      request_.timeout_ms = Request::kTimeoutMsMax;
+      request_.timeout_ms = kTimeoutMsMax;
       request_.has_content = false;
       request_.count = Query::kRowsMax / 4;
     } else {
@@ -79,6 +74,7 @@ class RequestReader {
 
   void parse(std::string_view text, Query* query) {
     query->expansions_max = static_cast<size_t>(request_.settings.expansions_max);
+    options_.timeout_ms = request_.timeout_ms;
     in_.fail(parse_query(text, definition_, options_, query));
     synonym_groups_.merge(query->synonym_groups);
   }

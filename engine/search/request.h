@@ -28,7 +28,6 @@ struct Request {
     kKeys,      // To be deleted. The total tells whether more are left.
     kPresence,  // For SKIPINITIALSCAN. The total tells whether there is a document.
   };
-  static constexpr int64_t kTimeoutMsMax = 600'000;
 
   struct Order {
     enum class By : uint8_t { kKey, kScore, kDistance, kIndexed, kLoaded };

@@ -3,75 +3,10 @@
 
 #include <algorithm>
 #include <optional>
-#include <unordered_map>
 
 #include "protocol/check.h"
-#include "protocol/contains.h"
 
 namespace dyno::vectors {
-namespace {
-
-// Saved nodes, and the documents that have their vectors now.
-class SavedGraph {
- public:
-  struct Node {
-    const SavedNode* saved = nullptr;
-    std::optional<DocId> doc;
-  };
-
-  SavedGraph(const Space& space, const memory::Set<DocId>& docs, std::span<const SavedNode> saved)
-      : space_(space) {
-    std::unordered_map<uint64_t, DocId> by_hash(docs.size());
-    for (const DocId doc : docs) by_hash.emplace(space.hash_of(doc), doc);
-    nodes_.reserve(saved.size());
-    for (const SavedNode& each : saved) {
-      if (each.levels.empty() || each.levels.size() > Graph::kLevelMax + 1) continue;
-      const auto found = by_hash.extract(each.hash);
-      nodes_[each.number] = {&each, found ? std::optional(found.mapped()) : std::nullopt};
-    }
-  }
-
-  [[nodiscard]] std::vector<Node> present() const {
-    std::vector<Node> all;
-    for (const auto& [number, node] : nodes_) {
-      if (node.doc) all.push_back(node);
-    }
-    return all;
-  }
-
-  // A link to a node that is gone leads to the nearest of that node's neighbours instead.
-  [[nodiscard]] std::vector<DocId> links_of(const Node& from, size_t level) const {
-    std::vector<DocId> links;
-    std::vector<const SavedNode*> gone;
-    for_each_link(*from.saved, level, [&](const Node& to) {
-      to.doc ? links.push_back(*to.doc) : gone.push_back(to.saved);
-    });
-    for (const SavedNode* gap : gone) {
-      std::vector<Neighbour> beyond;
-      for_each_link(*gap, level, [&](const Node& to) {
-        if (to.doc && to.doc != from.doc && !contains(links, *to.doc))
-          beyond.push_back({0, *to.doc});
-      });
-      if (beyond.empty()) continue;
-      space_.measure(space_.at(*from.doc), beyond);
-      links.push_back(std::min_element(beyond.begin(), beyond.end())->doc);
-    }
-    return links;
-  }
-
- private:
-  void for_each_link(const SavedNode& from, size_t level, const auto& visit) const {
-    if (level >= from.levels.size()) return;
-    for (const DocId number : from.levels[level].links) {
-      if (const auto found = nodes_.find(number); found != nodes_.end()) visit(found->second);
-    }
-  }
-
-  const Space& space_;
-  std::unordered_map<DocId, Node> nodes_;  // By their saved numbers.
-};
-
-}  // namespace
 
 const memory::Set<DocId>& GraphIndex::twins_of(DocId node) const {
   static const memory::Set<DocId> kNone;
@@ -158,26 +93,11 @@ std::vector<SavedNode> GraphIndex::save(uint64_t first_hash, size_t count) const
   return saved;
 }
 
-size_t GraphIndex::adopt(std::span<const SavedNode> saved) {
-  if (linked_count_ != 0 || saved.empty()) return 0;
-  const SavedGraph former(space_, waiting_, saved);
-  const std::vector<SavedGraph::Node> present = former.present();
-  if (4 * present.size() < 3 * saved.size()) return 0;
-  for (const SavedGraph::Node& node : present) {
-    waiting_.erase(*node.doc);
-    restore(*node.doc, static_cast<int>(node.saved->levels.size()) - 1);
-  }
-  for (const SavedGraph::Node& node : present) {
-    for (size_t level = 0; level < node.saved->levels.size(); ++level) {
-      graph_.restore_links(*node.doc, static_cast<int>(level), former.links_of(node, level));
-    }
-  }
-  for (const SavedGraph::Node& node : present) {
-    if (graph_.is_connected(*node.doc)) continue;
-    erase(*node.doc);
-    add(*node.doc);
-  }
-  return linked_count_;
+void GraphIndex::adopt(DocId doc, const SavedNode& saved) {
+  if (!waiting_.contains(doc) || space_.hash_of(doc) != saved.hash) return;
+  is_adopting_ = true;
+  waiting_.erase(doc);
+  restore(doc, static_cast<int>(saved.levels.size()) - 1);
 }
 
 std::vector<Neighbour> GraphIndex::nearest(const char* row, size_t breadth,

@@ -23,6 +23,7 @@ class GraphIndex {
   GraphIndex(const Space& space, size_t links, size_t breadth)
       : space_(space), graph_(space, links, breadth) {}
 
+  [[nodiscard]] const Space& space() const { return space_; }
   [[nodiscard]] const Graph& graph() const { return graph_; }
   [[nodiscard]] size_t linked_count() const { return linked_count_; }
   [[nodiscard]] const memory::Set<DocId>& waiting() const { return waiting_; }
@@ -48,9 +49,11 @@ class GraphIndex {
   [[nodiscard]] uint64_t changes() const { return changes_; }
   // At most `count` nodes, by ascending hash from `first_hash` on. The graph may change in between.
   [[nodiscard]] std::vector<SavedNode> save(uint64_t first_hash, size_t count) const;
-  // Gives waiting vectors the links that they had, and returns how many. Any nodes are safe. It
-  // does nothing if some are linked already, or if over a quarter of the saved ones are gone.
-  size_t adopt(std::span<const SavedNode> saved);
+  // For GraphAdoption. Makes the document a node without links, if it waits and has that vector.
+  void adopt(DocId doc, const SavedNode& saved);
+  void end_adoption() { is_adopting_ = false; }
+  // Links are missing then, so the graph is neither to be walked nor saved.
+  [[nodiscard]] bool is_adopting() const { return is_adopting_; }
 
   // As Graph::nearest(), of the nodes that pass the filter or have a twin that does.
   [[nodiscard]] std::vector<Neighbour> nearest(const char* row, size_t breadth,
@@ -76,6 +79,7 @@ class GraphIndex {
   memory::Map<DocId, std::shared_ptr<Twins>> twins_;  // By each of them, and by their node.
   size_t linked_count_ = 0;
   uint64_t changes_ = 0;
+  bool is_adopting_ = false;
 };
 
 }  // namespace dyno::vectors

@@ -138,6 +138,30 @@ Part own_part(Context& c, LiveIndex& index, const Request& request, const PartOr
   return part;
 }
 
+// RingSearches lets a search run at once at a node that leads all keys. If that has ended
+// meanwhile, the command comes again, and is then gathered like any other.
+Part part_of_sole_leader(Context& c, const RingNode& ring, LiveIndex& index, const Request& request,
+                         Effort& effort) {
+  const uint64_t drops = ring.drops();
+  Part part = own_part(c, index, request, {}, effort);
+  const auto has_lease = [now_us = monotonic_us()](const SharedLeaderState& each) {
+    return each->is_leading() && each->has_lease_at(now_us);
+  };
+  const bool lacks_keys = effort.error().starts_with("LOADING") && index.is_built();
+  if (lacks_keys ||
+      !std::ranges::all_of(client_of(c).led.commit_wait.leader_states()->all, has_lease) ||
+      !refusal_of_part(ring, {}).empty() || drops != ring.drops()) {
+    c.session.awaits_disk = true;
+    c.session.awaits_lock = ReadPermit::kRefused;
+  }
+  return part;
+}
+
+bool are_for(const GatheredParts& parts, const Request& request) {
+  return parts.request.get() == &request ||
+         (parts.request && parts.request->digest() == request.digest());
+}
+
 // It is of no use if the effort has failed.
 Part whole_of(Context& c, LiveIndex& index, const Request& request, Effort& effort) {
   std::vector<Part> parts;
@@ -154,7 +178,9 @@ Part whole_of(Context& c, LiveIndex& index, const Request& request, Effort& effo
                 : request.kind == Request::Kind::kPresence
                     ? "ERR SKIPINITIALSCAN cannot run in a transaction or script of a ring"
                     : "ERR a search in this transaction or script needs other nodes");
-  } else if (gathered == nullptr || gathered->digest != request.digest()) {
+  } else if (gathered == nullptr && client_of(c).led.is_on && !c.in_script) {
+    parts.push_back(part_of_sole_leader(c, *ring, index, request, effort));
+  } else if (gathered == nullptr || !are_for(*gathered, request)) {
     effort.fail("TRYAGAIN the index or a setting has just changed");
   } else if (gathered->error == kNoOrder) {
     effort.fail(kNeedsUpgrade);
@@ -190,8 +216,8 @@ std::string refusal_to_skip(Context& c, const SharedDefinition& definition) {
 // A node of 0.3.0 would leave such an index out.
 bool has_new_features(const Definition& definition) {
   const auto is_new = [](const Field& field) {
-    return field.is_phonetic || field.vamana || field.has_several_vectors() ||
-           field.kind == FieldKind::kGeoshape;
+    return field.is_phonetic || field.vamana || field.has_hnsw_compression ||
+           field.has_several_vectors() || field.kind == FieldKind::kGeoshape;
   };
   return definition.idle_s != 0 || definition.language == Language::kChinese ||
          std::ranges::any_of(definition.fields, is_new);
@@ -386,7 +412,7 @@ void ft_dump(Context& c) {
     }
   };
   for (const auto& [name, synonyms] : all.lexicon->synonyms) {
-    if (all.indexes.contains(name)) add_lists({"FT.SYNUPDATE", name}, synonyms.words_by_group());
+    if (all.indexes.contains(name)) add_lists({"FT._SYNADD", name}, synonyms.words_by_group());
   }
   add_lists({"FT.DICTADD"}, all.lexicon->dictionaries);
   c.reply.bulk(commands);
@@ -459,12 +485,23 @@ void reply_profiled(Context& c, const Request& request, Part whole, Effort& effo
   has_names ? c.reply.finish_map(begun, 2) : c.reply.finish_array(begun, 2);
 }
 
+// That for which a ring has gathered the parts, if it has. Null after an error.
+std::shared_ptr<const Request> request_of_query(Context& c, const LiveIndex& index) {
+  const GatheredParts* gathered = client_of(c).gathered.get();
+  if (gathered != nullptr && gathered->request && !c.in_exec && !c.in_script)
+    return gathered->request;
+  std::string error;
+  std::optional<Request> request = parse_request(c, index.definition(), &error);
+  if (request) return std::make_shared<Request>(std::move(*request));
+  refuse(c, error);
+  return nullptr;
+}
+
 void ft_query(Context& c) {
   const SharedIndex index = find_index(c, c.args[1]);
   if (index == nullptr) return;
-  std::string error;
-  const std::optional<Request> request = parse_request(c, index->definition(), &error);
-  if (!request) return refuse(c, error);
+  const std::shared_ptr<const Request> request = request_of_query(c, *index);
+  if (request == nullptr) return;
   if (c.spec->name.starts_with("FT.EXPLAIN")) {
     const std::string text = explain(request->query, *request->definition);
     if (c.spec->name == "FT.EXPLAIN") return c.reply.bulk(text);
@@ -475,6 +512,7 @@ void ft_query(Context& c) {
   }
   Effort effort(request->timeout_ms);
   Part whole = whole_of(c, *index, *request, effort);
+  if (c.session.awaits_disk) return;
   if (effort.has_failed()) return refuse(c, effort.error());
   (request->is_profiled ? reply_profiled : reply_whole)(c, *request, std::move(whole), effort);
   if (effort.has_failed()) refuse(c, effort.error());
@@ -679,6 +717,9 @@ const CommandSpec kSearchRows[] = {
     {"FT._DROPIFX", -2, kDrops, {}, kOf, kFrom, "O(1)", kForImports, "name [KEEPDOCS]", ft_drop},
     {"FT._ALIASADDIFNX", 3, kDefines, {}, kOf, kFrom, "O(1)", kForImports, "alias name", ft_alias},
     {"FT._ALIASDELIFX", 2, kWrite, {}, kOf, kFrom, "O(1)", kForImports, "alias", ft_alias},
+    {"FT._SYNADD", -4, kDefines, {}, kOf, kFrom, kPerListedWord,
+     "For imports: FT.SYNUPDATE without its option, so that any word can be the first.",
+     "name group word [word ...]", ft_update_synonyms},
     {"FT._DUMP", 1, kAdmin, {}, kOf, kFrom, "O(N) for N indexes",
      "Returns the commands that make all indexes, aliases and lists of words, in RESP.", "",
      ft_dump},

@@ -253,12 +253,14 @@ void IndexFiles::save_graphs(const search::LiveIndex& index, bool is_last) {
     if (!definition_->fields[field].has_graph) continue;
     uint64_t changes = 0;
     uint64_t size = 0;
+    bool is_adopting = false;
     index.read([&](const search::Index& contents) {
+      is_adopting = contents.vectors(field).graph().is_adopting();
       changes = contents.vectors(field).graph().changes();
       size = contents.vectors(field).graph().linked_count();
     });
     GraphState& saved = graphs_[field];
-    if (changes == saved.changes) continue;
+    if (changes == saved.changes || is_adopting) continue;
     // The count begins again when the index is emptied, and the difference is then huge.
     const bool is_due = is_last || monotonic_us() - saved.saved_us > kOldUs ||
                         changes - saved.changes > std::max(kFewChanges, size / kShareOfChanges);

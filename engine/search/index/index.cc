@@ -112,11 +112,11 @@ bool Index::link_vector() {
   return has_linked;
 }
 
-size_t Index::adopt_graph(FieldId field, std::span<const vectors::SavedNode> saved) {
+bool Index::adopt_some(FieldId field, vectors::GraphAdoption& adoption) {
   const int64_t before = memory::thread_used_bytes();
-  const size_t linked = vectors_[field]->adopt_graph(saved);
+  const bool has_more = vectors_[field]->adopt_some(adoption);
   bytes_ += memory::thread_used_bytes() - before;
-  return linked;
+  return has_more;
 }
 
 void Index::put(const Document& document) {

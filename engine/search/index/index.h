@@ -55,8 +55,8 @@ class Index {
   void put(const Document& document);
   // Moves one vector into its graph; false if none waits.
   bool link_vector();
-  // See GraphIndex::adopt().
-  size_t adopt_graph(FieldId field, std::span<const vectors::SavedNode> saved);
+  // One step; false when none is left.
+  bool adopt_some(FieldId field, vectors::GraphAdoption& adoption);
 
   [[nodiscard]] const Definition& definition() const { return *definition_; }
   [[nodiscard]] size_t size() const { return ids_.size(); }

@@ -147,33 +147,38 @@ uint64_t LiveIndex::catch_up(KeyReader& reader) {
   return since;
 }
 
+bool LiveIndex::take_turn(const std::function<bool()>& step) {
+  constexpr int64_t kLeastUs = 300;
+  constexpr int64_t kMostUs = 5000;
+  const std::lock_guard lock(lock_);
+  const int64_t began_us = monotonic_us();
+  while (step()) {
+    if (monotonic_us() - began_us > (lock_.is_wanted() ? kLeastUs : kMostUs)) return true;
+  }
+  return false;
+}
+
 void LiveIndex::restore_graphs() {
   if (!awaits_graphs_.load() || !is_nearly_current()) return;
   size_t linked = 0;
   for (FieldId field = 0; field < definition_->fields.size(); ++field) {
     if (!definition_->fields[field].has_graph) continue;
-    const std::vector<vectors::SavedNode> saved = store_->read_graph(field);
-    const std::lock_guard lock(lock_);
-    linked += index_->adopt_graph(field, saved);
+    vectors::GraphAdoption adoption(store_->read_graph(field));
+    while (take_turn([&] { return index_->adopt_some(field, adoption); })) {
+    }
+    linked += adoption.adopted();
   }
   store_->note_restored(restored_documents_.load(), linked);
   awaits_graphs_.store(false);
 }
 
 bool LiveIndex::link_vectors() {
-  constexpr int64_t kLeastUs = 300;
-  constexpr int64_t kMostUs = 5000;
   read([&](const Index& index) {
     waiting_vectors_.store(index.waiting_vectors());
     linked_vectors_.store(index.linked_vectors());
   });
   if (waiting_vectors() == 0 || awaits_graphs_.load()) return false;
-  const std::lock_guard lock(lock_);
-  const int64_t began_us = monotonic_us();
-  while (index_->link_vector()) {
-    if (monotonic_us() - began_us > (lock_.is_wanted() ? kLeastUs : kMostUs)) return true;
-  }
-  return false;
+  return take_turn([this] { return index_->link_vector(); });
 }
 
 }  // namespace dyno::search

@@ -56,6 +56,8 @@ class LiveIndex {
   // With `are_noted`, only those that still are.
   void refresh(KeyReader& reader, const std::vector<std::string>& keys, bool are_noted);
   void apply();
+  // Takes steps under the lock for a short while. False once a step has returned that.
+  bool take_turn(const std::function<bool()>& step);
 
   const SharedDefinition definition_;
   const std::shared_ptr<Backlog> backlog_;

@@ -103,7 +103,7 @@ std::optional<std::vector<Neighbour>> VectorField::walk_rows(std::span<const cha
                                                              const Filter& filter) const {
   // What seems farther than this many times the last of the nearest is not among them.
   constexpr double kMargin = 1.04;
-  if (!index_) return std::nullopt;
+  if (!may_walk()) return std::nullopt;
   if (count == 0) return std::vector<Neighbour>();
   std::vector<Neighbour> nodes =
       index_->nearest(rows_.row_of(vector).data(), std::max(count, breadth), filter,
@@ -126,7 +126,7 @@ std::optional<std::vector<Neighbour>> VectorField::walk_within(std::span<const c
                                                                double radius,
                                                                double epsilon) const {
   constexpr size_t kFirstBreadth = 64;
-  if (!index_) return std::nullopt;
+  if (!may_walk()) return std::nullopt;
   const double reach = radius + std::abs(radius) * epsilon;
   const VectorBytes row = rows_.row_of(vector);
   for (size_t breadth = kFirstBreadth; 16 * breadth < index_->graph().size(); breadth *= 4) {

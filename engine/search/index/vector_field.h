@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "engine/search/schema/definition.h"
+#include "engine/vectors/graph_adoption.h"
 #include "engine/vectors/graph_index.h"
 #include "engine/vectors/vector_rows.h"
 
@@ -43,12 +44,12 @@ class VectorField : public memory::Counted {
   void replace(DocId doc, bool had_one, std::span<const char> vectors);
   // Both REQUIRE that the field has a graph.
   [[nodiscard]] const vectors::GraphIndex& graph() const { return *index_; }
-  size_t adopt_graph(std::span<const vectors::SavedNode> saved) { return index_->adopt(saved); }
+  bool adopt_some(vectors::GraphAdoption& adoption) { return adoption.step(*index_); }
   // Links one vector; false if none waits.
   bool link() { return index_ && index_->link(); }
 
   // At least `count` candidates for the nearest that pass the filter, if it is set, with their
-  // exact distances. Nothing if only a scan will do: there is no graph, or the walk is long or
+  // exact distances. Nothing if only a scan will do: there is no whole graph, or the walk is long or
   // finds too few.
   [[nodiscard]] std::optional<std::vector<Neighbour>> walk(std::span<const char> vector,
                                                            size_t count, size_t breadth,
@@ -59,6 +60,7 @@ class VectorField : public memory::Counted {
                                                                   double epsilon) const;
 
  private:
+  [[nodiscard]] bool may_walk() const { return index_ && !index_->is_adopting(); }
   void replace_row(DocId row, bool had_one, std::span<const char> vector);
   [[nodiscard]] double least_distance(const char* vector, DocId doc) const;
   // Of rows, it makes their documents, each once.

@@ -396,11 +396,12 @@ class GeoshapeMatcher final : public Matcher {
     if (!ground_.index.has(doc, field_) || !ground_.effort.spend()) return false;
     Verdict verdict = test_.judge_box(read(doc, kGeoshapeBoxNumbers));
     if (verdict == Verdict::kOpen && ground_.effort.has_time()) {
-      verdict = test_.judge(read(doc, ground_.index.number_count(doc, field_)));
+      verdict = test_.judge(read(doc, ground_.index.number_count(doc, field_)), ground_.effort);
     }
     if (verdict == Verdict::kOpen) {
       ground_.effort.fail("ERR the shape of " + cited(*ground_.index[doc].key) +
-                          " cannot be compared with that of the query");
+                          " cannot be compared with that of the query: at most 200000 pairs of "
+                          "their edges may have overlapping boxes");
     }
     return verdict == Verdict::kYes;
   }

@@ -5,6 +5,7 @@
 #include <iterator>
 #include <utility>
 
+#include "engine/search/schema/effort.h"
 #include "engine/search/schema/phonetics.h"
 #include "engine/search/schema/query_reader.h"
 
@@ -465,6 +466,8 @@ class QueryParser {
     if (++shape_count_ > Query::kShapesMax) in_.expect("at most 16 shapes");
     const size_t offset = in_.is_at_end() ? 0 : in_.offset();
     const std::string_view text = parameter();
+    if (!shape_effort_) shape_effort_.emplace(options_.timeout_ms);
+    if (!shape_effort_->has_time()) return in_.fail(shape_effort_->error());
     std::string error;
     clause->shape =
         parse_geoshape(text, definition_.fields[clause->fields[0]].is_spherical, &error);
@@ -589,6 +592,7 @@ class QueryParser {
   size_t parameter_bytes_ = 0;
   size_t synonym_count_ = 0;
   size_t shape_count_ = 0;
+  std::optional<Effort> shape_effort_;  // From the first on.
 };
 
 }  // namespace

@@ -109,6 +109,7 @@ struct QueryOptions {
   const Synonyms* synonyms = nullptr;
   bool keeps_stopwords = false;
   size_t prefix_letters_min = 1;
+  int64_t timeout_ms = 10'000;  // For checking shapes.
   Language language = {};
   std::vector<FieldId> text_fields;  // Words are looked for in no others. They ascend.
   std::map<std::string_view, std::string_view> parameters;

@@ -25,7 +25,7 @@ size_t read_size(Arguments& in, std::string_view what, int64_t least, int64_t mo
   return static_cast<size_t>(in.integer(what, least, most));
 }
 
-// These two are false if none follows.
+// These three are false if none follows.
 bool read_graph_option(Arguments& in, Field* field) {
   if (!field->vamana && in.take("M")) {
     field->links = read_size(in, "a number of links", 2, 512);
@@ -38,6 +38,20 @@ bool read_graph_option(Arguments& in, Field* field) {
   } else {
     return false;
   }
+  return true;
+}
+
+bool read_hnsw_compression(Arguments& in, Field* field) {
+  if (in.take("COMPRESSION")) {
+    if (!in.take("SQ8")) in.expect("SQ8");
+  } else if (in.take("TRAINING_THRESHOLD")) {
+    read_size(in, "a number of vectors", 0, INT32_MAX);
+  } else if (in.take("RERANK")) {
+    if (!in.take_any({"TRUE", "FALSE"})) in.expect("TRUE or FALSE");
+  } else {
+    return false;
+  }
+  field->has_hnsw_compression = true;
   return true;
 }
 
@@ -78,8 +92,9 @@ void read_vector_options(Arguments& in, Field* field) {
       field->shape.dimensions = read_size(in, "dimensions", 1, 32768);
     } else if (in.take_any({"INITIAL_CAP", "BLOCK_SIZE"})) {
       read_size(in, "a number of vectors", 0, INT64_MAX);
-    } else if (!(field->has_graph && read_graph_option(in, field)) &&
-               !(field->vamana && read_vamana_option(in, &*field->vamana))) {
+    } else if (!field->has_graph || !(read_graph_option(in, field) ||
+                                      (field->vamana ? read_vamana_option(in, &*field->vamana)
+                                                     : read_hnsw_compression(in, field)))) {
       in.expect("an attribute of the vector field");
     }
   }

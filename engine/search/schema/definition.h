@@ -65,6 +65,7 @@ struct Field {
   size_t building_breadth = 200;
   size_t breadth = 64;
   double epsilon = 0.01;
+  bool has_hnsw_compression = false;  // Such options were given. They change nothing.
   std::optional<VamanaOptions> vamana;
 };
 

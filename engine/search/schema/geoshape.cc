@@ -5,7 +5,6 @@
 #include <geos_c.h>
 
 #include <algorithm>
-#include <array>
 #include <cmath>
 #include <numbers>
 
@@ -15,6 +14,7 @@
 namespace dyno::search {
 
 constexpr double kFullTurn = 360;
+constexpr double kShifts[] = {0, kFullTurn, -kFullTurn};
 
 // GEOS wants a context for each thread that calls it.
 class Geos {
@@ -76,6 +76,70 @@ class Geos {
 
 namespace {
 
+// GEOS compares each two edges whose boxes overlap, and cannot be interrupted. So it gets only
+// shapes with few such pairs.
+class EdgeBoxes {
+ public:
+  void add(const Geoshape& shape, double shift = 0) {
+    for (size_t at = kGeoshapeBoxNumbers; at < shape.size();) {
+      const size_t end = at + 1 + 2 * static_cast<size_t>(shape[at]);
+      for (at += 3; at < end; at += 2) {
+        const auto [west, east] = std::minmax(shape[at - 2], shape[at]);
+        const auto [south, north] = std::minmax(shape[at - 1], shape[at + 1]);
+        boxes_.push_back({west + shift, south, east + shift, north, shapes_});
+      }
+    }
+    ++shapes_;
+  }
+
+  // Of two shapes, it counts only pairs with an edge of each. It is true too once
+  // may_look(number of boxes) is false.
+  [[nodiscard]] bool have_many_overlaps(const auto& may_look) {
+    constexpr size_t kOverlapsMax = 200'000;
+    std::ranges::sort(boxes_, {}, &Box::west);
+    size_t overlaps = 0;
+    for (auto box = boxes_.begin(); box != boxes_.end(); ++box) {
+      auto other = box + 1;
+      for (; other != boxes_.end() && other->west <= box->east; ++other) {
+        const bool counts = shapes_ == 1 || other->shape != box->shape;
+        overlaps += counts && other->south <= box->north && box->south <= other->north ? 1 : 0;
+      }
+      if (overlaps > kOverlapsMax || !may_look(static_cast<size_t>(other - box - 1))) return true;
+    }
+    return false;
+  }
+
+ private:
+  struct Box {
+    double west;
+    double south;
+    double east;
+    double north;
+    int shape;
+  };
+
+  std::vector<Box> boxes_;
+  int shapes_ = 0;
+};
+
+// The limit is no time, because all replicas have to agree on which documents fit.
+bool is_tangled(const Geoshape& polygon) {
+  constexpr size_t kLooksMax = 10'000'000;
+  EdgeBoxes edges;
+  edges.add(polygon);
+  size_t looks = 0;
+  return edges.have_many_overlaps([&](size_t more) { return (looks += more) <= kLooksMax; });
+}
+
+bool are_entangled(const Geoshape& shape, const Geoshape& other, double shift, Effort& effort) {
+  constexpr size_t kFewPairsOfNumbers = 400'000;
+  if (shape.size() * other.size() < kFewPairsOfNumbers) return false;
+  EdgeBoxes edges;
+  edges.add(shape);
+  edges.add(other, shift);
+  return edges.have_many_overlaps([&](size_t looks) { return effort.spend(looks); });
+}
+
 // GEOS has a reader too, but that one recurses without a limit, and names no position.
 class WktParser {
  public:
@@ -106,10 +170,7 @@ class WktParser {
       }
     }
     if (is_point) return shape;
-    const bool overlaps = is_spherical_ && shape[2] - shape[0] >= kFullTurn;
-    const std::string flaw = overlaps            ? "it goes around the earth"
-                             : is_tangled(rings) ? "too many of its edges run side by side"
-                                                 : Geos().flaw_of(shape);
+    const std::string flaw = flaw_of(shape, rings);
     if (flaw.empty()) return shape;
     *error = "Invalid polygon: " + flaw;
     return {};
@@ -123,6 +184,17 @@ class WktParser {
   };
   using Ring = std::vector<Vertex>;
   static constexpr double kRadiansPerDegree = std::numbers::pi / 180;
+
+  // Empty if it has none.
+  [[nodiscard]] std::string flaw_of(const Geoshape& polygon, const std::vector<Ring>& rings) const {
+    // GEOS goes around the outer ring once for each hole.
+    constexpr size_t kHolesTimesPointsMax = 5'000'000;
+    if (is_spherical_ && polygon[2] - polygon[0] >= kFullTurn) return "it goes around the earth";
+    if ((rings.size() - 1) * rings.front().size() > kHolesTimesPointsMax) {
+      return "its holes times the points of its outer ring may be at most 5000000";
+    }
+    return is_tangled(polygon) ? "too many of its edges run side by side" : Geos().flaw_of(polygon);
+  }
 
   double coordinate(std::string_view what, double most) {
     const size_t offset = in_.offset();
@@ -209,30 +281,6 @@ class WktParser {
     add_arc(middle, to, depth + 1, points);
   }
 
-  // GEOS compares each two edges whose boxes overlap, and cannot be interrupted.
-  static bool is_tangled(const std::vector<Ring>& rings) {
-    constexpr size_t kLooksMax = 10'000'000;
-    constexpr size_t kOverlapsMax = 200'000;
-    std::vector<std::array<double, kGeoshapeBoxNumbers>> boxes;
-    for (const Ring& each : rings) {
-      for (size_t i = 1; i < each.size(); ++i) {
-        const auto [west, east] = std::minmax(each[i - 1].x, each[i].x);
-        const auto [south, north] = std::minmax(each[i - 1].y, each[i].y);
-        boxes.push_back({west, south, east, north});
-      }
-    }
-    std::ranges::sort(boxes);
-    size_t looks = 0;
-    size_t overlaps = 0;
-    for (auto box = boxes.begin(); box != boxes.end(); ++box) {
-      for (auto other = box + 1; other != boxes.end() && (*other)[0] <= (*box)[2]; ++other) {
-        overlaps += (*other)[1] <= (*box)[3] && (*box)[1] <= (*other)[3] ? 1 : 0;
-        if (++looks > kLooksMax || overlaps > kOverlapsMax) return true;
-      }
-    }
-    return false;
-  }
-
   // The outer ring begins in [-180, 180), and the holes lie within a turn from there.
   static void align(std::vector<Ring>* rings) {
     double west = -kFullTurn / 2;
@@ -275,8 +323,8 @@ struct GeoshapeTest::Prepared {
 };
 
 GeoshapeTest::GeoshapeTest(const Geoshape& shape, Relation relation, bool is_spherical)
-    : relation_(relation), prepared_(std::make_unique<Prepared>()) {
-  for (const double shift : {0.0, kFullTurn, -kFullTurn}) {
+    : shape_(shape), relation_(relation), prepared_(std::make_unique<Prepared>()) {
+  for (const double shift : kShifts) {
     if (shift != 0 && !is_spherical) break;
     boxes_.push_back({shape[0] + shift, shape[1], shape[2] + shift, shape[3]});
     prepared_->plain.push_back(prepared_->geos.make(shape, shift));
@@ -299,11 +347,12 @@ GeoshapeTest::Verdict GeoshapeTest::judge_box(std::span<const double> box) const
   return relation_ == Relation::kDisjoint ? Verdict::kYes : Verdict::kNo;
 }
 
-GeoshapeTest::Verdict GeoshapeTest::judge(const Geoshape& shape) const {
+GeoshapeTest::Verdict GeoshapeTest::judge(const Geoshape& shape, Effort& effort) const {
   const Geos::Geometry geometry = prepared_->geos.make(shape);
   int found = 0;
   for (size_t i = 0; i < boxes_.size() && found == 0; ++i) {
     if (!boxes_allow(shape, relation_, boxes_[i])) continue;
+    if (are_entangled(shape, shape_, kShifts[i], effort)) return Verdict::kOpen;
     found = prepared_->geos.relate(geometry, relation_, prepared_->ready[i]);
   }
   if (found > 1) return Verdict::kOpen;

@@ -12,6 +12,8 @@
 #include <string_view>
 #include <vector>
 
+#include "engine/search/schema/effort.h"
+
 namespace dyno::search {
 
 // The least x, the least y, the greatest x and the greatest y. A polygon goes on with its rings,
@@ -39,12 +41,13 @@ class GeoshapeTest {
   [[nodiscard]] std::vector<std::pair<double, double>> left_edges() const;
   // By the first numbers of a shape alone.
   [[nodiscard]] Verdict judge_box(std::span<const double> box) const;
-  // It is open only if GEOS fails.
-  [[nodiscard]] Verdict judge(const Geoshape& shape) const;
+  // It is open if too many edges of the two are near each other, or if GEOS or the effort fails.
+  [[nodiscard]] Verdict judge(const Geoshape& shape, Effort& effort) const;
 
  private:
   struct Prepared;
 
+  Geoshape shape_;
   Relation relation_;
   std::vector<Geoshape> boxes_;  // On the sphere, also a turn to the east and one to the west.
   std::unique_ptr<Prepared> prepared_;

@@ -5,6 +5,7 @@
 
 #include <string>
 #include <string_view>
+#include <utility>
 
 #include "engine/search/schema/arguments.h"
 #include "engine/search/schema/language.h"

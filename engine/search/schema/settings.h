@@ -33,6 +33,13 @@ inline constexpr std::string_view kScoringNames[] = {"BM25STD", "BM25STD.NORM", 
   return scoring >= Scoring::kLegacyBm25 && scoring <= Scoring::kTfIdfByLength;
 }
 
+inline constexpr int64_t kTimeoutMsMax = 600'000;
+
+// 0 asks for as long as is allowed.
+[[nodiscard]] inline int64_t allowed_timeout(int64_t timeout_ms) {
+  return timeout_ms == 0 || timeout_ms > kTimeoutMsMax ? kTimeoutMsMax : timeout_ms;
+}
+
 struct Settings {
   explicit Settings(const ModuleLimits& limits = ModuleLimits())
       : timeout_ms(limits.search_timeout_ms),

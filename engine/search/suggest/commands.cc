@@ -10,6 +10,7 @@
 #include "engine/execution/before_change.h"
 #include "engine/search/schema/language.h"
 #include "engine/search/schema/search_module.h"
+#include "engine/search/schema/settings.h"
 #include "engine/search/suggest/entry_form.h"
 #include "engine/search/suggest/parts.h"
 #include "protocol/number.h"
@@ -120,8 +121,10 @@ void ft_sugget(Context& c) {
   Key key(c, c.args[1], Key::Use::kRead);
   if (!key.allows(kSuggestions)) return;
   if (!key.exists()) return c.reply.array(0);
+  search::Effort effort(search::allowed_timeout(c.limits.modules.search_timeout_ms));
   std::vector<Dictionary::Suggestion> best =
-      dictionary_in(key.entry()).complete(c.args[2], asked.is_fuzzy, asked.count);
+      dictionary_in(key.entry()).complete(c.args[2], asked.is_fuzzy, asked.count, effort);
+  if (effort.has_failed()) return c.error("ERR " + effort.error());
   if (asked.trims && !best.empty() && best.front().score > 0) {
     const float least = best.front().score / kTrimFactor;
     std::erase_if(best, [least](const auto& each) { return each.score < least; });

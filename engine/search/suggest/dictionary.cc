@@ -11,6 +11,8 @@
 namespace dyno::suggest {
 namespace {
 
+constexpr size_t kStepsPerSuggestion = 8;
+
 std::string sort_name_of(std::string_view text) {
   return search::lower_case(text).append(1, '\0').append(text);
 }
@@ -72,19 +74,26 @@ bool Dictionary::destroy_some(size_t count) {
 }
 
 // A letter is left out, or one that some suggestion has at that place is put in or takes its place.
-std::vector<std::string> Dictionary::prefixes_near(std::string_view lower) const {
+std::vector<std::string> Dictionary::prefixes_near(std::string_view lower,
+                                                   search::Effort& effort) const {
   std::vector<std::string> near;
+  const auto consider = [&](std::string prefix) {
+    const auto first = entries_.lower_bound(prefix);
+    if (first != entries_.end() && first->first.starts_with(prefix))
+      near.push_back(std::move(prefix));
+  };
   for (size_t at = 0; at < lower.size();) {
     const std::string head(lower.substr(0, at));
     const std::string_view rest = lower.substr(at);
     at += leading_letter(rest).size();
-    near.push_back(std::string(head).append(lower.substr(at)));
+    consider(std::string(head).append(lower.substr(at)));
     auto entry = entries_.lower_bound(head + '\1');
-    while (entry != entries_.end() && entry->first.starts_with(head)) {
+    while (entry != entries_.end() && entry->first.starts_with(head) &&
+           effort.spend(kStepsPerSuggestion)) {
       std::string longer = head;
       longer += leading_letter(std::string_view(entry->first).substr(head.size()));
-      near.push_back(std::string(longer).append(rest));
-      near.push_back(std::string(longer).append(lower.substr(at)));
+      consider(std::string(longer).append(rest));
+      consider(std::string(longer).append(lower.substr(at)));
       // Only bytes that are not UTF-8 keep this from leading on.
       const std::string beyond = longer + '\xff';
       entry =
@@ -96,7 +105,8 @@ std::vector<std::string> Dictionary::prefixes_near(std::string_view lower) const
 }
 
 std::vector<Dictionary::Suggestion> Dictionary::complete(std::string_view prefix, bool is_fuzzy,
-                                                         size_t count) const {
+                                                         size_t count,
+                                                         search::Effort& effort) const {
   if (prefix.find('\0') != prefix.npos) return {};
   const std::string lower = search::lower_case(prefix);
   std::vector<Suggestion> best;  // A heap, with the worst on top.
@@ -115,15 +125,20 @@ std::vector<Dictionary::Suggestion> Dictionary::complete(std::string_view prefix
     best.pop_back();
   };
   const std::vector<std::string> beginnings =
-      is_fuzzy && !lower.empty() ? prefixes_near(lower) : std::vector{lower};
+      is_fuzzy && !lower.empty() ? prefixes_near(lower, effort) : std::vector{lower};
   const std::string* scanned = nullptr;
   for (const std::string& beginning : beginnings) {
     if (scanned != nullptr && beginning.starts_with(*scanned)) continue;
     scanned = &beginning;
     auto entry = entries_.lower_bound(beginning);
-    for (; entry != entries_.end() && entry->first.starts_with(beginning); ++entry) offer(*entry);
+    for (; entry != entries_.end() && entry->first.starts_with(beginning); ++entry) {
+      if (!effort.spend(kStepsPerSuggestion)) return {};
+      offer(*entry);
+    }
   }
-  std::ranges::sort(best, is_better_suggestion);
+  for (auto end = best.end(); end != best.begin() && effort.spend(kStepsPerSuggestion); --end) {
+    std::pop_heap(best.begin(), end, is_better_suggestion);
+  }
   return best;
 }
 

@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "engine/memory/containers.h"
+#include "engine/search/schema/effort.h"
 
 namespace dyno::suggest {
 
@@ -31,9 +32,10 @@ class Dictionary : public memory::Counted {
   void for_each(const auto& visit) const {
     for (const auto& entry : entries_) visit(suggestion_of(entry));
   }
-  // The best, with the scores that Redis gives them for this prefix. Ties go by their texts.
+  // The best, with the scores that Redis gives them for this prefix. Ties go by their texts. They
+  // are of no use if the effort fails.
   [[nodiscard]] std::vector<Suggestion> complete(std::string_view prefix, bool is_fuzzy,
-                                                 size_t count) const;
+                                                 size_t count, search::Effort& effort) const;
 
   // Adds or replaces it. REQUIRES: may_have().
   void put(const Suggestion& suggestion);
@@ -51,8 +53,9 @@ class Dictionary : public memory::Counted {
   using Entries = memory::NameMap<Value>;
 
   [[nodiscard]] static Suggestion suggestion_of(const Entries::value_type& entry);
-  // All that are one edit away from `lower` and may begin a suggestion. They ascend.
-  [[nodiscard]] std::vector<std::string> prefixes_near(std::string_view lower) const;
+  // All that are one edit away from `lower` and begin a suggestion. They ascend.
+  [[nodiscard]] std::vector<std::string> prefixes_near(std::string_view lower,
+                                                       search::Effort& effort) const;
   void erase_at(Entries::iterator at);
 
   Entries entries_;

@@ -22,6 +22,7 @@ namespace dyno {
 struct RingSearches::Search {
   uint64_t client = 0;
   ReplyPlace barrier;
+  const CommandSpec* spec = nullptr;
   std::vector<std::string> args;
   std::shared_ptr<const search::Request> request;
   std::shared_ptr<GatheredParts> gathered;
@@ -56,6 +57,14 @@ Take RingSearches::take_cursor(Client& client, const CommandSpec& spec, Args arg
   return Take::kTaken;
 }
 
+bool RingSearches::leads_all(Level level) const {
+  const RoutePlanner& planner = parts_.planner;
+  const LevelRule& rule = planner.rule(level);
+  return rule.has_leader() && !rule.awaits_other_dcs && planner.is_sole_runner(false, level) &&
+         planner.topology().phase() == ChangePhase::kStable &&
+         planner.refusal_for_all(level).empty();
+}
+
 Take RingSearches::take(Client& client, const CommandSpec& spec, Args args) {
   if (spec.name.starts_with("FT.CURSOR|") && args.size() > 3)
     return take_cursor(client, spec, args);
@@ -65,16 +74,18 @@ Take RingSearches::take(Client& client, const CommandSpec& spec, Args args) {
     return Take::kHere;
   }
   client.gathered.reset();
+  const Level level = parts_.planner.level_of(client, /*write=*/false);
+  if (spec.name == "FT.SEARCH" && client.awaits_lock != ReadPermit::kRefused && leads_all(level)) {
+    return run_here(parts_.planner, client, level, {}, /*only_reads=*/true);
+  }
   std::shared_ptr<const search::Request> request = parts_.host.request_of(client, spec, args);
   if (request == nullptr) return Take::kHere;
   const auto search = std::make_shared<Search>(Search{client.id,
                                                       parts_.replies.add_barrier(client),
+                                                      &spec,
                                                       {args.begin(), args.end()},
                                                       std::move(request),
                                                       std::make_shared<GatheredParts>()});
-  search->order.index = search->request->definition->name;
-  search->order.digest = search->request->definition->digest;
-  search->gathered->digest = search->request->digest();
   search->order.has_others = true;
   begin(search);
   return park(client);
@@ -130,6 +141,8 @@ void RingSearches::begin(const SharedSearch& search) {
     return end(search, refusal);
   }
   search::PartOrder& order = search->order;
+  order.index = search->request->definition->name;
+  order.digest = search->request->definition->digest;
   order.has_others &= !rule.has_one_runner();
   if (!plan(*search, level)) {
     search->away.clear();
@@ -203,13 +216,22 @@ void RingSearches::receive(const SharedSearch& search, const std::vector<std::st
   ask(search, *client);
 }
 
+bool RingSearches::renew(Search& search) const {
+  const Client* client = parts_.replies.find_client(search.client);
+  if (client == nullptr || (search.spec->flags & kWrite) != 0) return true;
+  const std::vector<std::string_view> args(search.args.begin(), search.args.end());
+  search.request = parts_.host.request_of(*client, *search.spec, args);
+  return search.request != nullptr;
+}
+
 void RingSearches::begin_again(const SharedSearch& search, std::string_view reply) {
   constexpr int64_t kPauseUs = 10 * kMicrosPerMs;
   const int64_t now_us = monotonic_us();
   const int64_t patience_us = 2 * parts_.config.ring.timeout_ms.load() * kMicrosPerMs;
   search->gives_up_us = std::min(search->gives_up_us, now_us + patience_us);
   if (now_us >= search->gives_up_us) return end(search, reply);
-  parts_.alarms.set(now_us + kPauseUs, [this, search] { begin(search); });
+  parts_.alarms.set(now_us + kPauseUs,
+                    [this, search] { renew(*search) ? begin(search) : end(search, ""); });
 }
 
 void RingSearches::delete_keys(const SharedSearch& search) {
@@ -237,6 +259,7 @@ void RingSearches::delete_keys(const SharedSearch& search) {
 void RingSearches::end(const SharedSearch& search, std::string_view reply) {
   if (!reply.empty()) search->gathered->error = reply.substr(1, reply.size() - 3);
   if (Client* client = parts_.replies.find_client(search->client)) {
+    search->gathered->request = search->request;
     search->gathered->places = client->pending.added();
     client->gathered = search->gathered;
   }

@@ -7,6 +7,8 @@
 // The client is parked meanwhile. Its command then runs here as on a single node, and finds the
 // parts in Client::gathered. If a node declines or is away, all begins again; in the end the client
 // gets an error, never a part of the results.
+//
+// FT.SEARCH at a node that leads all keys needs none of this, and runs at once like any other read.
 #pragma once
 
 #include <functional>
@@ -26,8 +28,9 @@ struct Request;
 struct GatheredParts {
   uint64_t places = 0;  // PendingReplies::added() while the command is the client's next.
   bool is_offered = false;
-  uint64_t digest = 0;  // Of the index's definition.
-  std::string error;    // Empty: all parts are there.
+  // The parts answer this, whatever the name of its index stands for by now.
+  std::shared_ptr<const search::Request> request;
+  std::string error;  // Empty: all parts are there.
   std::vector<std::string> replies;
 };
 
@@ -79,9 +82,12 @@ class RingSearches {
 
   // The command goes to the node that the cursor's ID names.
   [[nodiscard]] Take take_cursor(Client& client, const CommandSpec& spec, Args args);
+  [[nodiscard]] bool leads_all(Level level) const;
   // False if some tokens have no node at present.
   [[nodiscard]] bool plan(Search& search, Level level) const;
   void begin(const SharedSearch& search);
+  // Reads a query anew, for the index that its name stands for now. False if it has an error then.
+  [[nodiscard]] bool renew(Search& search) const;
   void ask(const SharedSearch& search, const Client& client);
   void receive(const SharedSearch& search, const std::vector<std::string>& replies);
   void begin_again(const SharedSearch& search, std::string_view reply);

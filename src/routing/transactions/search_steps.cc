@@ -53,7 +53,7 @@ std::string run_search(LockedSteps& steps, const CommandSpec& spec, Args args) {
   // Without a request, the command words the error.
   if (const auto request = host == nullptr ? nullptr : host->request_of(session, spec, args)) {
     auto gathered = std::make_shared<GatheredParts>();
-    gathered->digest = request->digest();
+    gathered->request = request;
     std::string error = gather_by_steps(steps, *request, args, &gathered->replies);
     if (!error.empty()) return error;
     session.gathered = std::move(gathered);

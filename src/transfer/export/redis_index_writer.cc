@@ -256,7 +256,7 @@ std::string records_of(std::string_view commands, const Warn& warn) {
       for (const Field& field : definition->fields) {
         if (field.vamana || field.epsilon != Field().epsilon) version = kWithVamana;
       }
-    } else if (index != indexes.end() && words[0] == "FT.SYNUPDATE") {
+    } else if (index != indexes.end() && words[0] == "FT._SYNADD") {
       for (const std::string_view term : words.subspan(3)) {
         index->second.synonyms[std::string(term)].emplace_back(words[2]);
       }

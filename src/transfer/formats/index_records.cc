@@ -81,6 +81,7 @@ class Reader {
     options->insert(options->end(),
                     {"M", number(), "EF_CONSTRUCTION", number(), "EF_RUNTIME", number(), "EPSILON",
                      is_old ? "0.01" : format_double(in_.take_double())});
+    if (in_.version() >= kWithHnswCompression) skip_numbers(2);
     if (in_.version() >= kWithRerank) skip_numbers(1);
   }
 
@@ -220,7 +221,7 @@ class Reader {
     command.insert(command.end(), schema.begin(), schema.end());
     found_.all.push_back(command);
     for (auto& [group, terms] : synonyms) {
-      terms.insert(terms.begin(), {"FT.SYNUPDATE", name_, group});
+      terms.insert(terms.begin(), {"FT._SYNADD", name_, group});
       found_.all.push_back(std::move(terms));
     }
     for (uint64_t left = in_.take_unsigned(); left != 0 && is_good(); --left) {
@@ -250,8 +251,8 @@ std::optional<IndexCommands> index_commands_of(const RdbRecord& record) {
   if (record.kind != RdbRecord::Kind::kAux || record.name != kIndexAuxName) return std::nullopt;
   IndexCommands found;
   // A file is data, and must not be able to run other commands.
-  const std::vector<std::string_view> allowed = {"FT._CREATEIFNX", "FT._ALIASADDIFNX",
-                                                 "FT.SYNUPDATE", "FT.DICTADD"};
+  const std::vector<std::string_view> allowed = {"FT._CREATEIFNX", "FT._ALIASADDIFNX", "FT._SYNADD",
+                                                 "FT.DICTADD"};
   for_each_request(record.body, [&](std::span<const std::string_view> words) {
     if (words.size() < 3 || !contains(allowed, words[0])) return;
     found.all.emplace_back(words.begin(), words.end());

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "engine/commands/function_dump.h"
+#include "engine/search/suggest/entry_form.h"
 #include "engine/types/crc64.h"
 #include "engine/types/dump.h"
 #include "engine/types/rdb_blob.h"
@@ -39,6 +40,15 @@ constexpr int kFirstVersionWithChecksum = 5;
 constexpr uint64_t kRdbStringBytesMax = uint64_t{4} << 30;
 constexpr uint64_t kRdbNameBytesMax = uint64_t{512} << 20;
 
+bool is_empty_suggestions(std::string_view body) {
+  constexpr size_t kBytesMax = 16;
+  if (body.size() > kBytesMax) return false;
+  const std::string object = char{kRdbModuleValue} + std::string(body);
+  std::string_view rest = object;
+  ModuleReader reader(&rest, 0);
+  return reader.name() == suggest::kModuleName && reader.take_unsigned() == 0 && reader.finish();
+}
+
 // Old versions of Redis have left collections without elements, which Redis itself skips.
 bool is_empty_collection(uint8_t type, std::string_view body) {
   using namespace std::string_view_literals;
@@ -47,6 +57,8 @@ bool is_empty_collection(uint8_t type, std::string_view body) {
   switch (type) {
     case kRdbString:
       return false;
+    case kRdbModuleValue:
+      return is_empty_suggestions(body);
     case kRdbListZiplist:
     case kRdbZSetZiplist:
     case kRdbHashZiplist:

@@ -30,7 +30,8 @@ enum Version : uint8_t {
   kWithIndexAll = 24,  // Redis 8.0
   kWithVamana = 25,    // Redis 8.2. It also has EPSILON, and no capacities.
   kWithRerank = 27,
-  kNewest = 27,
+  kWithHnswCompression = 28,  // Redis 8.12
+  kNewest = 29,
 };
 
 enum Flag : uint32_t {

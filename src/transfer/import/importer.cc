@@ -237,7 +237,9 @@ bool Importer::run_without_keys(const CommandSpec& spec, Words words) {
   if (spec.group == search::kSearchGroup && (spec.flags & kWrite) != 0) {
     std::vector<std::string> command(words.begin(), words.end());
     // As an imported index covers old keys, so do its synonyms.
-    if (name == "FT.SYNUPDATE" && words.size() > 4 && is_word(words[3], "SKIPINITIALSCAN")) {
+    if (name == "FT.SYNUPDATE" && words.size() > 3 && is_word(words[3], "SKIPINITIALSCAN")) {
+      if (words.size() == 4) return true;
+      command.front() = "FT._SYNADD";
       command.erase(command.begin() + 3);
     }
     return define({{std::move(command)}, ""});

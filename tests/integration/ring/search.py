@@ -298,6 +298,27 @@ class ThreeRacks(unittest.TestCase):
         self.assertEqual(first.call("FT.INFO", "i"), b"Unknown index name")
         self.assertEqual(second.must("KEYS", "*"), [b"other"])
 
+    def test_searches_go_on_while_an_alias_or_a_schema_changes(self):
+        owner = self.clients[1]
+        owner.pipeline([("HSET", "k%d" % i, "n", i) for i in range(20)])
+        owner.must("FT.CREATE", "v0", *NUMBERS[2:])
+        owner.must("FT.ALIASADD", "i", "v0")
+        totals = []
+
+        def search(client, step):
+            words = ("FT.AGGREGATE", "i", "*") if step % 2 else ("FT.SEARCH", "i", "*")
+            totals.append(client.must(*words)[0])
+
+        with Writers([self.ring.client(self.ring.nodes[n]) for n in (0, 1, 4)], search):
+            for version in range(1, 6):
+                name, count = "v%d" % version, len(totals)
+                owner.must("FT.CREATE", name, *NUMBERS[2:])
+                owner.must("FT.ALIASUPDATE", "i", name)
+                owner.must("FT.DROPINDEX", "v%d" % (version - 1))
+                owner.must("FT.ALTER", name, "SCHEMA", "ADD", "m", "TAG")
+                await_true("they search", lambda count=count: len(totals) > count)
+        self.assertEqual(set(totals), {20})
+
     def test_a_cursor_works_at_any_node(self):
         opener, other = self.clients[0], self.clients[3]
         opener.must(*NUMBERS)
@@ -417,6 +438,26 @@ class Failures(unittest.TestCase):
                 ring.start(node)
             for node in ring.nodes[0], ring.nodes[2]:
                 check_unless_refused(ring, node, model, 10)
+
+    def test_searches_at_a_leader_go_on_while_it_hands_over(self):
+        with Ring(base=[]) as ring:
+            await_ready(ring)
+            leader = ring.nodes[0]
+            ring.await_leader(leader, "k")
+            with ring.client(leader) as client:
+                client.must(*NUMBERS)
+                client.pipeline([("HSET", "k%d" % i, "n", i) for i in range(2000)])
+                answers = []
+
+                def search(searcher, _):
+                    # It takes long enough to be under way when the leadership ends.
+                    answers.append(total(searcher, " | ".join(["@n:[0 inf]"] * 300)))
+
+                with Writers([ring.client(leader)], search):
+                    await_true("it searches", lambda: answers)
+                    client.must("RING", "DRAIN")
+                    ring.await_leader(ring.nodes[1], "k")
+                self.assertEqual(set(answers), {2000})
 
     def test_a_flush_that_fails_keeps_the_indexes(self):
         with Ring(base=[]) as ring:

@@ -473,6 +473,33 @@ class Answers:
             self.refused(error, "FT.SEARCH", "i", "@g:[WITHIN $s]", "PARAMS", 2, "s", shape)
         self.refused("offset 4", "FT.SEARCH", "i", "@g:[NEAR $s]")
 
+    def test_the_work_on_shapes_has_limits(self):
+        def comb(teeth, form):
+            corners = ((0, 0), (9000, 0), (9000, 1), (0, 1))
+            points = [(x, 2 * n + y) for n in range(teeth) for x, y in corners]
+            points += (-1, 2 * teeth), (-1, -1)
+            return "POLYGON((%s))" % ",".join(form.format(*point) for point in points)
+
+        self.create("SCHEMA g GEOSHAPE FLAT")
+        self.put("g", comb(400, "{0} {1}"))
+        query = "FT.SEARCH", "i", "@g:[INTERSECTS $s]", "NOCONTENT", "PARAMS", 2, "s"
+        self.assertEqual(self.reader.must(*query, comb(100, "{1} {0}")), [1, b"k0"])
+        self.assertEqual(self.reader.must(*query, comb(400, "{0} {1}")), [1, b"k0"])
+        self.refused("200000 pairs", *query, comb(400, "{1} {0}"))
+        holes = ",(0 0, 1 0, 0 1)" * 2000
+        self.refused("holes times", *query, comb(900, "{0} {1}")[:-1] + holes + ")")
+        several = "FT.EXPLAIN", "i", "@g:[WITHIN $s] " * 16, "PARAMS", 2, "s", comb(900, "{0} {1}")
+        self.refused("Timeout limit", *several, "TIMEOUT", 1)
+
+    def test_the_compression_of_hnsw_is_accepted(self):
+        field = "SCHEMA v VECTOR HNSW 12 TYPE FLOAT32 DIM 2 DISTANCE_METRIC L2 "
+        field += "TRAINING_THRESHOLD 0 RERANK TRUE COMPRESSION "
+        self.assertIn(b"SQ8", self.client.call("FT.CREATE", "i", *field.split(), "LVQ8"))
+        self.create(field + "SQ8")
+        self.put("v", blob([5, 5]), blob([1, 1]))
+        reply = self.search("*=>[KNN 1 @v $q]", "NOCONTENT PARAMS 2 q", blob([0, 0]))
+        self.assertEqual(reply, [1, "k1"])
+
     def test_a_vamana_schema_is_told_as_it_was_given(self):
         options = "TYPE FLOAT32 DIM 2 DISTANCE_METRIC L2 COMPRESSION leanvec4x8 GRAPH_MAX_DEGREE 9"
         self.create("SCHEMA v VECTOR SVS-VAMANA 10 " + options)

@@ -55,7 +55,7 @@ class Imports(unittest.TestCase):
 
     def test_definitions_come_with_files_of_redis(self):
         # From RediSearch 2.4 to Redis 8.12.
-        for version in 19, 20, 21, 23, 24, 25, 27:
+        for version in range(19, 30):
             with self.subTest(version):
                 self.check_file_of_redis(version)
 
@@ -64,7 +64,8 @@ class Imports(unittest.TestCase):
         tag = "t", 1, "$.t", 8, 512 + 1, 0, 1, ""
         text = "$.w", 0, 1, 2, -1, 0, 2.0
         tiers = (1,) if version < 22 else (2, 1, 0)
-        links = (1024, 12, 100, 10) if version < 25 else (12, 100, 10, 0.01, 1)[: version // 27 + 4]
+        links = (1024, 12, 100, 10) if version < 25 else (12, 100, 10, 0.01)
+        links += (1, 10240) * (version >= 28) + (1,) * (version >= 27)
         graph = "v", 1, "$.v", 16, 0, -1, *size, *tiers, 3, 3, 2, *several, *links
         flat = "$.f", 0, 16, 0, -1, *size, 0, 0, 2, 0, *several, *(1024, 1024) * (version < 25)
         index = "i", USUAL - FREQUENCIES + STOPWORDS, 4, *tag, *text, *graph, *flat
@@ -104,6 +105,29 @@ class Imports(unittest.TestCase):
         groups = pairs(self.client.must("FT.SYNDUMP", "i"))
         self.assertEqual(groups, {b"car": [b"g1"], b"auto": [b"g1", b"g2"]})
         self.assertEqual(self.client.must("FT.DICTDUMP", "slang"), [b"gonna"])
+
+    def test_a_synonym_may_be_spelled_like_the_option(self):
+        synonyms = 2, "skipinitialscan", 2, "g1", "g2", "word", 1, "g1"
+        index = "i", USUAL + SYNONYMS, 1, "w", 1, 0, -1, 0, 1.0, "HASH", *rule(17), *synonyms, 0, 0
+        data = redis_file(indexes(17, index))
+        for _ in "from Redis", "from Dyno":
+            self.client.must("FLUSHALL")
+            self.client.must("HSET", "k1", "w", "word")
+            code, text = take(self.node, data)
+            self.assertEqual(code, 0, text)
+            groups = pairs(self.client.must("FT.SYNDUMP", "i"))
+            self.assertEqual(groups, {b"skipinitialscan": [b"g1", b"g2"], b"word": [b"g1"]})
+            self.assertEqual(download(self.node, self.node.path("own.rdb")).returncode, 0)
+            with open(self.node.path("own.rdb"), "rb") as file:
+                data = file.read()
+
+    def test_an_empty_dictionary_of_suggestions_is_passed_over(self):
+        def record(key, *items):
+            payload = module_payload("trietype0", 1, *items)
+            return payload[:1] + b"\x01" + key + payload[1:-10]
+
+        code, text = take(self.node, redis_file(record(b"e", 0), record(b"s", 1, "a", 1.0, "")))
+        self.assertEqual((code, self.client.must("KEYS", "*")), (0, [b"s"]), text)
 
     def test_an_index_that_cannot_be_taken_is_named(self):
         good = "good", USUAL, 1, "n", 0, 2, 0, -1, "HASH", *rule(24), 0, 0

@@ -47,6 +47,16 @@ class Suggestions(unittest.TestCase):
                     self.assertEqual(sorted(found), sorted(near), prefix)
                     self.assertEqual(client.must("FT.SUGGET", "s", prefix, *options), found[:5])
 
+    def test_a_completion_has_the_time_of_a_search(self):
+        items = (item for n in range(50_000) for item in ("w%d" % n, 1.0, ""))
+        with Dyno("--search-timeout", "1") as node, node.client() as client:
+            client.must("RESTORE", "s", 0, module_payload("trietype0", 1, 50_000, *items))
+            for words in ("w",), ("x", "FUZZY"):
+                reply = client.call("FT.SUGGET", "s", *words, "MAX", 50_000)
+                self.assertEqual(reply, b"ERR Timeout limit was reached")
+            client.must("CONFIG", "SET", "search-timeout", 0)
+            self.assertEqual(client.must("FT.SUGGET", "s", "x", "FUZZY", "MAX", 1), [b"w0"])
+
     def test_payloads_of_redis(self):
         one = module_payload("trietype0", 1, 2, "a", 2.0, "", "b", 1.0, "p")
         with Dyno() as node, node.client() as client:

@@ -208,6 +208,31 @@ TEST_CASE("a walk finds each document once, at the distance of its nearest vecto
   }
 }
 
+TEST_CASE_FIXTURE(Churn, "documents may change between the steps that restore a graph") {
+  std::vector<search::Document> documents;
+  const auto put = [&](DocId doc, search::Index& into) {
+    documents[doc].fields = {{}, {{}, {}, vector()}};
+    into.put(documents[doc]);
+  };
+  search::Index former(definition());
+  for (DocId doc = 0; doc < kDocuments; ++doc) {
+    documents.push_back({std::to_string(doc), 0, search::Document::State::kFit});
+    put(doc, former);
+    REQUIRE(former.link_vector());
+    index.put(documents[doc]);
+  }
+  vectors::GraphAdoption adoption(former.vectors(1).graph().save(0, kDocuments));
+  size_t steps = 0;
+  for (; index.adopt_some(1, adoption); ++steps) {
+    if (steps % 20 == 0) put(static_cast<DocId>(random() % kDocuments), index);
+    if (steps == kDocuments * 5 / 2) CHECK_FALSE(index.vectors(1).walk(vector(), 1, 20, {}));
+  }
+  CHECK(steps > 3 * kDocuments);
+  CHECK(adoption.adopted() > kDocuments * 3 / 4);
+  CHECK(adoption.adopted() + index.waiting_vectors() == kDocuments);
+  CHECK(recall() >= 95);
+}
+
 TEST_CASE_FIXTURE(Churn, "equal vectors do not trap a walk, and all are found") {
   replace_all(/*twins=*/true);
   CHECK(recall() >= 95);
