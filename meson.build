@@ -110,11 +110,14 @@ one_by_one = ['unity=off']
 allocator = get_option('allocator')
 needed = [
   ['boost', ['>=1.81'], 'libboost-dev, or libboost1.81-dev on Debian 12'],
+  ['expat', [], 'libexpat1-dev'],
   ['geos_c', [], 'libgeos-dev'],
   ['icui18n', [], 'libicu-dev'],
   ['icuuc', [], 'libicu-dev'],
   ['stemmer', [], 'libstemmer-dev'],
   ['utf8proc', [], 'libutf8proc-dev'],
+  # Old versions leave headers out of the signature that S3 wants in it.
+  ['libcurl', ['>=7.88'], 'libcurl4-openssl-dev'],
   ['liblz4', [], 'liblz4-dev'],
   ['libzstd', [], 'libzstd-dev'],
   # Only the C++ build of Lua raises errors as exceptions, which run destructors on their way to
@@ -214,7 +217,7 @@ dyno_server = executable(
   cpp_pch: 'scripts/precompiled/server.h',
   include_directories: root,
   implicit_include_directories: false,
-  dependencies: [config_dep, ring_dep, threads_dep, boost_dep] + allocator_deps,
+  dependencies: [config_dep, ring_dep, threads_dep, boost_dep, libraries['libcurl'], libraries['expat']] + allocator_deps,
   install: true,
 )
 subdir('packaging')

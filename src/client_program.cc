@@ -104,6 +104,10 @@ void print_program_line(const std::string& text) {
   std::fprintf(stderr, "%s%s\n", ::isatty(STDERR_FILENO) != 0 ? "\r\x1b[K" : "", text.c_str());
 }
 
+bool is_program_interrupted() {
+  return program_signal != 0;
+}
+
 void catch_program_signals() {
   for (const int signal : {SIGINT, SIGTERM}) {
     std::signal(signal, [](int number) {

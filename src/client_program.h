@@ -70,6 +70,8 @@ class ProgressBar {
 
 // On standard error, in place of a progress bar.
 void print_program_line(const std::string& text);
+// Whether catch_program_signals() has caught one.
+[[nodiscard]] bool is_program_interrupted();
 // The first SIGINT or SIGTERM ends the work in order, by ProgressBar::show(), and the second at
 // once.
 void catch_program_signals();

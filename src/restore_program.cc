@@ -9,7 +9,7 @@
 #include "engine/base/system_clock.h"
 #include "protocol/glob.h"
 #include "protocol/words.h"
-#include "src/backup/restore_point.h"
+#include "src/backup/backup_source.h"
 #include "src/client_program.h"
 #include "src/commands/all_commands.h"
 #include "src/peers/serving/request_text.h"
@@ -21,27 +21,48 @@
 namespace dyno {
 namespace {
 
+constexpr char kBucketOptionsUsage[] =
+    "\n"
+    "PATH is a directory, or s3://BUCKET/PREFIX. These are like the settings backup.s3_*:\n"
+    "  --s3-endpoint URL, --s3-region NAME, --s3-credentials-file FILE, --s3-ca-file FILE,\n"
+    "  --s3-encryption-key-file FILE\n";
+
 std::string restore_usage() {
   return std::string(
-             "Usage: dyno-server --restore DIRECTORY --time TIME [OPTION...]\n"
+             "Usage: dyno-server --restore PATH --time TIME [OPTION...]\n"
              "Restores the backups of backup.path into an empty node or ring. --list-backups\n"
-             "DIRECTORY shows the times. It needs room for the backup in TMPDIR.\n"
+             "PATH shows the times. TMPDIR needs room for the backup, and twice for a bucket's.\n"
              "\n"
              "  --time TIME          the end of a second, as 2026-03-31T14:05:00Z or in Unix "
              "time;\n"
              "                       latest; or before-flush, for the moment before the last one\n"
-             "  --match PATTERN      only these keys, which replace those that the ring has\n"
+             "  --absent             only the keys, indexes and functions that the ring lacks\n"
+             "  --match PATTERN      only these keys; without --absent they replace the ring's\n"
              "  --users              also the users, which replace those of the same names\n"
              "  --to FILE            write a new RDB file, instead of using a node\n") +
-         kNodeOptionsUsage;
+         kNodeOptionsUsage + kBucketOptionsUsage;
+}
+
+ClientArguments::Texts bucket_options(BackupTarget* target) {
+  return {{"--s3-endpoint", &target->endpoint},
+          {"--s3-region", &target->region},
+          {"--s3-credentials-file", &target->credentials_file},
+          {"--s3-ca-file", &target->ca_file},
+          {"--s3-encryption-key-file", &target->encryption_key_file}};
+}
+
+bool program_goes_on() {
+  return !is_program_interrupted();
 }
 
 struct RestoreArguments {
   ClientArguments client;
+  BackupTarget target;
   std::string time;
   std::string pattern;
   std::string file;
   bool has_users = false;
+  bool only_absent = false;
 };
 
 class RestoreProgram {
@@ -50,15 +71,21 @@ class RestoreProgram {
       : arguments_(arguments), fold_(commands_, HashRule(0), spool) {}
 
   // Returns the error.
-  [[nodiscard]] std::string run() {
-    BackupListing listing;
-    std::string error = listing.read(arguments_.client.path());
+  [[nodiscard]] std::string run() { return source_.for_people(restore()); }
+
+ private:
+  static constexpr char kNothing[] = "\nNothing was restored.";
+
+  [[nodiscard]] std::string restore() {
+    std::string error = source_.open(arguments_.target);
     if (!error.empty()) return error + kNothing;
-    const std::optional<RestorePoint> point = listing.find(arguments_.time, &error);
+    const std::optional<RestorePoint> point = source_.listing().find(arguments_.time, &error);
     const auto with_times = [&] {
-      return error + kNothing + " The backups have:\n" + listing.text();
+      return error + kNothing + " The backups have:\n" + source_.listing().text();
     };
     if (!point) return with_times();
+    // What the other databases lack was deleted on purpose.
+    if (arguments_.only_absent) only_db_ = point->flushed_db();
     const bool uses_node = arguments_.file.empty();
     // Reading may take long, so the node is looked at before, too.
     if (uses_node && !(error = connect()).empty()) return error + kNothing;
@@ -67,19 +94,22 @@ class RestoreProgram {
     if (!(error = uses_node ? write_to_node() : write_to_file()).empty()) {
       return error + "\nThe restore is incomplete.";
     }
-    std::string summary = "restored " + std::to_string(keys_) + " keys as of " + point->text();
+    const int64_t kept = arguments_.only_absent ? importer_->kept_count() : 0;
+    std::string summary = "restored " + std::to_string(keys_ - kept) + " keys";
+    if (only_db_) summary += " of database " + std::to_string(*only_db_);
+    summary += " as of " + point->text();
+    if (kept != 0) summary += "; " + std::to_string(kept) + " more exist and were left alone";
     if (expired_ != 0) summary += "; " + std::to_string(expired_) + " more have expired since";
     std::puts(summary.c_str());
     return "";
   }
 
- private:
-  static constexpr char kNothing[] = "\nNothing was restored.";
-
   [[nodiscard]] std::string connect() {
     constexpr int64_t kPatienceMs = 120'000;
     node_.emplace([] { return true; }, kPatienceMs);
-    importer_.emplace(*node_, commands_, Importer::Options{}, omissions_, print_program_line);
+    importer_.emplace(*node_, commands_,
+                      Importer::Options{.keeps_existing = arguments_.only_absent}, omissions_,
+                      print_program_line);
     arguments_.client.connect(*node_);
     const std::string at = arguments_.client.address() + ": ";
     if (!importer_->begin()) return at + importer_->failure().why;
@@ -87,19 +117,27 @@ class RestoreProgram {
     if (fold_.database_end() > databases) {
       return at + "the backup needs " + std::to_string(fold_.database_end()) + " databases";
     }
-    for (int64_t db = databases - 1; db >= 0 && arguments_.pattern.empty(); --db) {
+    if (arguments_.only_absent || !arguments_.pattern.empty()) return "";
+    for (int64_t db = databases - 1; db >= 0; --db) {
       const auto size =
           node_->must({"SELECT", std::to_string(db)}) ? node_->must({"DBSIZE"}) : std::nullopt;
       if (!size) return at + node_->error();
       if (integer_of_reply(*size) != 0) {
         return at + "database " + std::to_string(db) +
-               " has keys. Restore into an empty node or ring, or choose keys with --match";
+               " has keys. Restore into an empty node or ring, or add --absent or --match";
       }
     }
     return "";
   }
 
   [[nodiscard]] std::string read(const RestorePoint& point) {
+    if (source_.is_bucket()) {
+      ProgressBar bar("fetching", point.size());
+      std::string error =
+          source_.download(point, [&](uint64_t bytes) { static_cast<void>(bar.show(bytes)); });
+      if (!error.empty()) return error;
+      bar.complete();
+    }
     ProgressBar bar("checking", point.size());
     const auto is_wanted = [this](std::string_view key) {
       return arguments_.pattern.empty() || glob_match(arguments_.pattern, key);
@@ -107,7 +145,8 @@ class RestoreProgram {
     std::string error =
         point.read(is_wanted, fold_, &extras_, [&](uint64_t bytes) { return bar.show(bytes); });
     if (error.empty()) bar.complete();
-    if (!arguments_.pattern.empty()) extras_ = {.users = std::move(extras_.users)};
+    if (!arguments_.pattern.empty() || only_db_.value_or(0) != 0)
+      extras_ = {.users = std::move(extras_.users)};
     return error;
   }
 
@@ -116,6 +155,7 @@ class RestoreProgram {
     const int64_t now_ms = unix_time_ms();
     std::string error = fold_.finish(
         [&](int db, std::string_view key, const FeedValue& value) {
+          if (only_db_.value_or(db) != db) return std::string();
           const bool has_expired = value.deadline_ms >= 0 && value.deadline_ms <= now_ms;
           ++(has_expired ? expired_ : keys_);
           return has_expired ? "" : write(db, key, value);
@@ -193,6 +233,8 @@ class RestoreProgram {
 
   const RestoreArguments& arguments_;
   const CommandTable commands_ = all_commands();
+  BackupSource source_{program_goes_on};
+  std::optional<int> only_db_;
   ChangeFold fold_;
   RestorePoint::Extras extras_;
   // An index that the target refuses is named, and must not cost the keys.
@@ -204,11 +246,17 @@ class RestoreProgram {
 };
 
 std::string read_restore_arguments(std::span<char* const> args, RestoreArguments* into) {
+  ClientArguments::Texts texts = bucket_options(&into->target);
+  texts.insert(texts.end(),
+               {{"--time", &into->time}, {"--match", &into->pattern}, {"--to", &into->file}});
   std::string error = into->client.read(
-      args, {{"--time", &into->time}, {"--match", &into->pattern}, {"--to", &into->file}},
-      {{"--users", &into->has_users}});
+      args, texts, {{"--users", &into->has_users}, {"--absent", &into->only_absent}});
   if (!error.empty()) return error;
+  into->target.path = into->client.path();
   if (into->time.empty()) return "expected --time";
+  if (into->only_absent && (into->has_users || !into->file.empty())) {
+    return "--absent goes with neither --users nor --to";
+  }
   if (into->file.empty()) return "";
   if (into->has_users) return "an RDB file cannot have users";
   std::error_code unknown;
@@ -236,15 +284,20 @@ int run_restore_program(std::span<char* const> args) {
 }
 
 int run_list_program(std::span<char* const> args) {
-  if (args.size() != 1 || args[0][0] == '-') {
-    std::fputs("Usage: dyno-server --list-backups DIRECTORY\n", stderr);
+  BackupTarget target;
+  ClientArguments arguments;
+  if (const std::string error = arguments.read(args, bucket_options(&target), {}); !error.empty()) {
+    std::fprintf(stderr, "%s\n\nUsage: dyno-server --list-backups PATH [OPTION...]\n%s",
+                 error.c_str(), kBucketOptionsUsage);
     return kExitBadConfig;
   }
-  BackupListing listing;
-  if (const std::string error = listing.read(args[0]); !error.empty()) {
-    return print_program_line(error), 1;
+  target.path = arguments.path();
+  catch_program_signals();
+  BackupSource source(program_goes_on);
+  if (const std::string error = source.open(target); !error.empty()) {
+    return print_program_line(source.for_people(error)), 1;
   }
-  return std::fputs(listing.text().c_str(), stdout), 0;
+  return std::fputs(source.for_people(source.listing().text()).c_str(), stdout), 0;
 }
 
 }  // namespace dyno

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// dyno-server --restore and --list-backups, for the directory that backup.path names.
+// dyno-server --restore and --list-backups, for the directory or bucket that backup.path names.
 #pragma once
 
 #include <span>

@@ -15,7 +15,7 @@ RUN --mount=type=bind,from=build,source=/source/build,target=/packages \
     groupadd --gid 10001 dyno && \
     useradd --uid 10001 --gid dyno --home-dir /var/lib/dyno --shell /usr/sbin/nologin dyno && \
     apt-get update && \
-    apt-get install -y --no-install-recommends /packages/dyno_*.deb && \
+    apt-get install -y --no-install-recommends /packages/dyno_*.deb ca-certificates && \
     apt-get clean && \
     rm -r /var/lib/apt/lists/* && \
     chmod 755 /etc/dyno

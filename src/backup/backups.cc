@@ -5,10 +5,11 @@
 
 #include <algorithm>
 #include <chrono>
-#include <set>
 #include <utility>
 
 #include "engine/base/system_clock.h"
+#include "src/backup/retention.h"
+#include "src/backup/staging.h"
 #include "src/os/named_thread.h"
 #include "src/peers/ring_node.h"
 #include "src/peers/serving/request_text.h"
@@ -20,17 +21,28 @@ Backups::Backups(const TransferContext& context, ChainWriter::Users users,
     : context_(context),
       users_(std::move(users)),
       refusal_(std::move(refusal)),
-      directory_(context.config.backup.path.get()),
       link_(context, [this] { return !is_stopping_.load(); }) {
-  if (!directory_.empty()) status_.role = Role::kStandby;
+  if (context.config.backup.path.empty()) return;
+  status_.role = Role::kStandby;
+  context.config.backup.is_protected.store(true);
+}
+
+Backups::~Backups() {
+  stop();
 }
 
 void Backups::start() {
-  if (!directory_.empty()) thread_ = start_thread("backups", [this] { run(); });
+  // The ring may have told the settings meanwhile.
+  target_ = BackupTarget::of(context_.config.backup);
+  if (!target_.path.empty()) context_.config.backup.is_protected.store(true);
+  thread_ = start_thread("backups", [this] { run(); });
 }
 
 void Backups::stop() {
-  is_stopping_.store(true);
+  {
+    const std::lock_guard lock(mutex_);
+    is_stopping_.store(true);
+  }
   wake_.notify_one();
   if (thread_.joinable()) thread_.join();
 }
@@ -49,6 +61,7 @@ void Backups::set(Role role, const std::string& error) {
 void Backups::note_second(int64_t second) {
   const std::lock_guard lock(mutex_);
   status_.last_second = std::max(status_.last_second, second);
+  if (second > 0) context_.config.backup.is_protected.store(true);
 }
 
 void Backups::answer(Reply& reply) const {
@@ -99,34 +112,82 @@ bool Backups::is_chosen() {
   return !yields;
 }
 
+bool Backups::goes_on() const {
+  return !is_stopping_.load() && BackupTarget::of(context_.config.backup) == target_;
+}
+
+void Backups::rest(int ms) {
+  std::unique_lock lock(mutex_);
+  wake_.wait_for(lock, std::chrono::milliseconds(ms), [this] { return is_stopping_.load(); });
+}
+
 void Backups::run() {
-  constexpr int64_t kAskUs = 1'000'000;
-  std::string ignored;
-  const std::vector<std::filesystem::path> folders = Chain::folders_in(directory_, &ignored);
-  for (auto at = folders.rbegin(); at != folders.rend() && status().last_second == 0; ++at) {
-    if (const std::optional<Chain> chain = Chain::read(*at)) note_second(chain->last_second());
+  constexpr int kLookMs = 500;
+  while (!is_stopping_.load()) {
+    if (!target_.path.empty() && goes_on() && open_target()) serve();
+    // The settings of one CONFIG SET change one by one, and a bucket must not be used before its
+    // encryption key is known. So a target counts only if it is still the same after this rest.
+    const BackupTarget former = std::exchange(target_, BackupTarget::of(context_.config.backup));
+    if (former != target_ || status().role != Role::kFailing) {
+      const std::lock_guard lock(mutex_);
+      status_ = {};
+    }
+    rest(kLookMs);
   }
+}
+
+bool Backups::open_target() {
+  std::string error;
+  if (!names_bucket(target_.path)) {
+    directory_ = target_.path;
+    const std::vector<std::filesystem::path> folders = Chain::folders_in(directory_, &error);
+    for (auto at = folders.rbegin(); at != folders.rend() && status().last_second == 0; ++at) {
+      if (const std::optional<Chain> chain = Chain::read(*at)) note_second(chain->last_second());
+    }
+  } else if (const std::optional<S3Access> access = S3Access::of(target_, "backup.s3_", &error)) {
+    staging_ = std::make_unique<Staging>(context_, *access, [this] { return goes_on(); });
+    directory_ = staging_->directory();
+  } else {
+    if (status().error != error) {
+      context_.log.write(LogLevel::kWarning, "the backup has failed", {{"reason", error}});
+    }
+    set(Role::kFailing, error);
+    return false;
+  }
+  set(Role::kStandby, "");
+  return true;
+}
+
+void Backups::serve() {
+  constexpr int64_t kAskUs = 1'000'000;
+  at_current_ = at_next_ = {};
+  seeks_parent_ = true;
+  next_removal_us_ = 0;
   bool records = false;
-  for (int64_t next_ask_us = 0; !is_stopping_.load();) {
+  for (int64_t next_ask_us = 0; goes_on();) {
     if (monotonic_us() >= next_ask_us || (!records && !is_up(recorder_))) {
       records = is_chosen();
       next_ask_us = monotonic_us() + kAskUs;
     }
     records ? record() : stand_by();
-    std::unique_lock lock(mutex_);
-    wake_.wait_for(lock, std::chrono::milliseconds(records ? 25 : 100),
-                   [this] { return is_stopping_.load(); });
+    rest(records ? 25 : 100);
   }
+  end_chains();
+}
+
+void Backups::end_chains() {
+  constexpr int64_t kLastSecondUs = 2'000'000;
   next_.reset();
   // Only a second that has ended can be restored.
   const int64_t last_second = unix_time_ms() / 1000;
-  const int64_t end_us = monotonic_us() + 2 * kAskUs;
+  const int64_t end_us = monotonic_us() + kLastSecondUs;
   while (current_ != nullptr && !current_->end() && current_->last_second() < last_second &&
          monotonic_us() < end_us) {
     std::this_thread::sleep_for(std::chrono::milliseconds(10));
   }
   current_.reset();
-  set(Role::kOff, "");
+  if (staging_ != nullptr) staging_->drain();
+  staging_.reset();
 }
 
 void Backups::stand_by() {
@@ -137,8 +198,11 @@ void Backups::stand_by() {
   // On a full disk, the nodes take turns at failing. The alarm stays until one succeeds.
   if (status().last_second > failed_second_) at_current_ = at_next_ = {};
   // A node that could not take over must be known before it has to.
-  const bool is_there = ::access(directory_.c_str(), W_OK | X_OK) == 0;
-  set(Role::kStandby, is_there ? alarm() : "cannot write in " + directory_.string());
+  std::string error = staging_ == nullptr ? "" : staging_->stand_by();
+  if (::access(directory_.c_str(), W_OK | X_OK) != 0) {
+    error = "cannot write in " + directory_.string();
+  }
+  set(Role::kStandby, error.empty() ? alarm() : error);
 }
 
 std::string Backups::alarm() const {
@@ -224,9 +288,33 @@ void Backups::begin_chains() {
   }
 }
 
+bool Backups::may_stage() {
+  const bool is_writing = current_ != nullptr || next_ != nullptr;
+  if (!is_writing && monotonic_us() < at_current_.next_us) return false;
+  // Otherwise nodes that take turns at failing would pile up chains.
+  if (!is_writing && !staging_->error().empty()) return false;
+  std::string why = staging_->lack_of_room();
+  if (why.empty()) why = staging_->prepare();
+  if (why.empty()) return true;
+  next_.reset();
+  current_.reset();
+  if (goes_on()) note_failure({why}, &at_current_);
+  return false;
+}
+
+int64_t Backups::stored_second(const ChainWriter& chain) const {
+  if (staging_ == nullptr) return chain.last_second();
+  const ChainUpload* upload = staging_->upload_of(chain.folder());
+  return upload == nullptr ? 0 : upload->last_second();
+}
+
+bool Backups::is_storing() const {
+  if (current_ == nullptr || stored_second(*current_) == 0) return false;
+  return staging_ == nullptr || staging_->upload_of(current_->folder())->error().empty();
+}
+
 void Backups::record() {
-  constexpr int64_t kRemovalUs = 60'000'000;
-  if (next_ != nullptr && next_->last_second() != 0 && !next_->end() &&
+  if (next_ != nullptr && stored_second(*next_) != 0 && !next_->end() &&
       (current_ == nullptr || current_->last_second() >= next_->last_second() || current_->end())) {
     current_ = std::move(next_);
     at_next_ = {};
@@ -237,54 +325,40 @@ void Backups::record() {
   for (const auto& [chain, attempts] : {std::pair(&current_, &at_current_), {&next_, &at_next_}}) {
     if (*chain == nullptr) continue;
     const std::optional<ChainWriter::End> end = (*chain)->end();
-    note_second((*chain)->last_second());
+    note_second(stored_second(**chain));
     if (!end) continue;
     chain->reset();
     note_failure(*end, attempts);
   }
-  if (monotonic_us() >= next_removal_us_) {
-    next_removal_us_ = monotonic_us() + kRemovalUs;
-    remove_expired();
+  if (monotonic_us() >= next_removal_us_) remove_expired();
+  if (staging_ == nullptr || may_stage()) begin_chains();
+  std::string error = alarm();
+  if (staging_ != nullptr) {
+    staging_->follow(current_.get(), next_.get());
+    note_second(staging_->last_second());
+    if (error.empty()) error = staging_->error();
   }
-  begin_chains();
-  const std::string error = alarm();
-  const bool is_recording = current_ != nullptr && current_->last_second() != 0;
-  set(error.empty() || is_recording ? Role::kRecorder : Role::kFailing, error);
+  set(error.empty() || is_storing() ? Role::kRecorder : Role::kFailing, error);
 }
 
-// A chain goes when a later, verified RDB file is older than backup.keep, and none builds on it.
-void Backups::remove_expired() const {
-  constexpr auto kAbandoned = std::chrono::hours(48);
-  const int64_t kept_from_s = unix_time_ms() / 1000 - context_.config.backup.keep_s.load();
-  std::string ignored;
-  const std::vector<std::filesystem::path> folders = Chain::folders_in(directory_, &ignored);
-  bool is_covered = false;
-  std::set<std::filesystem::path> needed;
-  if (current_ != nullptr) needed = {current_->ancestors().begin(), current_->ancestors().end()};
-  for (auto folder = folders.rbegin(); folder != folders.rend(); ++folder) {
-    if (next_ != nullptr && *folder == next_->folder()) continue;
-    const bool is_needed =
-        needed.contains(*folder) || (current_ != nullptr && *folder == current_->folder());
-    const std::optional<Chain> chain = Chain::read(*folder, Chain::kFirstLinesBytes);
-    std::error_code error;
-    const auto age = std::filesystem::file_time_type::clock::now() -
-                     std::filesystem::last_write_time(*folder, error);
-    if (!is_needed && (chain ? is_covered : !error && age > kAbandoned)) {
-      // Without its index it is no backup, also if the rest fails.
-      if (std::filesystem::remove(*folder / Chain::kIndexFile, error); !error) {
-        std::filesystem::remove_all(*folder, error);
-      }
-      context_.log.write(error ? LogLevel::kWarning : LogLevel::kNotice,
-                         error ? "an old backup cannot be removed" : "an old backup was removed",
-                         {{"folder", *folder}});
-    } else if (chain && chain->incremental) {
-      for (const Chain& each : chain->ancestors(&ignored).value_or(std::vector<Chain>()))
-        needed.insert(each.folder);
-    } else if (chain && chain->has_seconds() && chain->first_second() <= kept_from_s) {
-      is_covered |=
-          std::filesystem::file_size(*folder / Chain::kBaseFile, error) == chain->base.size;
+void Backups::remove_expired() {
+  constexpr int64_t kRemovalUs = 60'000'000;
+  // Requests to a bucket cost money.
+  constexpr int64_t kBucketRemovalUs = 60 * kRemovalUs;
+  if (staging_ != nullptr) {
+    if (is_storing() && staging_->remove_expired()) {
+      next_removal_us_ = monotonic_us() + kBucketRemovalUs;
     }
+    return;
   }
+  next_removal_us_ = monotonic_us() + kRemovalUs;
+  Retention retention{context_.log, context_.config.backup.keep_s.load()};
+  for (const ChainWriter* chain : {current_.get(), next_.get()}) {
+    if (chain == nullptr) continue;
+    retention.in_use.insert(chain->folder().filename());
+    for (const auto& folder : chain->ancestors()) retention.in_use.insert(folder.filename());
+  }
+  retention.apply(directory_);
 }
 
 }  // namespace dyno

@@ -19,8 +19,11 @@
 // slots from an earlier chain, and copies only the others.
 //
 // A new full backup begins after backup.interval, or when too many incremental ones build on each
-// other. The current chain goes on until the new one can be restored. A chain is deleted when a
-// later full backup is older than backup.keep, and no chain that stays builds on it.
+// other. The current chain goes on until the new one can be restored. retention.h says when chains
+// are deleted.
+//
+// If backup.path names a bucket of S3, the chains are written on the node's own disk, and uploaded
+// as they grow (staging.h).
 //
 // To restore an instant, RestorePoint reads a chain up to there, and the chains that it builds on.
 // src/restore_program.h folds that into keys.
@@ -42,8 +45,11 @@
 #include <thread>
 
 #include "src/backup/chain_writer.h"
+#include "src/backup/s3_access.h"
 
 namespace dyno {
+
+class Staging;
 
 class Backups {
  public:
@@ -58,7 +64,7 @@ class Backups {
   // `refusal` says why the data is not worth saving, if so.
   Backups(const TransferContext& context, ChainWriter::Users users,
           std::function<std::string()> refusal);
-  ~Backups() { stop(); }
+  ~Backups();
 
   // When the node serves.
   void start();
@@ -78,28 +84,44 @@ class Backups {
   };
 
   void run();
+  // False once the node stops, or the settings name another target.
+  [[nodiscard]] bool goes_on() const;
+  void rest(int ms);
+  // False, with the status set, if target_ cannot be used yet.
+  [[nodiscard]] bool open_target();
+  // Makes backups while goes_on().
+  void serve();
+  void end_chains();
   void stand_by();
   [[nodiscard]] bool is_up(NodeIndex node) const;
   [[nodiscard]] std::optional<Status> ask(NodeIndex node);
   // Whether this node is to write chains.
   [[nodiscard]] bool is_chosen();
   void record();
+  // False, with the failure noted, if no chain for a bucket may be written now.
+  [[nodiscard]] bool may_stage();
+  // The newest second that can be restored from it; 0: none yet.
+  [[nodiscard]] int64_t stored_second(const ChainWriter& chain) const;
+  // Whether new seconds reach the target.
+  [[nodiscard]] bool is_storing() const;
   void begin_chains();
   // Nothing if no chain is worth building an incremental backup on.
   [[nodiscard]] std::optional<ChainWriter::Parent> find_parent() const;
   void note_failure(const ChainWriter::End& end, Attempts* attempts);
   [[nodiscard]] std::string alarm() const;
-  void remove_expired() const;
+  void remove_expired();
   void note_second(int64_t second);
   void set(Role role, const std::string& error);
 
   const TransferContext& context_;
   const ChainWriter::Users users_;
   const std::function<std::string()> refusal_;
-  const std::filesystem::path directory_;
   std::atomic<bool> is_stopping_{false};
 
   // For the thread.
+  BackupTarget target_;
+  std::filesystem::path directory_;
+  std::unique_ptr<Staging> staging_;  // Null unless backup.path names a bucket.
   FeedLink link_;
   NodeIndex recorder_ = kNoNode;  // If it is another node.
   std::unique_ptr<ChainWriter> current_;

@@ -23,14 +23,6 @@ constexpr std::string_view kChainMarkNames[] = {"base",    "second", "flush", "u
 // 0 stands for a digit, and f for a hexadecimal one.
 constexpr std::string_view kChainNameShape = "00000000T000000Z-ffffffff";
 
-bool is_chain_name(std::string_view name) {
-  return std::ranges::equal(name, kChainNameShape, [](char ch, char shape) {
-    const bool is_digit = ch >= '0' && ch <= '9';
-    if (shape == 'f') return is_digit || (ch >= 'a' && ch <= 'f');
-    return shape == '0' ? is_digit : ch == shape;
-  });
-}
-
 std::optional<ChainMark> read_chain_tail(const std::filesystem::path& folder) {
   FileSource file(folder / Chain::kTailFile, Chain::kFirstLinesBytes);
   if (!file.fill()) return std::nullopt;
@@ -76,8 +68,16 @@ std::string Chain::new_name(int64_t unix_ms) {
   return name_prefix(unix_ms / 1000) + "-" + draw_feed_id().substr(0, 8);
 }
 
+bool Chain::is_name(std::string_view name) {
+  return std::ranges::equal(name, kChainNameShape, [](char ch, char shape) {
+    const bool is_digit = ch >= '0' && ch <= '9';
+    if (shape == 'f') return is_digit || (ch >= 'a' && ch <= 'f');
+    return shape == '0' ? is_digit : ch == shape;
+  });
+}
+
 std::string ChainMark::file() const {
-  if (kind == Kind::kIncremental) return "sequel";
+  if (kind == Kind::kIncremental) return Chain::kIncrementalFile;
   const std::string number = std::to_string(detail);
   return kind == Kind::kUsers ? "users." + number + ".acl" : "indexes." + number + ".resp";
 }
@@ -116,7 +116,7 @@ std::optional<IncrementalBackup> IncrementalBackup::of(std::string_view bytes) {
   const std::optional<ChainMark> mark = ChainMark::of(words[1].substr(0, words[1].find('\n')));
   const std::optional<uint64_t> seed = parse_uint64(words[3]);
   const uint64_t hash = parse_uint64(words[4]).value_or(UINT64_MAX);
-  if (!is_chain_name(words[0]) || !mark || words[2].size() != kSlotCount ||
+  if (!Chain::is_name(words[0]) || !mark || words[2].size() != kSlotCount ||
       words[2].find_first_not_of("01") != std::string_view::npos || !seed ||
       hash > static_cast<uint64_t>(TokenHash::kDynomite)) {
     return std::nullopt;
@@ -160,7 +160,7 @@ std::vector<std::filesystem::path> Chain::folders_in(const std::filesystem::path
   Listing listing = files_in(directory);
   if (!listing.failure.empty()) *error = directory.string() + ": " + listing.failure;
   std::erase_if(listing.files,
-                [](const auto& path) { return !is_chain_name(path.filename().string()); });
+                [](const auto& path) { return !Chain::is_name(path.filename().string()); });
   std::ranges::sort(listing.files);
   return std::move(listing.files);
 }

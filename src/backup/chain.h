@@ -40,6 +40,10 @@ struct ChainMark {
   [[nodiscard]] std::string line() const;
   // For kUsers, kIndexes and kIncremental.
   [[nodiscard]] std::string file() const;
+  // Its size is that of the commands, and not that of a file of its own.
+  [[nodiscard]] bool is_of_commands() const {
+    return kind == Kind::kSecond || kind == Kind::kFlush || kind == Kind::kEnd;
+  }
   // Without the line feed. Nothing if it is damaged.
   [[nodiscard]] static std::optional<ChainMark> of(std::string_view line);
 
@@ -86,10 +90,12 @@ struct Chain {
   static constexpr char kManifestFile[] = "appendonly.aof.manifest";
   static constexpr char kIndexFile[] = "index";
   static constexpr char kTailFile[] = "tail";
+  static constexpr char kIncrementalFile[] = "sequel";
 
   // Of the chains that were begun in that second.
   [[nodiscard]] static std::string name_prefix(int64_t second);
   [[nodiscard]] static std::string new_name(int64_t unix_ms);
+  [[nodiscard]] static bool is_name(std::string_view name);
   // The folders with such names, oldest first. Nothing, with `error` set, if there is no listing.
   [[nodiscard]] static std::vector<std::filesystem::path> folders_in(
       const std::filesystem::path& directory, std::string* error);

@@ -85,6 +85,24 @@ uint64_t RestorePoint::size() const {
   return sum;
 }
 
+std::optional<int> RestorePoint::flushed_db() const {
+  const ChainMark& end = parts_.back().end;
+  if (end.kind != ChainMark::Kind::kFlush || end.detail < 0) return std::nullopt;
+  return static_cast<int>(end.detail);
+}
+
+std::vector<std::pair<std::filesystem::path, uint64_t>> RestorePoint::files() const {
+  std::vector<std::pair<std::filesystem::path, uint64_t>> all;
+  for (const Part& part : parts_) {
+    if (part.base_size != 0) all.emplace_back(part.folder / Chain::kBaseFile, part.base_size);
+    all.emplace_back(part.folder / Chain::kCommandsFile, part.end.size);
+  }
+  for (const std::optional<ChainMark>& mark : {users_, indexes_}) {
+    if (mark) all.emplace_back(folder() / mark->file(), mark->size);
+  }
+  return all;
+}
+
 std::string RestorePoint::read(const Wanted& wanted, ChangeFold& fold, Extras* extras,
                                const ChangeFold::Progress& progress) const {
   std::string error = damage_;

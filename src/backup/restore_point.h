@@ -9,6 +9,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "src/backup/chain.h"
@@ -33,6 +34,10 @@ class RestorePoint {
   [[nodiscard]] const std::filesystem::path& folder() const { return parts_.back().folder; }
   [[nodiscard]] int64_t until_ms() const { return until_ms_; }
   [[nodiscard]] uint64_t size() const;
+  // The database of the FLUSHDB that it comes just before, if it does.
+  [[nodiscard]] std::optional<int> flushed_db() const;
+  // Those that read() reads, each with the bytes that it needs.
+  [[nodiscard]] std::vector<std::pair<std::filesystem::path, uint64_t>> files() const;
   // Reads and checks all its files. Returns the error.
   [[nodiscard]] std::string read(const Wanted& wanted, ChangeFold& fold, Extras* extras,
                                  const ChangeFold::Progress& progress) const;
@@ -65,6 +70,8 @@ class BackupListing {
  public:
   // Returns the error.
   [[nodiscard]] std::string read(const std::filesystem::path& directory);
+  // Instead of that, oldest first.
+  void add(Chain chain) { chains_.push_back(std::move(chain)); }
 
   // A line for each chain, and for each flush and damage in it.
   [[nodiscard]] std::string text() const;

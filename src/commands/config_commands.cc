@@ -39,14 +39,18 @@ void config_get(Context& c) {
   }
 }
 
+bool is_protected_setting(const Config& config, std::string_view name) {
+  if (name == "backup.path" || name.starts_with("backup.s3_")) return config.backup.is_protected;
+  return name == "rdb.filename" || name == "storage.path";
+}
+
 void config_set(Context& c) {
   if (c.args.size() % 2 != 0) return c.error(errors::kSyntax);
   std::vector<ConfigTable::Pair> pairs;
   for (size_t i = 2; i < c.args.size(); i += 2) pairs.emplace_back(c.args[i], c.args[i + 1]);
   const auto& parts = parts_of<ConfigFamily>(c);
   for (const auto& [name, value] : pairs) {
-    const std::string_view setting = parts.config_table.name_in_file(name);
-    if ((setting == "rdb.filename" || setting == "storage.path") &&
+    if (is_protected_setting(parts.config, parts.config_table.name_in_file(name)) &&
         !has_access(c, parts.config.client.enable_protected_configs)) {
       return c.error("ERR CONFIG SET failed (possibly related to argument '" + name +
                      "') - can't set protected config");

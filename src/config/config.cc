@@ -260,6 +260,8 @@ bool ConfigTable::is_shared(std::string_view name) const {
                                                       "timeseries."};
   const ConfigRow* const row = find(name);
   if (row == nullptr || row->change != ConfigChange::kLive || row->sensitive) return false;
+  // No client of another node can divert the backups that a node's own configuration asks for.
+  if (row->name.starts_with("backup.")) return !is_given("backup.path") && !is_given(row->name);
   return std::ranges::any_of(kSharedHeads,
                              [row](auto head) { return row->name.starts_with(head); });
 }

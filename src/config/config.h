@@ -249,6 +249,15 @@ struct Config {
     ConfigText path;  // empty: none
     std::atomic<int64_t> interval_s{0};
     std::atomic<int64_t> keep_s{0};
+    ConfigText s3_endpoint;  // src/backup/s3_access.h reads these five
+    ConfigText s3_region;
+    ConfigText s3_credentials_file;
+    ConfigText s3_ca_file;
+    ConfigText s3_encryption_key_file;
+    std::atomic<int64_t> s3_upload_interval_s{0};
+    // No setting: the node has started with backups, or they have worked since. From then on, a
+    // client needs client.enable_protected_configs to stop or divert them.
+    std::atomic<bool> is_protected{false};
   } backup;
 
   struct Followers {

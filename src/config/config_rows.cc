@@ -173,8 +173,8 @@ void add_client_buffer_rows(std::vector<ConfigRow>& rows, Config::Client& client
         .shape = one_of(kGuardedAccessNames),
         .fallback = "no",
         .number = bind(client.enable_protected_configs),
-        .doc = "Who may change with CONFIG SET which file the node writes (dbfilename): nobody, "
-               "everybody, or clients from this machine."},
+        .doc = "Who may change with CONFIG SET which file the node writes (dbfilename), or where "
+               "working backups go: nobody, everybody, or clients from this machine."},
        {.name = "client.rename_commands",
         .shape = {.kind = ConfigKind::kList},
         .fallback = "",

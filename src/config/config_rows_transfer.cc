@@ -46,6 +46,23 @@ std::optional<ConfigRefusal> check_import_source(const std::string&, std::string
   return std::nullopt;
 }
 
+std::optional<ConfigRefusal> expect_form(bool has_it, const std::string& form) {
+  return has_it ? std::nullopt : std::optional(ConfigRefusal{"expected " + form, form});
+}
+
+std::optional<ConfigRefusal> check_backup_path(const std::string&, std::string& text) {
+  return expect_form(!names_bucket(text) || parse_bucket_url(text),
+                     std::string("a directory, or ") + kBucketUrlForm);
+}
+
+std::optional<ConfigRefusal> check_s3_endpoint(const std::string&, std::string& text) {
+  return expect_form(text.empty() || is_s3_endpoint(text), kS3EndpointForm);
+}
+
+std::optional<ConfigRefusal> check_s3_region(const std::string&, std::string& text) {
+  return expect_form(text.empty() || is_s3_name(text), kS3RegionForm);
+}
+
 ConfigRow live_text(std::string_view name, std::string_view alias, ConfigText& text,
                     ConfigCheck check, std::string_view doc) {
   return {.name = name,
@@ -145,19 +162,42 @@ void add_import_rows(std::vector<ConfigRow>& rows, Config::Import& import) {
                "the first one ends the import with an error."}});
 }
 
+void add_s3_rows(std::vector<ConfigRow>& rows, Config::Backup& backup) {
+  rows.insert(
+      rows.end(),
+      {live_text("backup.s3_endpoint", "backup-s3-endpoint", backup.s3_endpoint, check_s3_endpoint,
+                 "URL of the store. Empty: AWS_ENDPOINT_URL_S3 or AWS_ENDPOINT_URL."),
+       live_text("backup.s3_region", "backup-s3-region", backup.s3_region, check_s3_region,
+                 "Region of the bucket. Empty: AWS_REGION, AWS_DEFAULT_REGION or us-east-1."),
+       live_text("backup.s3_credentials_file", "backup-s3-credentials-file",
+                 backup.s3_credentials_file, nullptr,
+                 "A credentials file of AWS' tools. Empty: AWS_ACCESS_KEY_ID and its companions, "
+                 "or else AWS_SHARED_CREDENTIALS_FILE."),
+       live_text("backup.s3_ca_file", "backup-s3-ca-file", backup.s3_ca_file, nullptr,
+                 "PEM file with the CA of the store. Empty: AWS_CA_BUNDLE, or the system's."),
+       live_text("backup.s3_encryption_key_file", "backup-s3-encryption-key-file",
+                 backup.s3_encryption_key_file, nullptr,
+                 "File with a key of 64 hexadecimal digits, which encrypts the uploads. Empty: "
+                 "none."),
+       {.name = "backup.s3_upload_interval",
+        .alias = "backup-s3-upload-interval",
+        .shape = duration(ConfigUnit::kSeconds, 1, 600),
+        .fallback = "5",
+        .change = ConfigChange::kLive,
+        .number = bind(backup.s3_upload_interval_s),
+        .doc = "Time between uploads of the newest writes."}});
+}
+
 void add_backup_rows(std::vector<ConfigRow>& rows, Config& config) {
   // In the order of Config::Followers::Modules.
   static constexpr std::array<std::string_view, 4> kModules = {"refuse", "send", "omit",
                                                                "send_all"};
   rows.insert(
       rows.end(),
-      {{.name = "backup.path",
-        .alias = "backup-path",
-        .shape = {.kind = ConfigKind::kText},
-        .fallback = "",
-        .text = &config.backup.path,
-        .doc = "Existing directory for the backups of this ring, and of no other. One of the nodes "
-               "that have the setting writes there. Empty: none."},
+      {live_text(
+           "backup.path", "backup-path", config.backup.path, check_backup_path,
+           "Existing directory, or s3://BUCKET/PREFIX, for the backups of this ring and of no "
+           "other. One of the nodes that have the setting writes there. Empty: none."),
        {.name = "backup.interval",
         .alias = "backup-interval",
         .shape = duration(ConfigUnit::kSeconds, 1, kInt32Max),
@@ -170,8 +210,11 @@ void add_backup_rows(std::vector<ConfigRow>& rows, Config& config) {
         .shape = duration(ConfigUnit::kSeconds, 1, kInt32Max),
         .fallback = "604800",
         .number = bind(config.backup.keep_s),
-        .doc = "How far back a restore can go. No client can shorten it."},
-       {.name = "followers.modules",
+        .doc = "How far back a restore can go. No client can shorten it."}});
+  add_s3_rows(rows, config.backup);
+  rows.insert(
+      rows.end(),
+      {{.name = "followers.modules",
         .alias = "followers-modules",
         .shape = one_of(kModules),
         .fallback = "refuse",

@@ -58,6 +58,7 @@ bool is_configured(const ConfigTable& table, std::string_view name) {
 
 // It counts as a kDefault.
 bool is_further(const ConfigTable& table, std::string_view name) {
+  if (table.name_in_file(name).starts_with("backup.")) return true;
   return table.is_shared(name) && std::ranges::count(kShared, name, &Shared::name) == 0;
 }
 

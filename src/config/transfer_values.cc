@@ -44,4 +44,32 @@ bool names_no_source(std::string_view text) {
          (words.size() == 2 && is_word(words[0], "NO") && is_word(words[1], "ONE"));
 }
 
+bool names_bucket(std::string_view path) {
+  return path.find("://") != path.npos;
+}
+
+bool is_s3_name(std::string_view name) {
+  constexpr std::string_view kAllowed =
+      "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789._-";
+  return name.find_first_not_of(kAllowed) == name.npos && name.find_first_not_of('.') != name.npos;
+}
+
+std::optional<BucketPlace> parse_bucket_url(std::string_view url) {
+  constexpr std::string_view kScheme = "s3://";
+  if (!url.starts_with(kScheme)) return std::nullopt;
+  const std::vector<std::string_view> names = plain_words(url.substr(kScheme.size()), "/");
+  if (names.empty() || !std::ranges::all_of(names, is_s3_name)) return std::nullopt;
+  BucketPlace place{std::string(names[0]), ""};
+  for (size_t i = 1; i < names.size(); ++i) place.prefix.append(names[i]).append("/");
+  return place;
+}
+
+bool is_s3_endpoint(std::string_view url) {
+  if (!url.starts_with("https://") && !url.starts_with("http://")) return false;
+  url.remove_prefix(url.find("//") + 2);
+  if (url.ends_with('/')) url.remove_suffix(1);
+  const std::vector<std::string_view> parts = plain_words(url, "[:]");
+  return !parts.empty() && std::ranges::all_of(parts, is_s3_name);
+}
+
 }  // namespace dyno

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The values of rdb.save and import.source, in the syntax of Redis.
+// The values of rdb.save and import.source, in the syntax of Redis, and those that name a bucket.
 #pragma once
 
 #include <cstdint>
@@ -33,5 +33,24 @@ struct SourceAddress {
 [[nodiscard]] std::optional<SourceAddress> parse_source_address(std::string_view text);
 // Empty, or "no one".
 [[nodiscard]] bool names_no_source(std::string_view text);
+
+struct BucketPlace {
+  std::string bucket;
+  std::string prefix;  // Empty, or it ends with a slash.
+};
+
+// These follow "expected".
+inline constexpr char kBucketUrlForm[] =
+    "s3://BUCKET/PREFIX, with names of letters, digits, '.', '_' and '-'";
+inline constexpr char kS3EndpointForm[] =
+    "the store's address, as https://HOST or http://HOST:PORT";
+inline constexpr char kS3RegionForm[] = "a name such as eu-central-1";
+
+// It is meant as a URL, and not as a directory.
+[[nodiscard]] bool names_bucket(std::string_view path);
+[[nodiscard]] std::optional<BucketPlace> parse_bucket_url(std::string_view url);
+[[nodiscard]] bool is_s3_endpoint(std::string_view url);
+// Of a bucket, a region, or a part of a prefix. It needs no escapes in a URL.
+[[nodiscard]] bool is_s3_name(std::string_view name);
 
 }  // namespace dyno

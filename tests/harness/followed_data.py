@@ -3,13 +3,14 @@
 instant, and the programs that list and restore backups.
 """
 
+import os
 import random
 import subprocess
 import threading
 
 import local_ring
 import resp_client
-from moved_data import await_true
+from moved_data import Dyno, RingNode, await_true
 from resp_client import Error
 from tally import ALLOWANCE, PATIENCE
 
@@ -105,3 +106,34 @@ def await_backup(server):
     second = int(server.must("TIME")[0])
     await_true(server.info, lambda: restorable(server) >= second)
     return restorable(server)
+
+
+def recorders(ring):
+    roles = [node.process.poll() is None and RingNode(node).info()["backup_role"]
+             for node in ring.nodes]
+    return [number for number, role in enumerate(roles) if role == "recorder"]
+
+
+def add_ballast(server, keys=3000):
+    """A smaller backup gets no incremental one."""
+    with server.client() as client:
+        client.pipeline([["SET", "ballast:%d" % n, os.urandom(500)] for n in range(keys)])
+
+
+class OnSmallDisk(Dyno):
+    """It has a file system of its own in `mounted`."""
+
+    UNSHARE = ["unshare", "--mount", "--user", "--map-root-user"]
+    MOUNT = ["sh", "-c", 'mount -t tmpfs -o size=4m none "$0" && exec "$@"']
+
+    def __init__(self, mounted, *flags, folder=None):
+        super().__init__(*flags, folder=folder)
+        self.mounted = mounted
+
+    @classmethod
+    def is_possible(cls, folder):
+        words = cls.UNSHARE + cls.MOUNT + [folder, "true"]
+        return subprocess.run(words, capture_output=True, check=False).returncode == 0
+
+    def words(self):
+        return self.UNSHARE + self.MOUNT + [self.mounted] + super().words()

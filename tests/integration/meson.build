@@ -33,6 +33,7 @@ foreach name : [
   'arrays_bitmaps',
   'atomicity',
   'backups',
+  'bucket_backups',
   'busy_scripts',
   'clients',
   'commands_page',

@@ -96,7 +96,10 @@ LIBRARIES = {
     r"<geos": r"engine/search/schema/geoshape\.cc",
     r"<unicode/": r"engine/search/schema/chinese\.cc",
     r"<(lz4|zstd)": r"protocol/(compression|decompressor)\.cc",
-    r"<openssl/": r"(src/os|bench/load)/tls_stream\.cc|(src/acl/secrets|engine/script/sha1)\.cc",
+    r"<openssl/": r"(src/os|bench/load)/tls_stream\.cc|(src/acl/secrets|engine/script/sha1)\.cc"
+    r"|src/backup/block_cipher\.cc",
+    r"<curl/": r"src/backup/bucket\.cc",
+    r"<expat": r"src/backup/xml_fields\.cc",
     r"<(lua|lualib|lauxlib)\.h": r"engine/script/lua_\w+\.cc",
 }
 

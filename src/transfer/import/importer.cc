@@ -2,6 +2,7 @@
 #include "src/transfer/import/importer.h"
 
 #include <algorithm>
+#include <set>
 #include <utility>
 
 #include "engine/base/held_deadline.h"
@@ -23,6 +24,26 @@ namespace {
 // The most that proto-max-bulk-len can be.
 constexpr size_t kImportedValueBytesMax = size_t{512} << 20;
 
+// For the commands of FT._DUMP. An index that exists also keeps its synonyms and aliases.
+CallNode keeping_definitions(CallNode call) {
+  return [call = std::move(call), kept = std::set<std::string>()](
+             std::vector<std::string_view> words) mutable -> std::optional<std::string> {
+    constexpr char kOk[] = "+OK\r\n";
+    if (words[0] == "FT.DICTADD") {
+      const std::optional<std::string> known = call({"FT.DICTDUMP", words[1]});
+      return known && known->starts_with("*0") ? call(words) : known;
+    }
+    const bool creates = words[0] == "FT._CREATEIFNX";
+    const bool is_alias = words[0] == "FT._ALIASADDIFNX";
+    if (kept.contains(std::string(words[is_alias ? 2 : 1]))) return kOk;
+    if (creates || is_alias) words[0] = creates ? "FT.CREATE" : "FT.ALIASADD";
+    std::optional<std::string> reply = call(words);
+    if (!reply || !reply->ends_with(" already exists\r\n")) return reply;
+    if (creates) kept.emplace(words[1]);
+    return kOk;
+  };
+}
+
 }  // namespace
 
 Importer::Importer(ServerLink& node, const CommandTable& commands, Options options,
@@ -39,6 +60,12 @@ bool Importer::begin() {
   const std::optional<NodeFacts> facts = begin_transfer(link_);
   if (!facts) return pipeline_.fail(link_.error(), /*is_transient=*/true);
   facts_ = *facts;
+  if (options_.keeps_existing) {
+    pipeline_.allow_busy_keys();
+    // Only at their own level is it ordered with the writes of applications, also in a failover.
+    if (facts_.is_ring && !pipeline_.must({"CLIENT", "CONSISTENCY", "WRITE", "DEFAULT"}))
+      return false;
+  }
   evictions_before_ = count_evictions().value_or(0);
   return failure().why.empty();
 }
@@ -60,7 +87,8 @@ bool Importer::forget_source() {
 }
 
 bool Importer::define(const IndexCommands& commands) {
-  const auto call = [this](const auto& words) { return pipeline_.call(words); };
+  CallNode call = [this](const auto& words) { return pipeline_.call(words); };
+  if (options_.keeps_existing) call = keeping_definitions(std::move(call));
   const std::optional<std::string> error = create_indexes(commands, call, omissions_);
   return error && passes(*error);
 }
@@ -112,8 +140,8 @@ bool Importer::add_key(const RdbRecord& record) {
   const std::string deadline = std::to_string(deadline_ms);
   const bool has_frequency = record.frequency >= 0;
   const std::string use = std::to_string(has_frequency ? record.frequency : record.idle_s);
-  std::vector<std::string_view> words = {"RESTORE", record.name, deadline,
-                                         payload_,  "REPLACE",   "ABSTTL"};
+  std::vector<std::string_view> words = {"RESTORE", record.name, deadline, payload_, "ABSTTL"};
+  if (!options_.keeps_existing) words.emplace_back("REPLACE");
   if (has_frequency || record.idle_s >= 0)
     words.insert(words.end(), {has_frequency ? "FREQ" : "IDLETIME", use});
   if (record.is_never_evicted) words.emplace_back("BLESSED");
@@ -125,6 +153,17 @@ bool Importer::add_library(std::string_view code) {
     warn_("functions are imported to this node only, since ring.scope is not \"ring\"");
   }
   note(KeyLedger::kLibraries, read_library_shebang(code).name, /*is_timed=*/false);
+  if (options_.keeps_existing) {
+    const std::string_view words[] = {"FUNCTION", "LOAD", code};
+    const std::optional<std::string> reply = pipeline_.call(words);
+    if (!reply || !reply->ends_with(" already exists\r\n"))
+      return reply && pipeline_.check(words, *reply);
+    if (!reply->starts_with("-ERR Library ")) {
+      warn_("the library " + std::string(read_library_shebang(code).name) +
+            " is left out: " + reply_line(*reply));
+    }
+    return true;
+  }
   return pipeline_.set_repeatable(true) && pipeline_.add({"FUNCTION", "LOAD", "REPLACE", code}) &&
          pipeline_.settle();
 }

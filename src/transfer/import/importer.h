@@ -36,6 +36,9 @@ class Importer {
     bool finds_held_deadlines = false;
     // Needed for writes on a ring, and unless it owns all data.
     KeyLedger* ledger = nullptr;
+    // add() leaves the keys, libraries, indexes, aliases and dictionaries alone that the node has.
+    // It writes at the ring's own level then.
+    bool keeps_existing = false;
   };
 
   Importer(ServerLink& node, const CommandTable& commands, Options options, Omissions& omissions,
@@ -63,6 +66,8 @@ class Importer {
   [[nodiscard]] const NodeFacts& node() const { return facts_; }
   // Keys of snapshots.
   [[nodiscard]] int64_t key_count() const { return key_count_; }
+  // Those of them that the node had already. REQUIRES: Options::keeps_existing, and settle().
+  [[nodiscard]] int64_t kept_count() const { return pipeline_.busy_keys(); }
   // By this node since begin(); nothing if it does not tell.
   [[nodiscard]] std::optional<int64_t> count_evictions();
 

@@ -88,6 +88,10 @@ bool WritePipeline::read_replies(const Batch& batch) {
     const std::optional<std::string_view> reply = link_.read_reply();
     if (!reply) return fail_with_link();
     if (first_error_of(*reply).empty()) continue;
+    if (allows_busy_keys_ && reply->starts_with("-BUSYKEY")) {
+      ++busy_keys_;
+      continue;
+    }
     std::string_view request;
     for (; parsed <= i; ++parsed) {
       parser.next();

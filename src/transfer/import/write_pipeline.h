@@ -34,6 +34,9 @@ class WritePipeline {
   // repeated for a while if the node cannot take them.
   [[nodiscard]] bool set_repeatable(bool is_repeatable);
   [[nodiscard]] bool select(uint64_t db);
+  // From now on, the error BUSYKEY is only counted.
+  void allow_busy_keys() { allows_busy_keys_ = true; }
+  [[nodiscard]] int64_t busy_keys() const { return busy_keys_; }
 
   [[nodiscard]] bool add(Words words);
   [[nodiscard]] bool add(std::initializer_list<std::string_view> words) {
@@ -73,6 +76,8 @@ class WritePipeline {
   Batch refused_;  // To be repeated.
   int64_t repeating_since_us_ = 0;
   bool is_repeatable_ = false;
+  bool allows_busy_keys_ = false;
+  int64_t busy_keys_ = 0;
   uint64_t db_ = 0;
   uint64_t highest_db_ = 0;  // That the node is known to have.
   ImportFailure failure_;

@@ -4,20 +4,22 @@
 
 import calendar
 import glob
+import itertools
 import os
 import re
 import shutil
 import signal
-import subprocess
 import tempfile
+import threading
 import time
 import unittest
 
 import changing_ring
 import local_ring
 import moved_data
-from followed_data import (RING, Transfers, await_backup, must_restore, open_accounts,
-                           require_one_instant, restorable, restore, run_program)
+from followed_data import (RING, OnSmallDisk, Transfers, add_ballast, await_backup, must_restore,
+                           open_accounts, recorders, require_one_instant, restorable, restore,
+                           run_program)
 from local_ring import DiskRing, Ring
 from moved_data import (LIBRARY, Dyno, Redis, RingNode, WritingLoad, all_data, await_true, download,
                         fill, require_same)
@@ -30,32 +32,6 @@ def flip_byte(path, offset):
         byte = file.read(1)
         file.seek(offset)
         file.write(bytes([byte[0] ^ 1]))
-
-
-def recorders(ring):
-    roles = [node.process.poll() is None and RingNode(node).info()["backup_role"]
-             for node in ring.nodes]
-    return [number for number, role in enumerate(roles) if role == "recorder"]
-
-
-def add_ballast(server, keys=3000):
-    """A smaller backup gets no incremental one."""
-    with server.client() as client:
-        client.pipeline([["SET", "ballast:%d" % n, os.urandom(500)] for n in range(keys)])
-
-
-class OnSmallDisk(Dyno):
-    """It has a file system of its own in `mounted`."""
-
-    UNSHARE = ["unshare", "--mount", "--user", "--map-root-user"]
-    MOUNT = ["sh", "-c", 'mount -t tmpfs -o size=4m none "$0" && exec "$@"']
-
-    def __init__(self, mounted, *flags):
-        super().__init__(*flags)
-        self.mounted = mounted
-
-    def words(self):
-        return self.UNSHARE + self.MOUNT + [self.mounted] + super().words()
 
 
 class FolderTest(unittest.TestCase):
@@ -258,8 +234,7 @@ class ChainTest(FolderTest):
 
     @heavy
     def test_a_full_disk_harms_nothing(self):
-        words = OnSmallDisk.UNSHARE + OnSmallDisk.MOUNT + [self.backups, "true"]
-        if subprocess.run(words, capture_output=True, check=False).returncode != 0:
+        if not OnSmallDisk.is_possible(self.backups):
             self.skipTest("no mounts of one's own")
         with OnSmallDisk(self.backups, self.setting) as node:
             self.backups = "/proc/%d/root%s" % (node.process.pid, self.backups)
@@ -382,6 +357,90 @@ class ChainTest(FolderTest):
             self.assertEqual(done.returncode, 0, done.stderr)
             self.require_file_of_one_instant()
         print("%d seconds of %d were restored" % (len(seconds), seconds[-1] - first + 1))
+
+
+class AbsentTest(FolderTest):
+    def undo_flush(self, node):
+        done = restore(self.backups, "before-flush", node, "--absent")
+        self.assertEqual(done.returncode, 0, done.stderr)
+        return done
+
+    def flush(self, node, *commands):
+        await_backup(node)
+        with node.client() as client:
+            client.pipeline(commands)
+        await_true(self.listing, lambda: commands[-1][0] in self.listing())
+
+    def test_what_exists_is_left_alone(self):
+        with Dyno(self.setting) as node, node.client() as client:
+            def run(*lines):
+                return [client.must(*line.split()) for line in lines]
+
+            await_backup(node)
+            for name in "lost", "renewed":
+                client.must("FUNCTION", "LOAD", LIBRARY % (name, name, 1))
+                run("RPUSH list:%s a" % name, "RPUSH list:%s b" % name, "EXPIRE list:%s 999" % name,
+                    "FT.CREATE %s SCHEMA old TEXT" % name, "FT.SYNUPDATE %s g a b" % name,
+                    "FT.ALIASADD alias:%s lost" % name, "FT.DICTADD %s old" % name)
+            await_backup(node)
+            self.flush(node, ["FLUSHALL"])
+            run("FUNCTION FLUSH", "FT.DICTDEL lost old", "FT.DICTDEL renewed old",
+                "RPUSH list:renewed new", "FT.CREATE renewed SCHEMA new TEXT",
+                "FT.ALIASADD alias:renewed renewed", "FT.DICTADD renewed new")
+            client.must("FUNCTION", "LOAD", LIBRARY % ("renewed", "renewed", 2))
+            done = self.undo_flush(node)
+            self.assertRegex(done.stdout, "restored 1 keys .*; 1 more exist")
+            self.assertNotIn("exists", done.stderr)
+            self.assertEqual(
+                run("LRANGE list:lost 0 -1", "FCALL lost 0", "FT.ALIASLIST lost",
+                    "FT.DICTDUMP lost"), [[b"a", b"b"], 1, [b"alias:lost"], [b"old"]])
+            self.assertGreater(client.must("TTL", "list:lost"), 0)
+            self.assertIn(b"a", client.must("FT.SYNDUMP", "lost"))
+            self.assertEqual(
+                run("LRANGE list:renewed 0 -1", "TTL list:renewed", "FCALL renewed 0",
+                    "FT.ALIASLIST renewed", "FT.DICTDUMP renewed", "FT.SYNDUMP renewed"),
+                [[b"new"], -1, 2, [b"alias:renewed"], [b"new"], []])
+
+            run("SELECT 3", "SET k 1")
+            self.flush(node, ["SELECT", 3], ["FLUSHDB"])
+            node.must("DEL", "list:lost")
+            self.assertIn("restored 1 keys of database 3", self.undo_flush(node).stdout)
+            self.assertEqual(node.must("EXISTS", "list:lost"), 0)
+
+    def test_a_flush_is_undone_under_a_running_application(self):
+        keys = ["k%d" % number for number in range(3000)]
+        with Ring(base=RING, options=[self.setting]) as ring:
+            node, other = RingNode(ring.nodes[0]), RingNode(ring.nodes[-1])
+            await_backup(node)
+            with node.client() as client:
+                client.pipeline([["RPUSH", key, part] for part in ("a", "b") for key in keys])
+            node.must("FT.CREATE", "named", "SCHEMA", "name", "TEXT")
+            await_true("the index is noted", lambda: glob.glob(self.backups + "/*/indexes.*.resp"))
+            self.flush(node, ["FLUSHALL"])
+            pushes, ends = dict.fromkeys(keys, 0), threading.Event()
+
+            def push():
+                with other.client() as client:
+                    for key in itertools.takewhile(lambda _: not ends.is_set(),
+                                                   itertools.cycle(keys[::2])):
+                        client.must("RPUSH", key, "new")
+                        pushes[key] += 1
+
+            application = threading.Thread(target=push)
+            application.start()
+            try:
+                await_true("it writes", lambda: pushes[keys[0]])
+                self.undo_flush(node)
+            finally:
+                ends.set()
+                application.join()
+            with node.client() as client:
+                lists = client.pipeline([["LRANGE", key, 0, -1] for key in keys])
+            self.assertEqual(set(lists[0]), {b"new"})
+            for key, found in zip(keys, lists):
+                new = [b"new"] * pushes[key]
+                self.assertIn(found, [[b"a", b"b"] + new] + ([new] if new else []), key)
+            await_true("the index is back", lambda: other.must("FT._LIST") == [b"named"])
 
 
 class IncrementalTest(FolderTest):
