@@ -116,7 +116,7 @@ Server::Server(Config& config, ConfigTable& config_table, Limits& limits, RingMe
       threads_({config, log_, executor_, acl_, clients_, client_log_, pause_, channels_,
                 reporter_.monitors(), reporter_.stats(), reporter_.slow_log(),
                 reporter_.large_commands(), tracking_, housekeeping_, replica_mode_, fence_,
-                index_keeper_.get()}),
+                sentinel_.hold(), index_keeper_.get()}),
       listener_(config, log_, certificates_,
                 [this](AcceptedSocket socket) { accept_client(std::move(socket)); }),
       systemd_([this](const std::string& why) {
@@ -349,6 +349,18 @@ Server::Stay Server::stay_for_replicas() {
   return is_aborted ? Stay::kAborted : Stay::kOver;
 }
 
+void Server::see_clients_off() {
+  if (ring_->topology()->is_single_replica() || clients_.count() == 0) return;
+  const std::shared_ptr<const ClusterMap> map = ring_->cluster_map();
+  // Some libraries reload their map after MOVED, but not after a failed connection.
+  const bool redirects = config_.ring.redirects() && map != nullptr && map->has_slots(map->self());
+  const int64_t stay_us = redirects ? 2 * ClusterMap::kSettleUs : sentinel_.moving_time_us();
+  if (stay_us == 0) return;
+  ring_->wish(NodeState::kLeaving);
+  const int64_t end_us = monotonic_us() + stay_us;
+  (void)listener_.run([&] { return monotonic_us() >= end_us || clients_.count() == 0; });
+}
+
 void Server::wake_ring() {
   resume_watch_ =
       std::make_unique<ResumeWatch>(fence_, *ring_, [this] { threads_.resume_paused(); });
@@ -422,6 +434,7 @@ int Server::serve(Daemon& daemon) {
     backups_->stop();
     transfers_->stop();
     systemd_.stop();
+    if (ring_ != nullptr && stay == Stay::kOver && !shutdown_.is_urgent()) see_clients_off();
     listener_.yield_interrupt();
     if (ring_ != nullptr) ring_->drain(/*hurries=*/stay == Stay::kHurried);
   }

@@ -105,6 +105,8 @@ class Server {
   // Serves on while replicas copy their data from this node.
   enum class Stay : uint8_t { kOver, kHurried, kAborted };
   [[nodiscard]] Stay stay_for_replicas();
+  // Leaves its work to other nodes, and serves on until clients can have learned of that.
+  void see_clients_off();
   [[nodiscard]] std::optional<std::string> open_catalog();
   // Clients wait until the node knows the users of the ring.
   void await_catalog();
@@ -141,7 +143,7 @@ class Server {
   Channels channels_;
   Notifications notifications_;
   Tracking tracking_;
-  Sentinel sentinel_{config_, channels_, run_id_};
+  Sentinel sentinel_{config_, channels_, clients_, run_id_};
   Housekeeping housekeeping_;
   std::unique_ptr<RingNode> ring_node_;
   LatePointer<RingNode> ring_;

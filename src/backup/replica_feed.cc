@@ -29,9 +29,10 @@ StreamForm stream_form_for(ReplicaModules modules) {
 }  // namespace
 
 ReplicaFeed::ReplicaFeed(const TransferContext& context, uint64_t client, std::string address,
-                         RdbFormat format)
+                         RdbFormat format, bool is_of_shard)
     : context_(context),
       format_(format),
+      is_of_shard_(is_of_shard),
       modules_(context.config.followers.modules.load()),
       stream_(format, stream_form_for(modules_)),
       pipe_(std::in_place, context.clients, client, is_stopping_),
@@ -110,12 +111,13 @@ std::string ReplicaFeed::add(std::string_view changes) {
 
 void ReplicaFeed::run() {
   const std::string address = status().address;
-  NodeFeed feed(context_, [this, next_sign_us = monotonic_us() + kRedisReplicaSignUs]() mutable {
+  const auto goes_on = [this, next_sign_us = monotonic_us() + kRedisReplicaSignUs]() mutable {
     if (is_stopping_.load()) return false;
     if (monotonic_us() < next_sign_us || status().has_file) return true;
     next_sign_us = monotonic_us() + kRedisReplicaSignUs;
     return is_sending_file_ || pipe_->offer("\n") != ClientPipe::Offer::kGone;
-  });
+  };
+  NodeFeed feed(context_, goes_on, {.is_of_shard = is_of_shard_});
   const Feed::Sink sink = [this](int64_t, std::string_view changes) { return add(changes); };
   std::string why = send_instant(feed, sink);
   AuditLog(context_.log).write_end(AuditTopic::kExport, "RDB file for a follower", address, why);

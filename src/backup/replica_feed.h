@@ -31,7 +31,7 @@ class ReplicaFeed {
   };
 
   ReplicaFeed(const TransferContext& context, uint64_t client, std::string address,
-              RdbFormat format);
+              RdbFormat format, bool is_of_shard);
   ~ReplicaFeed();
 
   [[nodiscard]] const std::string& id() const { return id_; }
@@ -56,6 +56,7 @@ class ReplicaFeed {
 
   const TransferContext& context_;
   const RdbFormat format_;
+  const bool is_of_shard_;
   const Config::Followers::Modules modules_;
   const std::string id_ = draw_feed_id();
   std::atomic<bool> is_stopping_{false};

@@ -15,7 +15,7 @@ void ReplicaFeeds::note_version(uint64_t client, std::string_view version) {
 }
 
 std::string ReplicaFeeds::begin(uint64_t client, const std::string& address, std::string_view id,
-                                int64_t offset) {
+                                int64_t offset, bool is_of_shard) {
   constexpr size_t kFeedsMax = 8;
   // A Redis replica asks again every second, and only a scan finds the keys of modules.
   constexpr int64_t kRefusalUs = 10'000'000;
@@ -47,7 +47,7 @@ std::string ReplicaFeeds::begin(uint64_t client, const std::string& address, std
   }
   const bool is_valkey9 = config.rdb.format == RdbFormat::kAuto && of_valkey9_.contains(client);
   const RdbFormat format = is_valkey9 ? RdbFormat::kValkey9 : config.rdb.format.load();
-  if (feeds_.emplace_back(context_, client, address, format).has_thread()) {
+  if (feeds_.emplace_back(context_, client, address, format, is_of_shard).has_thread()) {
     return ++counts_.full_syncs, "";
   }
   feeds_.pop_back();

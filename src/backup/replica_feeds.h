@@ -27,9 +27,9 @@ class ReplicaFeeds {
 
   // Only Valkey tells its version.
   void note_version(uint64_t client, std::string_view version);
-  // Another thread answers the client. Returns why it does not.
+  // Another thread answers the client. Returns why it does not. See FeedOptions for the last.
   [[nodiscard]] std::string begin(uint64_t client, const std::string& address, std::string_view id,
-                                  int64_t offset);
+                                  int64_t offset, bool is_of_shard);
   void acknowledge(uint64_t client, int64_t offset);
   void stop();
 

@@ -250,6 +250,11 @@ size_t Channels::count(ChannelKind kind) const {
   return names_here_[index_of(kind)];
 }
 
+bool Channels::is_heard_in_ring(ChannelKind kind, std::string_view name) const {
+  std::shared_lock lock(mutex_);
+  return names(kind).find(name) != names(kind).end();
+}
+
 size_t Channels::count_in_ring(ChannelKind kind) const {
   std::shared_lock lock(mutex_);
   return names(kind).size();

@@ -87,6 +87,7 @@ class Channels {
   // monotonic clock. False if nobody listens at all.
   bool close_listeners(Missed missed, int64_t before_us);
 
+  [[nodiscard]] bool is_heard_in_ring(ChannelKind kind, std::string_view name) const;
   // The names that anybody in the ring listens to. The next three are of this node's clients.
   [[nodiscard]] size_t count_in_ring(ChannelKind kind) const;
   [[nodiscard]] size_t count(ChannelKind kind) const;

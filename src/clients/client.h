@@ -29,6 +29,7 @@
 #include "src/clients/channels.h"
 #include "src/clients/led_command.h"
 #include "src/clients/pending_replies.h"
+#include "src/clients/resends.h"
 #include "src/clients/used_streams.h"
 #include "src/clients/user_load.h"
 #include "src/os/event_loop.h"
@@ -129,6 +130,9 @@ enum class CloseReason : uint8_t {
   kMissedMessage,
 };
 
+// What a connection is used for, as far as its requests tell: see note_purpose().
+enum class Purpose : uint8_t { kUnknown, kSentinel, kAny };
+
 // A text that CLIENT LIST can show: printable ASCII without spaces.
 [[nodiscard]] bool is_one_word(std::string_view text);
 // The error for a client name that is not one word.
@@ -192,6 +196,10 @@ class Client : public LoopMember, public Session {
   [[nodiscard]] bool is_done() const {
     return has_sent_all && !scheduled && !is_owed_replies() && out.empty();
   }
+  // All that it has sent has its reply in `out`, or before.
+  [[nodiscard]] bool is_answered() const {
+    return in.empty() && pending.empty() && waiter == nullptr;
+  }
   // There is output that the socket did not take.
   [[nodiscard]] bool wants_room() const {
     return tls == nullptr ? !out.empty() : tls->wants_room(!out.empty());
@@ -239,10 +247,14 @@ class Client : public LoopMember, public Session {
   bool monitor = false;
   bool is_internal = false;          // Another thread of this process, which has all permissions.
   bool is_at_sentinel_port = false;  // It gets at no data: see sentinel_port.h.
+  Purpose purpose = Purpose::kUnknown;
+  bool has_asked_info = false;  // So it may remember the node's role.
+  Resends resends;
   // An import or export: it is neither redirected nor closed for a limit, and scans a whole rack.
   bool is_transfer = false;
   bool wants_only_functions = false;  // From its SYNC.
   bool is_redis_replica = false;      // It has introduced itself as one.
+  bool knows_psync2 = false;  // As Redis and Valkey do, but not the tools that follow shards.
   // Replies wait until the disk has reached this position (storage/write_log.h); 0: they do not
   // wait.
   uint64_t held_until = 0;

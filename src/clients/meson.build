@@ -7,6 +7,7 @@ dyno_server_sources += files(
   'client_registry.cc',
   'long_commands.cc',
   'monitors.cc',
+  'resends.cc',
   'tracking.cc',
   'user_load.cc',
 )

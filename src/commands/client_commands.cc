@@ -91,6 +91,7 @@ void client_setinfo(Context& c) {
                    " cannot contain spaces, newlines or special characters.");
   }
   *target = c.args[3];
+  if (target == &client.library_name) client.resends.note_library(client.library_name);
   client.publish_texts();
   c.reply.ok();
 }

@@ -178,8 +178,8 @@ void hello(Context& c) {
   const bool is_cluster = parts.config.ring.redis_cluster;
   c.reply.bulk(is_sentinel ? "sentinel" : is_cluster ? "cluster" : "standalone");
   if (!is_sentinel) {
-    const std::optional<Sentinel::Picture> roles = parts.sentinel.roles();
-    const bool is_replica = !parts.config.import.source.empty() || (roles && !roles->is_master());
+    const bool is_replica =
+        !parts.config.import.source.empty() || parts.sentinel.followed().has_value();
     c.reply.bulk("role");
     c.reply.bulk(is_replica ? "replica" : "master");
   }

@@ -433,7 +433,9 @@ std::string Info::sentinel_text(const Client& client, Args names) const {
     s.add("redis_mode", "sentinel");
     s.add("server_name", "dyno");
     s.add("run_id", parts_.run_id);
-    s.add("tcp_port", parts_.config.sentinel.port.load());
+    const Config& config = parts_.config;
+    s.add("tcp_port",
+          (client.is_at_sentinel_port ? config.sentinel.port : config.client.port).load());
   }
   if (wanted("sentinel")) add_sentinel(parts_.sentinel, client, &lines);
   return lines;
@@ -443,10 +445,12 @@ namespace {
 
 void info(Context& c) {
   const Info& state = parts_of<InfoFamily>(c).info;
-  const Client& client = client_of(c);
+  Client& client = client_of(c);
   const Args names = c.args.subspan(1);
-  c.reply.verbatim(client.is_at_sentinel_port ? state.sentinel_text(client, names)
-                                              : state.text(names, /*may_lock=*/!c.in_exec));
+  const bool is_sentinel = client.is_at_sentinel_port || client.purpose == Purpose::kSentinel;
+  client.has_asked_info |= !is_sentinel;
+  c.reply.verbatim(is_sentinel ? state.sentinel_text(client, names)
+                               : state.text(names, /*may_lock=*/!c.in_exec));
 }
 
 // clang-format off

@@ -58,7 +58,7 @@ class Info {
 
   // `names` are INFO's arguments. Unless it `may_lock` slots, keys are counted without.
   [[nodiscard]] std::string text(Args names, bool may_lock) const;
-  // For a client of the Sentinel port, who may not have signed in.
+  // For a client that takes the node for a Sentinel. It may not have signed in.
   [[nodiscard]] std::string sentinel_text(const Client& client, Args names) const;
   // Visits the fields of the sections; without any, of the default ones.
   using VisitField = std::function<void(std::string_view name, std::string_view value)>;

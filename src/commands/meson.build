@@ -24,6 +24,7 @@ dyno_server_sources += files(
   'persistence_info.cc',
   'pubsub_commands.cc',
   'replication_info.cc',
+  'ring_replicas.cc',
   'ring_commands.cc',
   'search_commands.cc',
   'sentinel_commands.cc',

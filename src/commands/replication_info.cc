@@ -6,6 +6,7 @@
 #include "engine/base/system_clock.h"
 #include "src/backup/replica_feeds.h"
 #include "src/commands/info_section.h"
+#include "src/commands/ring_replicas.h"
 #include "src/config/config.h"
 #include "src/server/sentinel.h"
 #include "src/transfer/transfers.h"
@@ -57,19 +58,12 @@ void add_source(const ImportStatus& status, bool is_read_only, Section& s) {
   s.add("import_missing_users", status.missing_users);
 }
 
-std::vector<Sentinel::Node> replicas_online(const std::optional<Sentinel::Picture>& roles) {
-  if (!roles || !roles->is_master()) return {};
-  std::vector<Sentinel::Node> replicas = roles->replicas();
-  std::erase_if(replicas, [](const Sentinel::Node& node) { return !node.is_up; });
-  return replicas;
-}
-
-void add_named_master(const ClientAddress& master, Section& s) {
+void add_named_master(const ClientAddress& master, int64_t offset, Section& s) {
   s.add("master_host", master.host);
   s.add("master_port", master.any_port_for(/*is_tls=*/false));
   s.add("master_link_status", "up");
   s.add("master_sync_in_progress", 0);
-  s.add("slave_repl_offset", 0);
+  s.add("slave_repl_offset", offset);
   s.add("slave_priority", 0);
   s.add("slave_read_only", 0);
 }
@@ -86,25 +80,26 @@ void add_redis_replicas(const ReplicaFeeds::Figures& figures, Section& s) {
   s.add("follower_partial_syncs", figures.partial_syncs);
 }
 
-void reply_role_in_ring(const std::optional<Sentinel::Picture>& roles, bool is_tls, Reply& reply) {
-  if (roles && !roles->is_master()) {
+void reply_role_in_ring(const std::optional<Sentinel::Node>& master, const RingNode* ring,
+                        bool is_tls, Reply& reply) {
+  const RingReplicas replicas = RingReplicas::of(ring, /*is_master=*/!master);
+  if (master) {
     reply.array(5);
     reply.bulk("slave");
-    reply.bulk(roles->master()->clients.host);
-    reply.integer(roles->master()->clients.any_port_for(is_tls));
+    reply.bulk(master->clients.host);
+    reply.integer(master->clients.any_port_for(is_tls));
     reply.bulk("connected");
-    return reply.integer(0);
+    return reply.integer(replicas.offset);
   }
-  const std::vector<Sentinel::Node> replicas = replicas_online(roles);
   reply.array(3);
   reply.bulk("master");
-  reply.integer(0);
-  reply.array(replicas.size());
-  for (const Sentinel::Node& node : replicas) {
+  reply.integer(replicas.offset);
+  reply.array(replicas.online.size());
+  for (const RingReplicas::Replica& each : replicas.online) {
     reply.array(3);
-    reply.bulk(node.clients.host);
-    reply.bulk_int(node.clients.any_port_for(is_tls));
-    reply.bulk_int(0);
+    reply.bulk(each.address.host);
+    reply.bulk_int(each.address.any_port_for(is_tls));
+    reply.bulk_int(each.offset);
   }
 }
 
@@ -114,27 +109,26 @@ void ReplicationInfo::add(std::string* text) const {
   ImportStatus status = parts_.transfers.follower().status();
   const bool imports = status.phase != ImportPhase::kNone;
   Section s(text, "Replication");
-  const std::optional<Sentinel::Picture> roles = imports ? std::nullopt : parts_.sentinel.roles();
-  const bool follows = roles && !roles->is_master();
-  s.add("role", imports || follows ? "slave" : "master");
-  if (follows) add_named_master(roles->master()->clients, s);
+  const std::optional<Sentinel::Node> master = imports ? std::nullopt : parts_.sentinel.followed();
+  const RingReplicas replicas = RingReplicas::of(parts_.ring, /*is_master=*/!imports && !master);
+  s.add("role", imports || master ? "slave" : "master");
+  if (master) add_named_master(master->clients, replicas.offset, s);
   if (imports) add_source(status, parts_.ring == nullptr && parts_.config.import.read_only, s);
   std::ranges::replace_if(
       status.error, [](char ch) { return ch == '\r' || ch == '\n'; }, ' ');
   if (imports || !status.error.empty()) s.add("import_error", status.error);
-  const std::vector<Sentinel::Node> replicas = replicas_online(roles);
-  s.add("connected_slaves", replicas.size());
-  for (size_t i = 0; i < replicas.size(); ++i) {
-    const ClientAddress& address = replicas[i].clients;
+  s.add("connected_slaves", replicas.online.size());
+  for (size_t i = 0; i < replicas.online.size(); ++i) {
+    const auto& [address, offset] = replicas.online[i];
     s.add("slave" + std::to_string(i),
           "ip=" + address.host + ",port=" + std::to_string(address.any_port_for(/*is_tls=*/false)) +
-              ",state=online,offset=0,lag=0");
+              ",state=online,offset=" + std::to_string(offset) + ",lag=0");
   }
   add_redis_replicas(parts_.redis_replicas.figures(), s);
   s.add("master_failover_state", "no-failover");
   s.add("master_replid", status.history.empty() ? parts_.run_id : status.history);
   s.add("master_replid2", std::string(40, '0'));
-  s.add("master_repl_offset", status.offset);
+  s.add("master_repl_offset", imports || !status.history.empty() ? status.offset : replicas.offset);
   s.add("second_repl_offset", int64_t{-1});
   s.add("repl_backlog_active", int64_t{0});
   s.add("repl_backlog_size", int64_t{0});
@@ -151,7 +145,8 @@ void ReplicationInfo::reply_role(const Client& client, Reply& reply) const {
   }
   const ImportStatus status = parts_.transfers.follower().status();
   if (status.phase == ImportPhase::kNone) {
-    return reply_role_in_ring(parts_.sentinel.roles(), client.tls != nullptr, reply);
+    return reply_role_in_ring(parts_.sentinel.followed(), parts_.ring, client.tls != nullptr,
+                              reply);
   }
   reply.array(5);
   reply.bulk("slave");

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // INFO replication and ROLE: a node is a master, unless it imports from a running server, or
-// sentinel.replica_role has it pass for a replica. Thread-safe.
+// passes for a replica (Sentinel::followed()). Thread-safe.
 #pragma once
 
 #include <string>

@@ -106,17 +106,36 @@ void masters(Context& c) {
   reply_master(c, picture_for(parts_of<SentinelFamily>(c).sentinel, client_of(c)));
 }
 
+// Lettuce asks only the first Sentinel that takes its connection, whatever that answers. So where
+// others are sent on, it gets a guess.
+void guess_for_lettuce(Context& c, Picture* picture) {
+  if (picture->master() != nullptr || !client_of(c).library_name.starts_with("Lettuce")) return;
+  const Node guess = parts_of<SentinelFamily>(c).sentinel.guess_master(*picture);
+  if (guess.is_self && picture->nodes.size() == 1) return;
+  const auto found = std::ranges::find(picture->nodes, guess.index, &Node::index);
+  *found = guess;
+  picture->place = static_cast<size_t>(found - picture->nodes.begin());
+}
+
 // node-redis asks the next Sentinel after an error, but the same again after the flag s_down.
 void master(Context& c) {
-  const std::optional<Picture> picture = named_picture(c);
+  std::optional<Picture> picture = named_picture(c);
   if (!picture) return;
+  guess_for_lettuce(c, &*picture);
   if (picture->master() != nullptr) return reply_master(c, *picture);
   c.error("NOQUORUM this node knows none that can write: ask another");
 }
 
 void master_address(Context& c) {
-  const Picture picture = picture_for(parts_of<SentinelFamily>(c).sentinel, client_of(c));
-  if (picture.name != c.args[2] || picture.master() == nullptr) return c.reply.null_array();
+  Picture picture = picture_for(parts_of<SentinelFamily>(c).sentinel, client_of(c));
+  if (picture.name != c.args[2]) return c.reply.null_array();
+  guess_for_lettuce(c, &picture);
+  if (picture.master() == nullptr) {
+    // Redisson asks the next only after an error, and redis-rb 4 only after a null. The latter
+    // sends nothing before its question.
+    if (client_of(c).purpose == Purpose::kSentinel) return c.reply.null_array();
+    return c.error("IDONTKNOW this node knows none that can write: ask another");
+  }
   c.reply.array(2);
   c.reply.bulk(picture.master()->clients.host);
   c.reply.bulk(data_port(client_of(c), *picture.master()));

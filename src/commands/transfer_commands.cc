@@ -64,6 +64,7 @@ void replconf(Context& c) {
     if (is_word(option, "version"))
       parts_of<TransferFamily>(c).redis_replicas.note_version(c.session.id, value);
     client_of(c).is_redis_replica |= is_word(option, "listening-port");
+    client_of(c).knows_psync2 |= is_word(option, "capa") && is_word(value, "psync2");
     if (is_word(option, "rdb-filter-only") && is_word(value, "functions")) {
       client_of(c).wants_only_functions = true;
     } else if (!is_word(option, "capa") && !is_word(option, "rdb-only") &&
@@ -96,11 +97,13 @@ void psync_command(Context& c) {
   // A source in FAILOVER gives up when it is refused.
   if (c.args.size() > 3) return c.error("ERR Dyno takes no part in FAILOVER: use REPLICAOF NO ONE");
   if (client.is_transfer) return c.error("ERR the connection is used for a transfer already");
+  // Tools follow each master of a cluster. A server can follow only one, and so gets all keys.
+  const bool is_of_shard = parts.config.ring.redirects() && !client.knows_psync2;
   // The two could feed each other for ever.
-  const std::string error =
-      !parts.config.import.source.empty()
-          ? "the node is importing"
-          : parts.redis_replicas.begin(client.id, client.facts.address, c.args[1], *offset);
+  const std::string error = !parts.config.import.source.empty()
+                                ? "the node is importing"
+                                : parts.redis_replicas.begin(client.id, client.facts.address,
+                                                             c.args[1], *offset, is_of_shard);
   if (!error.empty()) return c.error("NOMASTERLINK " + error);
   client.is_transfer = client.no_evict = true;
   // It goes on sending, and no reply may get between the commands that it is sent.

@@ -255,11 +255,12 @@ void add_request_rows(std::vector<ConfigRow>& rows, Config& config) {
        {.name = "ring.timeout",
         .alias = "ring-timeout",
         .shape = duration(ConfigUnit::kMilliseconds, 10, 600'000),
-        .fallback = "2000",
+        .fallback = "1800",
         .change = ConfigChange::kLive,
         .number = bind(ring.timeout_ms),
         .doc = "How long a request may wait for other nodes before it is answered with an error. "
-               "A large one gets a second more for each 10 MB."},
+               "A large one gets a second more for each 10 MB. Keep it below the timeouts of "
+               "clients."},
        {.name = "ring.refuse_cross_slot",
         .shape = flag(),
         .fallback = "no",

@@ -45,4 +45,14 @@ FeedPlan FeedPlan::of(const RingNode* ring) {
   return tokens == token_count({&kAllTokens, 1}) ? plan : FeedPlan{};
 }
 
+FeedPlan FeedPlan::of_shard(const RingNode* ring) {
+  FeedPlan plan = of(ring);
+  const std::shared_ptr<const ClusterMap> map = ring == nullptr ? nullptr : ring->cluster_map();
+  if (map == nullptr) return plan;
+  const RangeSet shard = map->shard();
+  for (Source& source : plan.sources) source.ranges = intersected(source.ranges, shard);
+  std::erase_if(plan.sources, [](const Source& source) { return source.ranges.empty(); });
+  return plan;
+}
+
 }  // namespace dyno

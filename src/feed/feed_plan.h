@@ -26,6 +26,8 @@ struct FeedPlan {
 
   // `ring` is null on a single node.
   [[nodiscard]] static FeedPlan of(const RingNode* ring);
+  // Only the keys that CLUSTER shows at this node, or at its master.
+  [[nodiscard]] static FeedPlan of_shard(const RingNode* ring);
 
   friend bool operator==(const FeedPlan&, const FeedPlan&) = default;
 
@@ -35,7 +37,8 @@ struct FeedPlan {
 struct FeedOptions {
   // What the feed's user holds of an earlier one. Nothing: it wants no digests.
   std::optional<SlotDigests> held = {};
-  bool is_gentle = false;  // It may take longer, to leave the processors to clients.
+  bool is_gentle = false;    // It may take longer, to leave the processors to clients.
+  bool is_of_shard = false;  // See FeedPlan::of_shard().
 };
 
 // The words of TRANSFER FEED, by which a feed talks to its sources. NEXT is answered with the

@@ -203,10 +203,8 @@ std::string RingGate::redirection(const Client& client, const CommandSpec& spec,
   if (shown == nullptr || shown->is_self) return {};
   if (!std::ranges::all_of(indexes, [&](int index) { return slot_at(index) == slot; })) return {};
   if (client.facts.reads_at_replicas && !spec.writes(args) && !keyspace.is_hidden(slot)) return {};
-  // The other node may not know yet that the slot has left this one, and send the client back.
-  constexpr int64_t kSettleUs = 1'000'000;
   const uint16_t port = shown->clients.port_for(client.tls != nullptr);
-  if (port == 0 || monotonic_us() - map->since_us < kSettleUs) return {};
+  if (port == 0 || monotonic_us() - map->since_us < ClusterMap::kSettleUs) return {};
   return "MOVED " + std::to_string(slot) + " " + shown->clients.host + ":" + std::to_string(port);
 }
 

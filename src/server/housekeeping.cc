@@ -67,6 +67,7 @@ void Housekeeping::tick(int64_t now_ms) {
   parts_.threads.limit_client_memory();
   parts_.log.flush();
   if (ring_ != nullptr) parts_.sentinel.look();
+  if (parts_.sentinel.hold().end_if_due(monotonic_us())) parts_.threads.resume_paused();
   const ProcessMemory process = read_process_memory();
   const LaneFigures ring = ring_ == nullptr ? LaneFigures{} : ring_->figures();
   parts_.memory.look(now_ms, {.allocated_bytes = process.allocated,

@@ -10,6 +10,7 @@ dyno_server_sources += files(
   'resume_watch.cc',
   'ring_founding.cc',
   'ring_start.cc',
+  'role_prompts.cc',
   'sentinel.cc',
   'shared_state.cc',
   'user_file_edits.cc',

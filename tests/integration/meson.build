@@ -59,6 +59,7 @@ foreach name : [
   'grow',
   'installed',
   'interleavings',
+  'java_go_dotnet',
   'job_queues',
   'keeps_data',
   'key_specs',

@@ -64,6 +64,7 @@ struct LoopProcess final : Chores, CommandObserver {
   Tracking tracking{executor, registry, config.client.tracked_keys_max};
   ReplicaMode replica_mode;
   ResumeFence fence;
+  SwitchHold switch_hold;
   const NetworkContext context{config,
                                log,
                                executor,
@@ -80,6 +81,7 @@ struct LoopProcess final : Chores, CommandObserver {
                                *this,
                                replica_mode,
                                fence,
+                               switch_hold,
                                nullptr};
 };
 

@@ -70,7 +70,11 @@ void ClientSockets::flush(Client& client) {
   int64_t in_before = client.net_in;
   int64_t out_before = client.net_out;
   if (client.is_gone) client.out.clear();
+  if (client.resends.is_on()) [[unlikely]]
+    client.resends.guard_first_reply(&client.out, client.is_answered());
   const bool open = client.is_gone || client.send(kSentBytesMax);
+  if (client.resends.is_on() && client.out.empty() && client.is_answered()) [[unlikely]]
+    client.resends.end_turn();
   NetworkStats& stats = parts_.stats;
   if (client.net_out != out_before) {
     client.last_use_ms = parts_.now_ms;

@@ -57,6 +57,7 @@ struct NetworkContext {
   Chores& chores;
   const ReplicaMode& replica_mode;
   ResumeFence& fence;
+  const SwitchHold& switch_hold;
   SearchHost* search;
 };
 

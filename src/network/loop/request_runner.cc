@@ -168,6 +168,8 @@ void RequestRunner::run_request(ParsedRequest request) {
   if (command_names.has_changes() && !client.is_internal) [[unlikely]] {
     if (is_unknown_by_name(request, args)) return;
   }
+  if (client.purpose != Purpose::kAny) [[unlikely]]
+    note_purpose(client, context.executor.commands().find(args));
   if (client.is_at_sentinel_port) [[unlikely]]
     return run_as_sentinel(request, args);
   if (!client.share.is_free()) [[unlikely]] {
@@ -252,10 +254,28 @@ bool RequestRunner::is_for_disk_or_ring(const ParsedRequest& request, Args args)
     return true;
   }
   if (!is_of_ring()) return false;
+  if (client.resends.is_between_turns()) [[unlikely]] {
+    if (is_held_for_switch(client, args)) return true;
+  }
   const Take taken = ring_->take(request, args);
   if (taken == Take::kTaken && client.awaited_thread != nullptr) [[unlikely]]
     parts_.pushes.pause_publisher(client);
   return taken != Take::kHere;
+}
+
+bool RequestRunner::is_held_for_switch(Client& client, Args args) {
+  if (client.resends.is_held() && client.has_sent_all) {
+    // It has sent the requests to the new master.
+    parts_.sockets.close(client, CloseReason::kPeerClosed);
+    return true;
+  }
+  if (parts_.context.switch_hold.is_on() && !client.subscribed && !is_word(args[0], "SENTINEL")) {
+    client.resends.hold_turn();
+    parts_.queue.pause(client);
+    return true;
+  }
+  client.resends.begin_turn();
+  return false;
 }
 
 void RequestRunner::refuse(const ParsedRequest& request, std::string_view error) {

@@ -71,6 +71,7 @@ class RequestRunner {
   [[nodiscard]] bool parse(Client& client);
   void run_batch();
   void run_request(ParsedRequest request);
+  [[nodiscard]] bool is_held_for_switch(Client& client, Args args);
   void run_as_sentinel(const ParsedRequest& request, Args args);
   // These return true when the request is not to run now: it is refused, waits, or is passed on.
   [[nodiscard]] bool is_unknown_by_name(ParsedRequest& request, Args args);

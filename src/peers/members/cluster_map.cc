@@ -29,7 +29,7 @@ std::string id_of(std::string_view cluster, const Topology& topology, NodeIndex 
 
 void choose_masters(const Topology& topology, ClusterMap* map) {
   for (size_t place = 0; place < map->nodes.size(); ++place) {
-    if (std::ranges::count(map->ranges, place, &ClusterMap::Range::node) != 0) continue;
+    if (map->has_slots(place)) continue;
     ClusterMap::Node& node = map->nodes[place];
     std::vector<size_t> shared(map->nodes.size());
     for (const ClusterMap::Range& range : map->ranges) {
@@ -118,6 +118,10 @@ const ClusterMap::Node* ClusterMap::node_of(SlotIndex slot) const {
   return range == ranges.end() || range->first > slot ? nullptr : &nodes[range->node];
 }
 
+bool ClusterMap::has_slots(size_t place) const {
+  return std::ranges::count(ranges, place, &Range::node) != 0;
+}
+
 size_t ClusterMap::served() const {
   size_t count = 0;
   for (const Range& range : ranges) count += size_t{range.last} - range.first + 1;
@@ -145,6 +149,16 @@ Keyspace::SlotBits ClusterMap::all_but(size_t master) const {
 Keyspace::SlotBits ClusterMap::hidden() const {
   const size_t master = nodes[self()].master;
   return all_but(master == kNobody ? self() : master);
+}
+
+RangeSet ClusterMap::shard() const {
+  const size_t master = nodes[self()].master;
+  RangeSet tokens;
+  for (const Range& range : ranges) {
+    if (range.node != (master == kNobody ? self() : master)) continue;
+    tokens.push_back({first_token_of(range.first), last_token_of(range.last)});
+  }
+  return tokens;
 }
 
 }  // namespace dyno

@@ -17,6 +17,7 @@
 
 #include "engine/keyspace/keyspace.h"
 #include "ring/coordinator/level_rules.h"
+#include "ring/core/range_set.h"
 #include "ring/core/view.h"
 
 namespace dyno {
@@ -25,6 +26,9 @@ struct Identity;
 
 struct ClusterMap {
   static constexpr size_t kNobody = SIZE_MAX;
+  // A node sends no MOVED for so long after its slots have changed. The other node may not know of
+  // that yet, and send the client back.
+  static constexpr int64_t kSettleUs = 1'000'000;
 
   struct Node {
     std::string id;  // 40 hexadecimal digits, derived from its place in the ring.
@@ -52,6 +56,7 @@ struct ClusterMap {
   [[nodiscard]] size_t self() const;
   // Null if no node serves the slot.
   [[nodiscard]] const Node* node_of(SlotIndex slot) const;
+  [[nodiscard]] bool has_slots(size_t place) const;
   // The number of slots that some node serves.
   [[nodiscard]] size_t served() const;
   // The places of the replicas of the node at this place.
@@ -61,6 +66,8 @@ struct ClusterMap {
   // The slots that commands over all keys leave to other nodes. A replica has its master's, so a
   // client that still takes it for the master misses no keys.
   [[nodiscard]] Keyspace::SlotBits hidden() const;
+  // The tokens of the other slots.
+  [[nodiscard]] RangeSet shard() const;
 
   int64_t since_us = 0;  // The node has had these slots since then, by the monotonic clock.
   std::vector<Node> nodes;

@@ -7,6 +7,7 @@
 
 #include "engine/base/system_clock.h"
 #include "ring/consensus/proposals/leaders.h"
+#include "src/peers/members/cluster_map.h"
 #include "src/peers/news/news_link.h"
 
 namespace dyno {
@@ -41,7 +42,7 @@ void PublicationReceiver::received(NodeIndex from, const Publications& batch) {
   }
   const bool has_gap = batch.number > source.next;
   const bool is_probe = batch.kind == Publications::kProbe;
-  if (batch.number == source.next && !is_probe) take(source, batch);
+  if (batch.number == source.next && !is_probe) take(from, source, batch);
   if (!has_gap && !is_probe && !source.has_said_farewell &&
       source.unacked_bytes < kPublicationAckBytes) {
     return;
@@ -52,13 +53,13 @@ void PublicationReceiver::received(NodeIndex from, const Publications& batch) {
                               source.next - 1, has_gap});
 }
 
-void PublicationReceiver::take(Source& source, const Publications& batch) {
+void PublicationReceiver::take(NodeIndex from, Source& source, const Publications& batch) {
   constexpr size_t kBatchOverheadBytes = 128;
   ++source.next;
   source.unacked_bytes += kBatchOverheadBytes + batch.messages.size();
   if (batch.kind == Publications::kFarewell) source.has_said_farewell = true;
   if (!batch.messages.empty()) source.has_said_farewell = false;
-  deliver(batch.messages);
+  deliver(from, batch);
   if (batch.kind == Publications::kLostAnything || batch.kind == Publications::kLostEvents) {
     const bool is_of_events = batch.kind == Publications::kLostEvents;
     close_listeners(is_of_events ? Missed::kKeyEvents : Missed::kAnything, monotonic_us(),
@@ -66,7 +67,23 @@ void PublicationReceiver::take(Source& source, const Publications& batch) {
   }
 }
 
-void PublicationReceiver::deliver(std::string_view messages) {
+// Clients of Redis Cluster listen at every master. The one that runs a command has published its
+// events itself.
+bool PublicationReceiver::hears_event(NodeIndex from, const Published& event) const {
+  const RingContext& context = ring_.context();
+  if (!context.config.ring.redirects()) return true;
+  const std::shared_ptr<const ClusterMap> map = ring_.cluster_map();
+  if (map == nullptr) return true;
+  if (map->has_slots(map->self()) && ring_.topology()->same_dc(from, ring_.self())) return false;
+  const std::string_view channel = event.channel;
+  const std::string_view key = channel.starts_with("__keyspace")
+                                   ? channel.substr(channel.find(':') + 1)
+                                   : std::string_view(event.message);
+  return !context.keyspace.is_hidden(context.keyspace.hash(key).slot());
+}
+
+void PublicationReceiver::deliver(NodeIndex from, const Publications& batch) {
+  std::string_view messages = batch.messages;
   PeerDecoder decoder;
   while (!messages.empty()) {
     PeerMessage message;
@@ -75,6 +92,7 @@ void PublicationReceiver::deliver(std::string_view messages) {
         !read_body(message.body, &published)) {
       return close_listeners(Missed::kAnything, monotonic_us(), "a message cannot be read");
     }
+    if (batch.kind == Publications::kEvents && !hears_event(from, published)) continue;
     const auto kind = published.sharded ? ChannelKind::kShardChannel : ChannelKind::kChannel;
     ring_.context().channels.publish(kind, published.channel, published.message);
   }

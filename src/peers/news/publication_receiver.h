@@ -44,8 +44,10 @@ class PublicationReceiver {
 
   // Begins anew if that process is a later one.
   Source& follow(NodeIndex node, uint32_t incarnation);
-  void take(Source& source, const Publications& batch);
-  void deliver(std::string_view messages);
+  void take(NodeIndex from, Source& source, const Publications& batch);
+  void deliver(NodeIndex from, const Publications& batch);
+  // Whether this node's subscribers get a keyspace event of another node.
+  [[nodiscard]] bool hears_event(NodeIndex from, const Published& event) const;
   [[nodiscard]] bool lacks_majority(const View& view) const;
   void close_listeners(Missed missed, int64_t before_us, std::string_view reason);
 

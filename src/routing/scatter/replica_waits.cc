@@ -8,6 +8,7 @@
 
 #include "engine/base/system_clock.h"
 #include "protocol/check.h"
+#include "protocol/contains.h"
 #include "protocol/number.h"
 #include "src/peers/serving/request_text.h"
 
@@ -26,6 +27,9 @@ constexpr Stamp kNoStamp = std::numeric_limits<Stamp>::max();
 constexpr int64_t kTimeoutMsMax = int64_t{1} << 40;
 // A node that runs WAITAOF has so long to tell that the time is up. One that hangs never does.
 constexpr int64_t kLateReplyUs = 250 * kMicrosPerMs;
+
+constexpr std::string_view kSynced = "*2\r\n:1\r\n:0\r\n";
+constexpr std::string_view kUnsynced = "*2\r\n:0\r\n:0\r\n";
 
 int64_t end_of_timeout_us(int64_t from_us, int64_t timeout_ms) {
   return timeout_ms > 0 && timeout_ms < kTimeoutMsMax ? from_us + timeout_ms * kMicrosPerMs
@@ -57,6 +61,11 @@ Take ReplicaWaits::take_wait(Client& client, Args args) {
     wait.end_us = std::min(wait.end_us, now_us + kGlanceUs);
   }
   wait.goal = ForReplicas{replies_.add_place(client, false, {}), *replicas, known};
+  begin_count(client, std::move(wait));
+  return Take::kTaken;
+}
+
+void ReplicaWaits::begin_count(Client& client, Wait wait) {
   // The rest of the client's pipeline waits, as on a node without a ring.
   hold_pipeline(client);
   client.waits_on_ring = true;
@@ -64,15 +73,20 @@ Take ReplicaWaits::take_wait(Client& client, Args args) {
     if (!writer.is_replicated) wait.writers.push_back({.known = writer});
   }
   begin_wait(client, std::move(wait));
-  return Take::kTaken;
 }
 
 Take ReplicaWaits::take_wait_for_disks(Client& client, Args args) {
-  static constexpr std::string_view kSynced = "*2\r\n:1\r\n:0\r\n";
-  static constexpr std::string_view kUnsynced = "*2\r\n:0\r\n:0\r\n";
   note_lost_writes(*ring_.view(), client);
   if (std::exchange(client.waitaof_tells_loss, false)) {
     replies_.settle(client.id, replies_.add_place(client, false, {}), std::string(kUnsynced));
+    return Take::kTaken;
+  }
+  const int64_t replicas = parse_int64(args[2]).value_or(0);
+  const int64_t timeout_ms = parse_int64(args[3]).value_or(-1);
+  if (replicas > 0 && (args[1] == "0" || args[1] == "1") && timeout_ms >= 0 &&
+      timeout_ms <= INT64_MAX - unix_time_ms() && planner_.near_racks().size() > 1) {
+    const ForReplicas goal{replies_.add_place(client, false, {}), replicas, 0, true};
+    begin_count(client, {.end_us = end_of_timeout_us(monotonic_us(), timeout_ms), .goal = goal});
     return Take::kTaken;
   }
   if (std::ranges::all_of(client.writers, &ClientWriter::is_synced)) return Take::kHere;
@@ -88,9 +102,9 @@ Take ReplicaWaits::take_wait_for_disks(Client& client, Args args) {
     }
   }
   const uint64_t id = client.id;
-  const Alarms::Id alarm = alarms_.set(
-      end_of_timeout_us(monotonic_us() + kLateReplyUs, parse_int64(args[3]).value_or(0)),
-      [this, id, place] { replies_.settle(id, place, std::string(kUnsynced)); });
+  const Alarms::Id alarm =
+      alarms_.set(end_of_timeout_us(monotonic_us() + kLateReplyUs, timeout_ms),
+                  [this, id, place] { replies_.settle(id, place, std::string(kUnsynced)); });
   in_flight_.ask_all(id, std::move(requests), [this, id, place, alarm](const auto& replies) {
     if (!alarms_.cancel(alarm)) return;
     // A node whose time is up answers with a null.
@@ -104,6 +118,53 @@ Take ReplicaWaits::take_wait_for_disks(Client& client, Args args) {
   });
   hold_pipeline(client);
   return Take::kTaken;
+}
+
+void ReplicaWaits::sync_racks(const Client& client, const ReplyPlace& place, RackSet racks,
+                              int64_t end_us) {
+  // The first ones make the local count.
+  std::vector<NodeIndex> nodes{ring_.self()};
+  bool has_all_writers = true;
+  for (const ClientWriter& writer : client.writers) {
+    if (writer.is_synced) continue;
+    if (writers_.is_linked(writer)) {
+      nodes.push_back(writer.node);
+    } else {
+      has_all_writers &= writers_.is_everywhere(writer);
+    }
+  }
+  const std::vector<NodeIndex> local = nodes;
+  std::vector<std::vector<NodeIndex>> by_rack;
+  for (const RackNumber rack : planner_.near_racks()) {
+    if (!racks.contains(rack)) continue;
+    for (const NodeIndex node : by_rack.emplace_back(planner_.topology().rack(rack).nodes)) {
+      if (!contains(nodes, node)) nodes.push_back(node);
+    }
+  }
+  // If the time has gone by in waiting for a rack, the others are still to be counted.
+  const int64_t now_us = monotonic_us();
+  const int64_t left_ms =
+      end_us == kNever ? 0 : std::max(end_us - now_us, kLateReplyUs) / kMicrosPerMs;
+  const std::string timeout = std::to_string(left_ms);
+  const std::string_view words[] = {"WAITAOF", "1", "0", timeout};
+  std::vector<RoutedRequest> requests;
+  for (const NodeIndex node : nodes) requests.push_back(request_for_writer(node, client, words));
+  const uint64_t id = client.id;
+  const Alarms::Id alarm =
+      alarms_.set(end_of_timeout_us(now_us + kLateReplyUs, left_ms),
+                  [this, id, place] { replies_.settle(id, place, std::string(kUnsynced)); });
+  in_flight_.ask_all(id, std::move(requests), [=, this](const auto& replies) {
+    if (!alarms_.cancel(alarm)) return;
+    const auto are_synced = [&](const std::vector<NodeIndex>& some) {
+      return std::ranges::all_of(some, [&](NodeIndex node) {
+        return replies[static_cast<size_t>(std::ranges::find(nodes, node) - nodes.begin())] ==
+               kSynced;
+      });
+    };
+    const int64_t count = std::max<int64_t>(std::ranges::count_if(by_rack, are_synced) - 1, 0);
+    const std::string own = has_all_writers && are_synced(local) ? "1" : "0";
+    replies_.settle(id, place, "*2\r\n:" + own + "\r\n:" + std::to_string(count) + "\r\n");
+  });
 }
 
 void ReplicaWaits::await_writes(const Client& client, NodeSpan writers,
@@ -202,8 +263,12 @@ bool ReplicaWaits::answer_count(const Wait& wait, const ForReplicas& goal, int64
   SharedView view = ring_.view();
   Client* client = replies_.find_client(wait.client);
   if (client != nullptr) note_lost_writes(*view, *client);
-  if (client != nullptr && std::exchange(client->wait_tells_loss, false)) {
-    replies_.settle(wait.client, goal.place, ":" + std::to_string(goal.known) + "\r\n");
+  if (client != nullptr &&
+      std::exchange(goal.needs_disks ? client->waitaof_tells_loss : client->wait_tells_loss,
+                    false)) {
+    replies_.settle(
+        wait.client, goal.place,
+        goal.needs_disks ? std::string(kUnsynced) : ":" + std::to_string(goal.known) + "\r\n");
     return true;
   }
   const std::vector<RackNumber>& racks = planner_.near_racks();
@@ -219,14 +284,26 @@ bool ReplicaWaits::answer_count(const Wait& wait, const ForReplicas& goal, int64
               is_rack_complete(*view, planner_.topology().rack(rack), writer.known.until));
     });
   };
-  const auto complete = std::count_if(racks.begin(), racks.end(), has_all);
+  const auto is_up = [&](NodeIndex node) { return view->nodes[node].may_write(); };
+  RackSet counted;
+  int64_t complete = 0;
+  for (const RackNumber rack : racks) {
+    const bool may_sync = std::ranges::all_of(planner_.topology().rack(rack).nodes, is_up);
+    if (!has_all(rack) || (goal.needs_disks && !may_sync)) continue;
+    counted.insert(rack);
+    ++complete;
+  }
   const int64_t replicas = std::max<int64_t>(complete - 1, goal.known);
   if (replicas < goal.replicas && now_us < wait.end_us) return false;
   if (client != nullptr && complete == std::ssize(racks)) {
     for (ClientWriter& writer : client->writers) writer.is_replicated = true;
     client->has_unlogged_writes = false;
   }
-  replies_.settle(wait.client, goal.place, ":" + std::to_string(replicas) + "\r\n");
+  if (goal.needs_disks && client != nullptr) {
+    sync_racks(*client, goal.place, counted, wait.end_us);
+  } else {
+    replies_.settle(wait.client, goal.place, ":" + std::to_string(replicas) + "\r\n");
+  }
   return true;
 }
 

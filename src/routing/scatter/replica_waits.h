@@ -67,7 +67,8 @@ class ReplicaWaits {
   struct ForReplicas {
     ReplyPlace place;
     int64_t replicas;
-    int64_t known;  // So many have the writes, since they are committed.
+    int64_t known;             // So many have the writes, since they are committed.
+    bool needs_disks = false;  // WAITAOF.
   };
   // await_writes().
   struct ForRacks {
@@ -84,6 +85,9 @@ class ReplicaWaits {
     std::variant<std::monostate, ForReplicas, ForRacks> goal;
   };
 
+  void begin_count(Client& client, Wait wait);
+  // The rest of WAITAOF, once these racks have the writes.
+  void sync_racks(const Client& client, const ReplyPlace& place, RackSet racks, int64_t end_us);
   // `wait` has the end, the goal, and the writers but this node.
   void begin_wait(const Client& client, Wait wait);
   void look_at(uint64_t id, int64_t now_us);

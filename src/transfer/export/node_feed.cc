@@ -74,7 +74,9 @@ std::string_view FeedLink::call(Words request) {
 
 NodeFeed::NodeFeed(const TransferContext& context, ServerLink::GoesOn goes_on, FeedOptions options)
     : context_(context), goes_on_(std::move(goes_on)), link_(context, goes_on_) {
-  const auto plan = [this] { return FeedPlan::of(context_.ring); };
+  const auto plan = [this, is_of_shard = options.is_of_shard] {
+    return is_of_shard ? FeedPlan::of_shard(context_.ring) : FeedPlan::of(context_.ring);
+  };
   const auto ask = [this, plan](NodeIndex node, Words words) {
     return link_.ask(node, words, [&] {
       return std::ranges::count(plan().sources, node, &FeedPlan::Source::node) != 0;

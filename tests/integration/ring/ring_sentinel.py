@@ -154,13 +154,14 @@ class SentinelTest(unittest.TestCase):
                     self.assertEqual(client.must(*ADDRESS), address(2000, b"node0.example"))
                     found = client.must("SENTINEL", "SENTINELS", "mymaster")
                     self.assertEqual([int(fields(each)["port"]) for each in found], others)
-                replicas = [[b"node%d.example" % i, b"100%d" % i, b"0"] for i in (1, 2)]
-                self.assertEqual(ring.call(first, "ROLE"), [b"master", 0, replicas])
+                replicas = [[b"node%d.example" % i, b"100%d" % i] for i in (1, 2)]
+                role, _, listed = ring.call(first, "ROLE")
+                self.assertEqual((role, [each[:2] for each in listed]), (b"master", replicas))
                 self.assertEqual(ring.call(second, "ROLE")[:3], [b"slave", b"node0.example", 1000])
                 self.assertIn(b"role:slave", ring.call(second, "INFO", "replication"))
                 self.assertEqual(ring.call(second, "SET", "k", "v"), b"OK")
                 ring.call(first, "CONFIG", "SET", "sentinel-replica-role", "no")
-                self.assertEqual(ring.call(second, "ROLE"), [b"master", 0, []])
+                self.assertEqual(ring.call(second, "ROLE")[0], b"master")
                 client.must("SUBSCRIBE", "+switch-master")
                 ring.kill(first)
                 text = "mymaster node0.example 2000 node1.example 2001"
