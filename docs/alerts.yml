@@ -71,6 +71,14 @@ groups:
         expr: increase(dyno_connections_rejected_total[5m]) > 0
         labels: {severity: warning}
         annotations: {summary: "{{ $labels.instance }} has reached client.maxclients."}
+      - alert: DynoCertificateExpires
+        expr: dyno_certificate_expiry_timestamp_seconds - time() < 14 * 86400
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: >-
+            A certificate in {{ $labels.setting }} of {{ $labels.instance }} has
+            {{ $value | humanizeDuration }} left.
       - alert: DynoSlow
         expr: >-
           histogram_quantile(0.99, sum by (job, instance, le) (rate(dyno_command_seconds_bucket[5m])))

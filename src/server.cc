@@ -199,13 +199,14 @@ void Server::bind_commands() {
 }
 
 void Server::make_admin_ports() {
-  const MetricSources metrics{config_, executor_, reporter_.stats(), acl_, memory_, disks_,
-                              *info_,  ring_,     started_ms_};
+  const MetricSources metrics{config_, executor_,  reporter_.stats(), acl_,
+                              memory_, disks_,     certificates_,     *info_,
+                              ring_,   started_ms_};
   const DynomiteSources dynomite{config_, executor_, reporter_.stats(), threads_, started_ms_};
   const PageSources pages{config_, config_table_, *info_, ring_, *index_keeper_, metrics, dynomite};
-  const NodeSampler::Parts sampler{config_, executor_, reporter_.stats(), acl_,   memory_,
-                                   disks_,  threads_,  *backups_,         *info_, *persistence_,
-                                   ring_};
+  const NodeSampler::Parts sampler{config_, executor_,     reporter_.stats(), acl_,
+                                   memory_, disks_,        threads_,          *backups_,
+                                   *info_,  *persistence_, certificates_,     ring_};
   const Diagnoser::Parts diagnoser{config_table_,        executor_,
                                    reporter_.slow_log(), reporter_.slow_runs(),
                                    reporter_.hot_keys(), housekeeping_.rates()};

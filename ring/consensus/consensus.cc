@@ -160,6 +160,9 @@ void Consensus::find_groups(Now now, const std::vector<Group>& before, bool is_n
     }
     ended_.emplace(each.first, each.second->dissolve(now));
     dirty += each.second->dirty().frames();
+    dissolved_.elections += each.second->elections();
+    dissolved_.undone += each.second->undone();
+    dissolved_.proposals += each.second->proposals();
     has_orphans_ = true;
     return true;
   });
@@ -179,12 +182,25 @@ void Consensus::follow(Now now, const Topology& before, bool is_filled) {
     if (earlier->find(group.id) == Groups::kNone) served_us[group.id] = now.mono_us;
   }
   served_us_ = std::move(served_us);
-  std::erase_if(terms_, [this](const auto& each) { return has_ended(each.first); });
+  inherit_elections(*earlier);
   const bool has_switched = topology_.document().switched != before.document().switched;
   const bool is_next = topology_.epoch() == before.epoch() + 1;
   find_groups(now, has_switched && is_next ? earlier->all() : std::vector<Group>(),
               is_filled && is_next);
   is_due_ = true;
+}
+
+// Operators know a group by its keys, so its count goes on when the members change.
+void Consensus::inherit_elections(const Groups& earlier) {
+  for (const Group& group : groups_->all()) {
+    if (terms_.contains(group.id)) continue;
+    uint64_t& count = terms_[group.id].second;
+    for (const Group& each : earlier.all()) {
+      if (each.dc != group.dc || !intersect(each.ranges, group.ranges)) continue;
+      count = std::max(count, terms_[each.id].second);
+    }
+  }
+  std::erase_if(terms_, [this](const auto& each) { return has_ended(each.first); });
 }
 
 GroupMember* Consensus::find(GroupId id) const {
@@ -517,11 +533,18 @@ bool Consensus::decide(View* view, uint16_t own_rank) {
   links_.peers[links_.self].rank = own_rank;
   auto leaders = std::make_shared<Leaders>(
       Leaders{groups_, std::vector<Leaders::OfGroup>(groups_->all().size())});
+  leaders->elections = dissolved_.elections;
+  leaders->undone = dissolved_.undone;
+  leaders->proposals = dissolved_.proposals;
+  leaders->unapplied.resize(view->nodes.size());
   std::vector<SharedLeaderState> serving;
   std::vector<SharedLeaderState> ending;
   for (const auto& [id, member] : members_) {
     const bool serves = member->serving() != nullptr && !has_ended(id);
     if (member->served() != nullptr) (serves ? serving : ending).push_back(member->served());
+    for (const NodeIndex node : member->group().members) {
+      if (serves && node != links_.self) leaders->unapplied[node] += member->lag_of(node);
+    }
     leaders->elections += member->elections();
     leaders->undone += member->undone();
     leaders->proposals += member->proposals();

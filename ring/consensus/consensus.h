@@ -148,6 +148,7 @@ class Consensus {
   [[nodiscard]] const Group* find_anywhere(GroupId id) const;
   [[nodiscard]] Leads own_leads() const;
   void publish(Now now);
+  void inherit_elections(const Groups& earlier);
   void assess(const Group& group, Leaders::OfGroup* of);
 
   const Topology& topology_;
@@ -169,6 +170,12 @@ class Consensus {
   int64_t now_us_ = 0;                                      // Of the last turn.
   std::map<GroupId, std::pair<uint64_t, uint64_t>> terms_;  // The last that was seen, and how many.
   std::map<GroupId, int64_t> served_us_;                    // When each group last had a leader.
+  // Of the members that have been dissolved, so that the counts of Leaders only grow.
+  struct {
+    uint64_t elections = 0;
+    uint64_t undone = 0;
+    uint64_t proposals = 0;
+  } dissolved_;
   SharedLeaderStates serving_;
   SharedLeaderStates ending_;
   int64_t expiry_limit_ms_ = INT64_MAX;

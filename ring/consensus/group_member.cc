@@ -144,6 +144,7 @@ void GroupMember::handle_append(Now now, LinkId link, NodeIndex from, const Appe
   if (changes.has_all) election_.note_whole_log();
   if (log_.last() >= message.last && log_.last_term() == message.term) leader_ms_ = message.unix_ms;
   if (message.settled.size() == settled_.size()) settled_ = message.settled;
+  lags_.note(settled_);
 }
 
 void GroupMember::drop(std::vector<SharedEntry> removed, uint64_t applied, bool salvages) {
@@ -448,6 +449,7 @@ void GroupMember::lead(Now now, const Facts& facts) {
   for (const Followers::Follower& each : followers_->all()) {
     settled_[group_.place_of(each.node)] = each.is_caught_up ? each.applied : 0;
   }
+  lags_.note(settled_);
   const bool keeps_lease = !handover_ || !handover_->is_for_cut;
   if (const int64_t lease_us = followers_->lease_us();
       keeps_lease && !leader_state_->has_lease_at(lease_us - 1)) {
@@ -713,7 +715,7 @@ LogStatus GroupMember::status() const {
 Lead GroupMember::lead() const {
   Lead lead{group_.id, election_.term(), std::vector<uint64_t>(settled_.size()), commit_};
   for (const Followers::Follower& each : followers_->all()) {
-    lead.lag[group_.place_of(each.node)] = commit_ - std::min(commit_, each.applied);
+    lead.lag[group_.place_of(each.node)] = lag_of(each.node).entries;
   }
   return lead;
 }

@@ -30,6 +30,7 @@
 #include "ring/consensus/apply/intent_cleanup.h"
 #include "ring/consensus/apply/log_applier.h"
 #include "ring/consensus/apply/transaction_resolver.h"
+#include "ring/consensus/log/member_lags.h"
 #include "ring/consensus/log/unsettled_stamps.h"
 #include "ring/consensus/proposals/shared_logs.h"
 #include "ring/consensus/raft/election.h"
@@ -127,6 +128,10 @@ class GroupMember {
   [[nodiscard]] const SharedReadLease& read_lease() const { return reads_.lease(); }
   // REQUIRES: it serves.
   [[nodiscard]] Lead lead() const;
+  // The committed entries that another member has not applied. REQUIRES: it serves.
+  [[nodiscard]] LogAmount lag_of(NodeIndex node) const {
+    return lags_.of(group_.place_of(node), commit_);
+  }
   // It leads, and another member could.
   [[nodiscard]] bool has_transferee() const { return has_transferee_; }
   [[nodiscard]] uint64_t elections() const { return elections_; }
@@ -212,6 +217,7 @@ class GroupMember {
   std::vector<SharedLeaderState> leader_states_;
   Election election_;
   LogReceiver receiver_{log_};
+  MemberLags lags_{log_, group_.members.size()};
   std::optional<Followers> followers_;
   SharedLeaderState leader_state_;  // The last one, until the log takes no more of its entries.
   SharedLeaderState serving_;

@@ -60,7 +60,7 @@ void Coordinator::begin(Now now, Request request) {
   DYNO_CHECK(!request.keys.empty());
   if (operations_.is_full()) {
     outbox_.answers.push_back({request.id, Outcome::kNotApplied, std::string(kFullReply)});
-    ++counts_.refused;
+    counts_.refused += request.client_requests;
     return;
   }
   request.level = replicas_.level_of(request);
@@ -437,8 +437,10 @@ void Coordinator::end_turn(Now now) {
 
 void Coordinator::finish(Operation& op) {
   const bool is_refused = op.outcome == Outcome::kNotApplied || op.outcome == Outcome::kElsewhere;
-  if (is_refused && (op.requester.is_client || !op.request.may_use_lease)) ++counts_.refused;
-  if (op.outcome == Outcome::kUnknown) ++counts_.unknown;
+  if (is_refused && (op.requester.is_client || !op.request.may_use_lease)) {
+    counts_.refused += op.request.client_requests;
+  }
+  if (op.outcome == Outcome::kUnknown) counts_.unknown += op.request.client_requests;
   throttle_.leave(op);
   const bool returns =
       op.requester.is_client && ((op.outcome == Outcome::kNotApplied && op.reply == kMovedError) ||

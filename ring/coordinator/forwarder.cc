@@ -50,8 +50,9 @@ void Forwarder::send(Now now, Operation& op, NodeIndex node) {
   }
   body.extensions = extensions;
   write_message(MessageKind::kForward, op.id, body, &outbox_.to_nodes[node]);
-  ++counts_.forwarded;
-  if (op.forward.tried.size() > 1) ++counts_.failed_over;
+  counts_.forwarded += op.request.client_requests;
+  ++counts_.batches;
+  if (op.forward.tried.size() > 1) counts_.failed_over += op.request.client_requests;
 }
 
 void Forwarder::send_withdrawal(const Operation& op) {

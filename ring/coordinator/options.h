@@ -32,8 +32,10 @@ struct CoordinatorOptions {
   const LockTable* locks = nullptr;  // The node's; null: it grants none.
 };
 
+// What is forwarded, fails over, is refused or unknown counts by Request::client_requests.
 struct CoordinatorCounts {
   uint64_t forwarded = 0;      // To another node.
+  uint64_t batches = 0;        // The messages that have carried those.
   uint64_t failed_over = 0;    // Forwarded again, to another node.
   uint64_t queued = 0;         // Large writes that had to wait for others.
   uint64_t compared = 0;       // Reads that asked other data centers.

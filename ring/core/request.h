@@ -86,7 +86,8 @@ struct Request {
   std::vector<RequestKey> keys;  // At least one.
   std::string context;           // What the command needs to know of its session.
   std::string command;
-  RequestId request_id = {};  // The coordinator gives it one.
+  RequestId request_id = {};     // The coordinator gives it one.
+  uint32_t client_requests = 1;  // How many it stands for in CoordinatorCounts. Not sent.
 
   [[nodiscard]] bool can_be_recalled() const { return is_withdrawable && request_id.number != 0; }
   // A write for one node only is a flush. Its key merely leads there.

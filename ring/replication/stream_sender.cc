@@ -24,6 +24,7 @@ int64_t StreamSender::share_bytes() const {
 
 uint64_t StreamSender::append(SharedFrame frame, uint64_t order) {
   const size_t bytes = memory_of(*frame);
+  writes_ += writes_in(*frame);
   const bool is_oversized = bytes > limits_.log_bytes_max;
   if (is_oversized && link_is_up_ && shelf_.empty() && oversized_bytes_ == 0) {
     oversized_bytes_ = bytes;
@@ -254,6 +255,7 @@ std::optional<uint64_t> StreamSender::applied_order(uint64_t last_order) const {
 void StreamSender::drop_front() {
   const Frame& frame = *log_.front().frame;
   const size_t bytes = memory_of(frame);
+  writes_ -= writes_in(frame);
   log_bytes_ -= bytes;
   share_bytes_ -= static_cast<int64_t>(--frame.logs == 0 ? bytes : sizeof(OrderedFrame));
   if (bytes == oversized_bytes_) oversized_bytes_ = 0;
@@ -275,6 +277,7 @@ void StreamSender::collapse() {
   if (!is_planted(PlantedFault::kShelfForgotten)) dirty_.merge(shelf_.slots());
   first_ = last() + 1;
   shelf_.clear();
+  writes_ = 0;
   oversized_bytes_ = 0;
   window_bytes_ = 0;
   sent_ = first_ - 1;

@@ -141,6 +141,8 @@ class StreamSender {
   [[nodiscard]] uint64_t sent() const { return sent_; }
   [[nodiscard]] uint64_t last() const { return loaded() + shelf_.size(); }
   [[nodiscard]] uint64_t acked() const { return first_ - 1; }
+  // Those of the frames after acked(). A frame may have many (joined_frames.h).
+  [[nodiscard]] uint64_t writes() const { return writes_; }
   // Once this has reached a stamp, the peer has the writes of all frames that were appended before
   // the node's clock reached it. `watermark` as in set_mark(). 0: the peer is away, or has dirty
   // slots.
@@ -170,6 +172,9 @@ class StreamSender {
   // A peer may ask for frames that were dropped until it has the reset that says so. One that goes
   // on asking would be sent the later ones for ever, so its link is closed: the next begins anew.
   static constexpr int kFutileGapsMax = 256;
+  [[nodiscard]] static size_t writes_in(const Frame& frame) {
+    return std::max<size_t>(frame.tokens.size(), 1);
+  }
   // What a frame costs in the window, and what it takes in memory.
   [[nodiscard]] static size_t cost_of(const Frame& frame) { return frame.bytes.size() + 64; }
   [[nodiscard]] static size_t memory_of(const Frame& frame);
@@ -204,6 +209,7 @@ class StreamSender {
   uint64_t last_hint_ = 0;   // The last frame that resume() kept.
   uint64_t reset_at_ = 0;    // The first frame behind the last reset.
   uint64_t stalled_at_ = 0;  // The last frame on its way at a collapse; 0: the peer has read it.
+  uint64_t writes_ = 0;
   size_t log_bytes_ = 0;
   int64_t share_bytes_ = 0;
   size_t oversized_bytes_ = 0;  // Those of log_bytes_ of a frame that exceeds the limit.

@@ -100,9 +100,7 @@ void add_pool_members(const DynomiteSources& sources, const std::string& pool, J
     json.add(name, std::llround(us));
   }
   json.add("latency_mean", all.ns / std::max<int64_t>(all.calls, 1) / 1000);
-  int64_t clients = 0;
-  for (const auto& thread : sources.threads.all()) clients += thread->stats().clients.load();
-  json.name(pool).open('{').add("client_connections", clients);
+  json.name(pool).open('{').add("client_connections", sources.threads.connected_clients());
   json.add("client_read_requests", all.calls - writes).add("client_write_requests", writes);
   json.add("client_dropped_requests", all.rejected).close('}');
 }

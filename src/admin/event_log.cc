@@ -27,9 +27,20 @@ void EventLog::look(int64_t now_ms, const Ring& ring) {
   for (const auto& [node, state] : ring_.states) {
     if (!ring.states.contains(node)) add({now_ms, node, "left", ""});
   }
+  add_elections(now_ms, ring);
   if (ring.levels != ring_.levels) add({now_ms, kNoNode, "levels", ring.levels});
   ring_ = ring;
   last_look_ms_ = now_ms;
+}
+
+// A leader that this process has found in office is no news.
+void EventLog::add_elections(int64_t now_ms, const Ring& ring) {
+  for (const auto& [group, leader] : ring.leaders) {
+    int64_t& seen_ms = elected_ms_.try_emplace(group, first_look_ms_).first->second;
+    if (leader.elected_ms <= seen_ms) continue;
+    seen_ms = leader.elected_ms;
+    add({std::min(seen_ms, now_ms), leader.node, "elected", std::to_string(group.second)});
+  }
 }
 
 // A node may have fallen silent before its last state was noted.
@@ -66,7 +77,8 @@ void EventLog::add(Event event) {
   const auto first = std::ranges::lower_bound(events_, event.at_ms, {}, &Event::at_ms);
   const auto end = std::ranges::upper_bound(events_, event.at_ms, {}, &Event::at_ms);
   const auto is_same = [&](const Event& other) {
-    return other.node == event.node && other.kind == event.kind;
+    return other.node == event.node && other.kind == event.kind &&
+           (event.kind != "elected" || other.detail == event.detail);
   };
   if (std::any_of(first, end, is_same)) return;
   events_.insert(end, std::move(event));

@@ -9,6 +9,7 @@
 //   joined      the node has come into the list of nodes
 //   left        it owns nothing any more
 //   overrun     it is down, and has missed more writes than the others keep for it
+//   elected     the first token of the group that the node has begun to lead
 //   levels      the new levels of reads and writes; of no node
 #pragma once
 
@@ -17,6 +18,7 @@
 #include <map>
 #include <set>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "protocol/figure_messages.h"
@@ -34,11 +36,17 @@ class EventLog {
     std::string kind;
     std::string detail;
   };
+  struct Leader {
+    NodeIndex node = kNoNode;
+    int64_t elected_ms = 0;  // By its clock.
+  };
+  using GroupName = std::pair<std::string, Token>;  // Its data center and first token.
   struct Ring {
     std::map<NodeIndex, NodeState> states;  // Without retired nodes.
     std::string levels;
     std::map<NodeIndex, int64_t> silent_ms = {};  // Since when those that are down have been so.
     std::set<NodeIndex> overrun = {};
+    std::map<GroupName, Leader> leaders = {};  // Of the groups that have one.
   };
 
   void look(int64_t now_ms, const Ring& ring);
@@ -62,14 +70,16 @@ class EventLog {
 
  private:
   void add(Event event);
+  void add_elections(int64_t now_ms, const Ring& ring);
   void add_state(int64_t at_ms, NodeIndex node, NodeState state);
 
   std::deque<Event> events_;
   int64_t first_look_ms_ = 0;
   int64_t last_look_ms_ = 0;
-  Ring ring_;                               // At the last look.
-  std::set<NodeIndex> were_up_;             // At any look.
-  std::map<NodeIndex, int64_t> starts_ms_;  // The latest that was noted.
+  Ring ring_;                                // At the last look.
+  std::set<NodeIndex> were_up_;              // At any look.
+  std::map<GroupName, int64_t> elected_ms_;  // Of the last leader that was seen.
+  std::map<NodeIndex, int64_t> starts_ms_;   // The latest that was noted.
 };
 
 }  // namespace dyno

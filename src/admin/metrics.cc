@@ -14,6 +14,7 @@
 #include "src/acl/acl.h"
 #include "src/admin/info_metrics.h"
 #include "src/admin/metric_family.h"
+#include "src/config/certificates.h"
 #include "src/config/config.h"
 #include "src/peers/ring_node.h"
 #include "src/stats/command_stats.h"
@@ -58,7 +59,9 @@ void add_commands(const MetricSources& sources, std::string* page) {
   add_counter("commands_failed_total", "Those that answered with an error.", &Sum::failed);
   add_counter("commands_rejected_total", "Commands that were refused.", &Sum::rejected);
   if (!is_timed) return;
-  MetricFamily times(page, "command_seconds", "histogram", "How long commands ran on this node.");
+  MetricFamily times(
+      page, "command_seconds", "histogram",
+      "How long the commands of this node's clients took, with any wait for other nodes.");
   for (const auto& [labels, sum] : used)
     times.add(labels, buckets_of(sum), metric_value(sum.ns, 1e9));
 }
@@ -121,7 +124,7 @@ void add_peers(const RingNode& ring, const LaneFigures& figures, std::string* pa
   struct Peer {
     std::string labels;
     const View::NodeView& seen;
-    const LaneFigures::Peer& sent;
+    HeldWrites held;
   };
   const SharedView view = ring.view();
   const std::vector<PeerAddress> addresses = ring.addresses();
@@ -130,7 +133,7 @@ void add_peers(const RingNode& ring, const LaneFigures& figures, std::string* pa
     if (index == ring.self() || !view->epoch->is_listed(index)) continue;
     const Topology::Node& node = view->epoch->node(index);
     peers.push_back({place_labels(node) + "," + metric_label("peer", addresses[index].text()),
-                     view->nodes[index], figures.peers[index]});
+                     view->nodes[index], held_for(index, figures, *view)});
   }
   auto add = [&](std::string_view name, std::string_view help, std::string (*value)(const Peer&)) {
     MetricFamily family(page, name, "gauge", help);
@@ -146,13 +149,13 @@ void add_peers(const RingNode& ring, const LaneFigures& figures, std::string* pa
       [](const Peer& peer) { return metric_value(peer.seen.round_trip_us, 1e6); });
   add("peer_clock_offset_seconds", "Its clock minus this node's.",
       [](const Peer& peer) { return metric_value(peer.seen.clock_offset_ms, 1e3); });
-  add("peer_behind_writes", "Writes of this node that it has not acknowledged.",
-      [](const Peer& peer) { return std::to_string(peer.sent.unacked_frames); });
-  add("peer_behind_bytes", "Their size, in memory and on disk.", [](const Peer& peer) {
-    return std::to_string(peer.sent.unacked_bytes + peer.sent.disk_bytes);
-  });
+  add("peer_behind_writes",
+      "Writes of this node that it lacks: hints, and those in the logs that this node leads.",
+      [](const Peer& peer) { return std::to_string(peer.held.writes); });
+  add("peer_behind_bytes", "Their size, in memory and on disk.",
+      [](const Peer& peer) { return std::to_string(peer.held.bytes); });
   add("peer_behind_slots", "Slots that it has to compare, since writes were not kept.",
-      [](const Peer& peer) { return std::to_string(peer.sent.dirty_slots); });
+      [](const Peer& peer) { return std::to_string(peer.held.slots); });
 }
 
 // Of the groups of this node only, or the series of a ring would grow with the square of its nodes.
@@ -176,10 +179,12 @@ void add_groups(const RingNode& ring, std::string* page) {
       [&](const GroupReport& group) { return group.leader == ring.self(); });
   add("group_lacks_leader", "gauge", "1 if the group needs a leader, and this node sees none.",
       [](const GroupReport& group) { return group.is_stalled(); });
-  add("group_elections_total", "counter", "Leaders of the group that this node has seen begin.",
+  add("group_elections_total", "counter",
+      "Leaders of the group's keys that this node has seen begin.",
       [](const GroupReport& group) { return group.elections; });
-  MetricFamily lag(page, "group_follower_lag_entries", "gauge",
-                   "At the leader: committed entries that the follower has not applied.");
+  MetricFamily lag(
+      page, "group_follower_lag_entries", "gauge",
+      "At the leader: committed entries with writes that the follower has not applied.");
   for (const GroupReport& group : groups) {
     if (group.leader != ring.self()) continue;
     for (const GroupReport::Follower& each : group.followers) {
@@ -213,6 +218,14 @@ void add_keys_and_limits(const MetricSources& sources, std::string* page) {
   MetricFamily(page, "memory_makes_room", "gauge",
                "1 if keys are evicted, or values moved to disk, at memory.maxmemory.")
       .add("", sources.memory.evicts() || sources.disks.spill() != nullptr ? "1" : "0");
+}
+
+void add_certificates(const Certificates& certificates, std::string* page) {
+  MetricFamily family(page, "certificate_expiry_timestamp_seconds", "gauge",
+                      "Unix time at which the first certificate in that TLS file expires.");
+  for (const auto& [setting, at_s] : certificates.expiries()) {
+    family.add(metric_label("setting", setting), std::to_string(at_s));
+  }
 }
 
 void add_own_state(const RingNode& ring, std::string* page) {
@@ -259,6 +272,7 @@ std::string metrics_text(const MetricSources& sources) {
   add_commands(sources, &page);
   add_users(sources, &page);
   add_errors(&page);
+  add_certificates(sources.certificates, &page);
   if (const RingNode* ring = sources.ring) {
     const LaneFigures figures = ring->figures();
     add_own_state(*ring, &page);

@@ -12,6 +12,7 @@
 namespace dyno {
 
 class Acl;
+class Certificates;
 class CommandStats;
 class DiskTier;
 class Executor;
@@ -27,6 +28,7 @@ struct MetricSources {
   Acl& acl;
   MemoryBudget& memory;
   const DiskTier& disks;
+  const Certificates& certificates;
   const Info& info;
   const LatePointer<RingNode>& ring;
   int64_t started_ms;

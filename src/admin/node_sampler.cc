@@ -15,6 +15,7 @@
 #include "src/backup/backups.h"
 #include "src/commands/info.h"
 #include "src/commands/persistence_info.h"
+#include "src/config/certificates.h"
 #include "src/config/config.h"
 #include "src/config/setup_review.h"
 #include "src/network/network_threads.h"
@@ -46,6 +47,7 @@ constexpr SampledField kSampledFields[] = {
     {"storage_values_read", "disk_reads", true},
     {"async_loading", "is_reading_disk"},
     {"rdb_last_save_time", "saved_s"},
+    {"rdb_last_export_time", "exported_s"},
     {"aof_enabled", "is_durable"},
     {"evicted_keys", "evictions", true},
     {"keyspace_hits", "hits", true},
@@ -111,7 +113,7 @@ NodeSampler::Reading NodeSampler::read() {
   const auto add = [&](std::string_view name, auto value) {
     reading.gauges[name] += static_cast<double>(value);
   };
-  for (const auto& thread : parts_.threads.all()) add("clients", thread->stats().clients.load());
+  add("clients", parts_.threads.connected_clients());
   add("keys", count_own_keys(parts_.executor.keyspace()));
   add("maxclients", parts_.config.client.maxclients.load());
   add("port", parts_.config.client.port.load());
@@ -127,8 +129,12 @@ NodeSampler::Reading NodeSampler::read() {
     add("restorable_s", backups.last_second);
     add("backup_is_failing", !backups.error.empty());
   }
+  for (const auto& [setting, at_s] : parts_.certificates.expiries()) {
+    add(*names_.insert("expiry_s:" + setting).first, at_s);
+  }
   add_findings(&reading.gauges);
   add_users(&reading);
+  reading.commit_waits = parts_.stats.commit_waits();
   reading.counts["cores"] = process_seconds();
   // between() adds the requests that have named a command.
   reading.counts["requests"] = reading.counts["errors"] =
@@ -153,6 +159,9 @@ void NodeSampler::add_findings(Figures* gauges) {
   for (const SetupFinding& finding : all_setup_findings()) {
     if (finding.applies(parts_.config, facts)) (*gauges)[finding.name] = 1;
   }
+  // Unlike a snapshot, an RDB file has the keys of all nodes.
+  const auto exported_ms = static_cast<int64_t>((*gauges)["exported_s"]) * 1000;
+  if (has_backup(parts_.config, exported_ms)) (*gauges)["backs_up_ring"] = 1;
 }
 
 // As "user_requests:cache".
@@ -208,6 +217,11 @@ NodeSampler::Recent NodeSampler::between(const Reading& from, const Reading& to,
   if (std::ranges::max(times) != 0) {
     recent.figures["p50_us"] = CommandStats::percentile_us(times, 50);
     recent.figures["p99_us"] = CommandStats::percentile_us(times, 99);
+  }
+  std::ranges::transform(to.commit_waits, from.commit_waits, times.begin(), std::minus<>());
+  if (std::ranges::max(times) != 0) {
+    recent.figures["commit_p50_us"] = CommandStats::percentile_us(times, 50);
+    recent.figures["commit_p99_us"] = CommandStats::percentile_us(times, 99);
   }
   return recent;
 }

@@ -21,6 +21,7 @@ namespace dyno {
 
 class Acl;
 class Backups;
+class Certificates;
 class DiskTier;
 class Executor;
 class Info;
@@ -46,6 +47,7 @@ class NodeSampler {
     Backups& backups;
     const Info& info;
     const PersistenceInfo& persistence;
+    const Certificates& certificates;
     const LatePointer<RingNode>& ring;
   };
   explicit NodeSampler(const Parts& parts);
@@ -68,6 +70,7 @@ class NodeSampler {
     Figures gauges;
     Figures counts;
     std::map<std::string_view, CommandStats::Sum> commands;  // Those that were used.
+    std::vector<int64_t> commit_waits;
     std::string disk_error;
   };
 
@@ -81,7 +84,7 @@ class NodeSampler {
   const int64_t snapshot_ms_;  // The last one before the start.
   const double cores_;
   const std::unique_ptr<DiskSpace> disk_;  // Null if the node uses none.
-  std::set<std::string> names_;            // Of the figures that are named after commands or users.
+  std::set<std::string> names_;            // Of the figures that are named after something.
   Reading step_;                           // At the end of the last step.
   Reading former_step_;                    // And of the one before.
   Recent recent_;

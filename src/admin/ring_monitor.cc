@@ -234,7 +234,7 @@ ReportedHistories RingMonitor::histories_for(NodeIndex to) const {
   const int64_t since_ms = std::max(parts_.started_ms, unix_time_ms() - History::kSpanS * 1000);
   std::set<NodeIndex> unsteady;
   for (const EventLog::Event& event : record_.events.events()) {
-    if (event.at_ms > since_ms) unsteady.insert(event.node);
+    if (event.at_ms > since_ms && event.kind != "elected") unsteady.insert(event.node);
   }
   const std::map<NodeIndex, NodeState>& states = record_.events.ring().states;
   ReportedHistories reported;
@@ -305,6 +305,10 @@ EventLog::Ring RingMonitor::ring_now() const {
     if (seen.state != NodeState::kDown) continue;
     ring.silent_ms[index] = unix_time_ms() - (monotonic_us() - seen.heard_us) / 1000;
     if (backlogs[index].slots != 0) ring.overrun.insert(index);
+  }
+  for (const GroupReport& group : node->groups(*view)) {
+    if (group.leader == kNoNode) continue;
+    ring.leaders[{group.dc, group.first_token}] = {group.leader, group.elected_ms};
   }
   return ring;
 }

@@ -51,6 +51,13 @@ const SlowRow* request_of(const SlowCommand& run, const std::vector<SlowRow>& re
   return is_sure ? &*best : nullptr;
 }
 
+// They are of one pipeline, and were answered together.
+bool have_same_wait(const SlowRow& a, const SlowRow& b) {
+  return a.node == b.node && a.command.client == b.command.client &&
+         std::abs(a.command.at_s - b.command.at_s) <= 1 &&
+         10 * std::abs(a.command.duration_us - b.command.duration_us) <= b.command.duration_us;
+}
+
 }  // namespace
 
 std::vector<SlowRow> slow_rows(const std::map<NodeIndex, Diagnosis>& diagnoses) {
@@ -68,7 +75,10 @@ std::vector<SlowRow> slow_rows(const std::map<NodeIndex, Diagnosis>& diagnoses) 
     row.command.client = request->command.client;
     if (request->node != row.node) row.through = request->node;
     // Otherwise the request has mostly waited for something else, which is worth a row.
-    if (2 * row.command.duration_us >= request->command.duration_us) explained.insert(request);
+    if (2 * row.command.duration_us < request->command.duration_us) continue;
+    for (const SlowRow& each : requests) {
+      if (have_same_wait(each, *request)) explained.insert(&each);
+    }
   }
   for (const SlowRow& request : requests) {
     if (!explained.contains(&request)) rows.push_back(request);

@@ -2,7 +2,8 @@
 //
 // The slow commands of all nodes as one list. A command that the ring has forwarded is reported
 // twice: with its client by the node that received it, and without by the node that ran it. No
-// request carries a mark for this, so the two are paired by their times and words.
+// request carries a mark for this, so the two are paired by their times and words. Requests
+// that have only waited for it in its pipeline are left out.
 #pragma once
 
 #include <map>

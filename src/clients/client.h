@@ -19,6 +19,7 @@
 #include <utility>
 #include <vector>
 
+#include "engine/execution/command.h"
 #include "engine/execution/session.h"
 #include "engine/replica/delta/stamp.h"
 #include "protocol/byte_buffer.h"
@@ -38,7 +39,6 @@ namespace dyno {
 
 struct GatheredParts;
 class ClientHome;
-struct CommandSpec;
 struct Tracker;
 
 // How CLIENT UNBLOCK ends a command: as if its time were up, or with kUnblocked.
@@ -196,6 +196,11 @@ class Client : public LoopMember, public Session {
   [[nodiscard]] bool wants_room() const {
     return tls == nullptr ? !out.empty() : tls->wants_room(!out.empty());
   }
+  // Whether statistics and the slow log take the command for load. Of the process' own connections,
+  // only the writes of an import are.
+  [[nodiscard]] bool is_load(const CommandSpec& spec) const {
+    return !is_internal || (spec.flags & (kWrite | kControlsMulti)) != 0;
+  }
   // The client connected long ago, but has not completed the TLS handshake.
   [[nodiscard]] bool is_late(int64_t now_ms) const;
 
@@ -261,6 +266,8 @@ class Client : public LoopMember, public Session {
   std::optional<CatchUp> catch_up;          // For its next request, which was parked meanwhile.
   std::shared_ptr<GatheredParts> gathered;  // Likewise: see src/routing/scatter/ring_searches.h.
   LedCommand led;
+  mutable UntimedCommand
+      untimed;  // That command, once it has run. Set by the observer of commands.
   std::optional<Level> read_level;
   std::optional<Level> write_level;
   UsedStreams used_streams;

@@ -34,12 +34,20 @@ class ReplyObserver {
   ~ReplyObserver() = default;
 };
 
+// A command that has run here, and whose time is not in the statistics yet.
+struct UntimedCommand {
+  const CommandSpec* spec = nullptr;  // Null: there is none.
+  uint64_t cycles = 0;                // Of its run; in a SentCommand, the clock when that began.
+  bool has_failed = false;
+};
+
 // What is kept of a request for the statistics and the slow log, until its reply is there.
 struct SentCommand {
   ReplyObserver* observer = nullptr;
   const CommandSpec* spec = nullptr;
   uint64_t began = 0;                      // In cycles.
   std::vector<const CommandSpec*> queued;  // Of an EXEC.
+  std::vector<UntimedCommand> held;        // Of a place for held replies, which has no `spec`.
   // The client's address and name, a line each, and the request unless that is `shortened`. Empty
   // if it is not for the slow log.
   std::string text;

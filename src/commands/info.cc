@@ -115,7 +115,7 @@ void add_clients(const Info::Parts& parts, std::string* text) {
     subscribers += facts.subscribed() ? 1 : 0;
   });
   Section s(text, "Clients");
-  s.add("connected_clients", over_threads(parts.threads, &NetworkStats::clients));
+  s.add("connected_clients", parts.threads.connected_clients());
   s.add("cluster_connections", int64_t{0});
   s.add("maxclients", parts.config.client.maxclients.load());
   s.add("client_recent_max_input_buffer", input_max);

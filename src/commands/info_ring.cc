@@ -89,12 +89,12 @@ void add_catalog(const CatalogKeeper* keeper, Section* s) {
 void add_hints(const LaneFigures& figures, Section* s) {
   LaneFigures::Peer hints;
   for (const LaneFigures::Peer& peer : figures.peers) {
-    hints.unacked_frames += peer.unacked_frames;
+    hints.unacked_writes += peer.unacked_writes;
     hints.unacked_bytes += peer.unacked_bytes;
     hints.disk_bytes += peer.disk_bytes;
     hints.dirty_slots += peer.dirty_slots;
   }
-  s->add("ring_hint_writes", hints.unacked_frames);
+  s->add("ring_hint_writes", hints.unacked_writes);
   s->add("ring_hint_bytes", hints.unacked_bytes);
   s->add("ring_hint_disk_bytes", hints.disk_bytes);
   s->add("ring_hint_slots", hints.dirty_slots);
@@ -152,6 +152,7 @@ void add_ring(RingNode& ring, std::string* text) {
   s.add("ring_requests_waiting", figures.unanswered);
   s.add("ring_pending_bytes", figures.pending_bytes);
   s.add("ring_requests_forwarded", figures.counts.forwarded);
+  s.add("ring_batches_forwarded", figures.counts.batches);
   s.add("ring_requests_split", ScatterGather::split_commands());
   s.add("ring_requests_failed_over", figures.counts.failed_over);
   s.add("ring_requests_queued", figures.counts.queued);

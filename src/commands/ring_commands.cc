@@ -100,7 +100,7 @@ void hints(Context& c) {
     const LaneFigures::Peer& hint = figures.peers[index];
     const char* linked = link_state(parts_of<RingFamily>(c), view->nodes[index]);
     text += peer.dc + " " + peer.rack + " " + addresses[index].text() + " writes " +
-            std::to_string(hint.unacked_frames) + " bytes " +
+            std::to_string(hint.unacked_writes) + " bytes " +
             std::to_string(hint.unacked_bytes + hint.disk_bytes) + " slots " +
             std::to_string(hint.dirty_slots) + (hint.linked ? linked : " away\n");
   }

@@ -142,4 +142,17 @@ std::shared_ptr<const TlsContext> Certificates::for_peers() const {
   return for_peers_;
 }
 
+std::vector<Certificates::Expiry> Certificates::expiries() const {
+  std::vector<Expiry> expiries;
+  for (const auto& [section, context] :
+       {std::pair("client", for_clients()), {"peer", for_peers()}}) {
+    if (context == nullptr) continue;
+    for (const TlsFile file : {TlsFile::kCertificate, TlsFile::kAuthority}) {
+      if (const auto at_s = context->expiry_s(file))
+        expiries.push_back({setting_name(section, file), *at_s});
+    }
+  }
+  return expiries;
+}
+
 }  // namespace dyno

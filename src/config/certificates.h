@@ -40,6 +40,12 @@ class Certificates {
   // Any thread. Null if TLS is not configured.
   [[nodiscard]] std::shared_ptr<const TlsContext> for_clients() const;
   [[nodiscard]] std::shared_ptr<const TlsContext> for_peers() const;
+  // Any thread. Of the files that are in use: see TlsContext::expiry_s().
+  struct Expiry {
+    std::string setting;
+    int64_t at_s = 0;
+  };
+  [[nodiscard]] std::vector<Expiry> expiries() const;
 
  private:
   using Context = std::shared_ptr<const TlsContext>;

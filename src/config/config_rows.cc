@@ -547,7 +547,7 @@ std::string_view config_section_doc(std::string_view section) {
       {"rdb", "RDB files, as Redis reads and writes them."},
       {"import", "Moving in from a running Redis or Valkey."},
       {"backup", "Backups that run by themselves, and restore any second."},
-      {"followers", "Redis or Valkey servers that follow this node by REPLICAOF."},
+      {"followers", "Redis replicas: Redis or Valkey servers that copy this node by REPLICAOF."},
       {"server", "The process."},
       {"memory", "The memory limit and eviction."},
       {"encoding", "When small collections change to their large form."},

@@ -178,8 +178,8 @@ void add_backup_rows(std::vector<ConfigRow>& rows, Config& config) {
         .change = ConfigChange::kLive,
         .number = bind(config.followers.modules),
         .doc =
-            "If the data has types that Redis 7 lacks, such as JSON: refuse followers, send the "
-            "keys since followers have those types, or omit the keys. Only send_all sends sparse "
+            "If the data has types that Redis 7 lacks, such as JSON: refuse Redis replicas, send "
+            "the keys since they have those types, or omit the keys. Only send_all sends sparse "
             "bitmaps and idempotent producers, for Redis 8.12."},
        {.name = "followers.buffer",
         .alias = "followers-buffer",
@@ -187,8 +187,8 @@ void add_backup_rows(std::vector<ConfigRow>& rows, Config& config) {
         .fallback = "256mb",
         .change = ConfigChange::kLive,
         .number = bind(config.followers.buffer_bytes),
-        .doc = "A follower that is behind by more, or by more than both 16 MiB and an eighth of "
-               "memory.maxmemory, is dropped, and needs a new copy."}});
+        .doc = "A Redis replica that is behind by more, or by more than both 16 MiB and an eighth "
+               "of memory.maxmemory, is dropped, and needs a new copy."}});
 }
 
 }  // namespace

@@ -19,12 +19,6 @@ bool has_few_racks(const Config&, const SetupFacts& facts) {
   });
 }
 
-bool has_no_backup(const Config& config, const SetupFacts& facts) {
-  constexpr int64_t kRecentMs = int64_t{48} * 3600 * 1000;
-  return config.rdb.save.empty() && config.backup.path.empty() &&
-         unix_time_ms() - facts.backup_ms > kRecentMs;
-}
-
 bool has_unsafe_level(const Config& config, const SetupFacts& facts) {
   const auto is_unsafe = [](Level level) {
     return level == Level::kDcOne || level == Level::kDcPrimary;
@@ -55,7 +49,9 @@ constexpr SetupFinding kSetupFindings[] = {
     {"review:backup",
      "No backup in the last two days, and none is planned: replicas do not undo a wrong FLUSHALL. "
      "Set backup.path, or run redis-cli --rdb daily.",
-     has_no_backup},
+     [](const Config& config, const SetupFacts& facts) {
+       return !has_backup(config, facts.backup_ms);
+     }},
     {"review:level",
      "An unsafe level: a failure can lose acknowledged writes, or show old values. Set "
      "ring.read_consistency and ring.write_consistency to dc_quorum.",
@@ -85,6 +81,12 @@ constexpr SetupFinding kSetupFindings[] = {
 
 std::span<const SetupFinding> all_setup_findings() {
   return kSetupFindings;
+}
+
+bool has_backup(const Config& config, int64_t backup_ms) {
+  constexpr int64_t kRecentMs = int64_t{48} * 3600 * 1000;
+  return !config.rdb.save.empty() || !config.backup.path.empty() ||
+         unix_time_ms() - backup_ms <= kRecentMs;
 }
 
 int64_t last_snapshot_ms(const Config& config) {

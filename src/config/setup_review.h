@@ -28,6 +28,9 @@ struct SetupFinding {
 
 [[nodiscard]] std::span<const SetupFinding> all_setup_findings();
 
+// Backups are planned, or the one of that time is recent enough.
+[[nodiscard]] bool has_backup(const Config& config, int64_t backup_ms);
+
 // When a snapshot in storage.path was last made; 0 if there is none.
 [[nodiscard]] int64_t last_snapshot_ms(const Config& config);
 

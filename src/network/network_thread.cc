@@ -232,6 +232,7 @@ void NetworkThread::adopt(AcceptedSocket socket, std::string_view farewell) {
   // Counted at once: otherwise a burst of connections could exceed maxclients while the thread is
   // busy.
   stats_.clients.fetch_add(1, std::memory_order_relaxed);
+  if (socket.is_internal) stats_.internal_clients.fetch_add(1, std::memory_order_relaxed);
   loop_.post([this, client] {
     Client& added = **client;
     added.id = context_.clients.add(added.facts, *this);

@@ -38,14 +38,19 @@ NetworkThreads::NetworkThreads(const NetworkContext& context)
       threads_(make_threads(context, &placement_)),
       placement_(threads_, context.config.server.threads.load() == 0) {}
 
-void NetworkThreads::accept(AcceptedSocket socket) {
+int64_t NetworkThreads::connected_clients() const {
   int64_t connected = 0;
   for (const auto& thread : threads_) {
-    connected += thread->stats().clients.load(std::memory_order_relaxed);
+    connected += thread->stats().clients.load(std::memory_order_relaxed) -
+                 thread->stats().internal_clients.load(std::memory_order_relaxed);
   }
+  return connected;
+}
+
+void NetworkThreads::accept(AcceptedSocket socket) {
   std::string_view refusal;
   const bool is_full =
-      connected >= context_.config.client.maxclients.load(std::memory_order_relaxed);
+      connected_clients() >= context_.config.client.maxclients.load(std::memory_order_relaxed);
   if (is_full) {
     refusal = "-ERR max number of clients reached\r\n";
   } else if (!socket.from_loopback && context_.config.client.protected_mode.load() &&

@@ -35,6 +35,8 @@ class NetworkThreads {
   // has not come about for some seconds, because of long commands. Not for network threads.
   [[nodiscard]] bool while_still(const std::function<void()>& task);
 
+  // Without the connections of this process to itself, as for backups.
+  [[nodiscard]] int64_t connected_clients() const;
   [[nodiscard]] int64_t client_memory_bytes() const;
   // Closes the largest clients until the rest are within maxmemory-clients.
   void limit_client_memory();

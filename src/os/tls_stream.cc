@@ -11,6 +11,7 @@
 #include <cerrno>
 #include <climits>
 #include <cstring>
+#include <ctime>
 #include <utility>
 
 #include "protocol/check.h"
@@ -88,6 +89,30 @@ std::vector<std::string> uris_of(const X509* certificate) {
   }
   GENERAL_NAMES_free(names);
   return uris;
+}
+
+void note_expiry(const X509* certificate, std::optional<int64_t>* first_s) {
+  tm end{};
+  if (certificate == nullptr || ASN1_TIME_to_tm(X509_get0_notAfter(certificate), &end) != 1) return;
+  *first_s = std::min<int64_t>(::timegm(&end), first_s->value_or(INT64_MAX));
+}
+
+std::optional<int64_t> expiry_of_chain(SSL_CTX* context) {
+  std::optional<int64_t> first_s;
+  note_expiry(SSL_CTX_get0_certificate(context), &first_s);
+  STACK_OF(X509)* chain = nullptr;
+  SSL_CTX_get0_chain_certs(context, &chain);
+  for (int i = 0; i < sk_X509_num(chain); ++i) note_expiry(sk_X509_value(chain, i), &first_s);
+  return first_s;
+}
+
+std::optional<int64_t> expiry_of_authorities(const SSL_CTX* context) {
+  std::optional<int64_t> first_s;
+  const auto* objects = X509_STORE_get0_objects(SSL_CTX_get_cert_store(context));
+  for (int i = 0; i < sk_X509_OBJECT_num(objects); ++i) {
+    note_expiry(X509_OBJECT_get0_X509(sk_X509_OBJECT_value(objects, i)), &first_s);
+  }
+  return first_s;
 }
 
 template <class Object>
@@ -168,7 +193,7 @@ std::shared_ptr<const TlsContext> TlsContext::read(const TlsFiles& files, TlsDem
                                                    Refusal* refusal) {
   SSL_CTX* context = SSL_CTX_new(TLS_method());
   DYNO_CHECK(context != nullptr);
-  std::shared_ptr<const TlsContext> made(new TlsContext(context));
+  const std::shared_ptr<TlsContext> made(new TlsContext(context));
   configure(context);
   ERR_clear_error();
   const auto refuse = [&](TlsFile file, const std::string& expected) {
@@ -195,7 +220,14 @@ std::shared_ptr<const TlsContext> TlsContext::read(const TlsFiles& files, TlsDem
     SSL_CTX_set_client_CA_list(context, SSL_load_client_CA_file(path));
   }
   SSL_CTX_set_verify(context, verify_mode(demand), nullptr);
+  made->certificate_expiry_s_ = expiry_of_chain(context);
+  made->authority_expiry_s_ = expiry_of_authorities(context);
   return made;
+}
+
+std::optional<int64_t> TlsContext::expiry_s(TlsFile file) const {
+  if (file == TlsFile::kKey) return std::nullopt;
+  return file == TlsFile::kCertificate ? certificate_expiry_s_ : authority_expiry_s_;
 }
 
 TlsContext::~TlsContext() {

@@ -14,6 +14,7 @@
 #include <cstdint>
 #include <functional>
 #include <memory>
+#include <optional>
 #include <span>
 #include <string>
 #include <string_view>
@@ -52,12 +53,16 @@ class TlsContext {
 
   // The URIs among the alternative names of its own certificate.
   [[nodiscard]] std::vector<std::string> uris() const;
+  // The Unix time at which the first of that file's certificates expires; nothing if it has none.
+  [[nodiscard]] std::optional<int64_t> expiry_s(TlsFile file) const;
 
  private:
   friend class TlsStream;
   explicit TlsContext(void* context) : context_(context) {}
 
   void* const context_;  // SSL_CTX
+  std::optional<int64_t> certificate_expiry_s_;
+  std::optional<int64_t> authority_expiry_s_;
 };
 
 class TlsStream {

@@ -5,24 +5,37 @@
 #include <utility>
 
 #include "engine/base/system_clock.h"
+#include "ring/consensus/proposals/leaders.h"
 #include "src/peers/ring_node.h"
 
 namespace dyno {
 namespace {
 
-std::vector<HeldWrites> late_writes(const LaneFigures& figures, Stamp clock) {
+std::vector<HeldWrites> late_writes(const LaneFigures& figures, const View& view, Stamp clock) {
   std::vector<HeldWrites> held;
   for (NodeIndex node = 0; node < figures.peers.size(); ++node) {
-    const LaneFigures::Peer& peer = figures.peers[node];
-    const bool is_late = stamp_ms(peer.applied) + RingBacklog::kLateMs < stamp_ms(clock);
-    if (peer.dirty_slots == 0 && (peer.unacked_frames == 0 || !is_late)) continue;
-    held.push_back(
-        {node, peer.unacked_frames, peer.unacked_bytes + peer.disk_bytes, peer.dirty_slots});
+    const HeldWrites lacks = held_for(node, figures, view);
+    const bool is_late =
+        stamp_ms(figures.peers[node].applied) + RingBacklog::kLateMs < stamp_ms(clock);
+    if (lacks.slots != 0 || (lacks.writes != 0 && is_late)) held.push_back(lacks);
   }
   return held;
 }
 
 }  // namespace
+
+HeldWrites held_for(NodeIndex node, const LaneFigures& figures, const View& view) {
+  const LaneFigures::Peer& peer = figures.peers[node];
+  HeldWrites held{node, peer.unacked_writes, peer.unacked_bytes + peer.disk_bytes,
+                  peer.dirty_slots};
+  // The figures may be of a later view.
+  const std::vector<LogAmount>& unapplied = view.leaders->unapplied;
+  if (node < unapplied.size() && unapplied[node].writes != 0) {
+    held.writes += unapplied[node].writes;
+    held.bytes += unapplied[node].bytes;
+  }
+  return held;
+}
 
 void FigureExchange::listen(Listener listener) {
   const std::lock_guard lock(mutex_);
@@ -64,7 +77,7 @@ void FigureExchange::look() {
   const SharedView view = ring_.view();
   next_look_us_ = now_us + std::clamp<int64_t>(std::ssize(view->nodes) * kPerNodeUs, kTellEveryUs,
                                                RingBacklog::kRepeatUs);
-  BacklogNews news{late_writes(ring_.figures(), ring_.replica().clock().last())};
+  BacklogNews news{late_writes(ring_.figures(), *view, ring_.replica().clock().last())};
   if (const std::lock_guard lock(mutex_); !backlog_.hold(now_us, news.held)) return;
   const std::string body = body_of(news);
   for (NodeIndex node = 0; node < view->nodes.size(); ++node) {

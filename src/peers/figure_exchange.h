@@ -17,6 +17,10 @@
 namespace dyno {
 
 class RingNode;
+struct LaneFigures;
+
+// What another node lacks of this one's writes: its hints, and the entries of the logs that it leads.
+[[nodiscard]] HeldWrites held_for(NodeIndex node, const LaneFigures& figures, const View& view);
 
 class FigureExchange {
  public:

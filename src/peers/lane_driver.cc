@@ -480,7 +480,7 @@ void LaneDriver::renew_figures() {
   figures.peers.resize(lane_->topology().nodes().size());
   const Stamp watermark = store_.clock.watermark();
   for (auto& [node, sender] : lane_->streams().all()) {
-    figures.peers[node] = {sender.last() - sender.acked(),
+    figures.peers[node] = {sender.writes(),
                            sender.log_bytes(),
                            sender.disk_bytes(),
                            sender.dirty().size(),

@@ -43,7 +43,7 @@ class RingNode;
 // A lane's figures for INFO and RING; up to some tenths of a second old.
 struct LaneFigures {
   struct Peer {
-    uint64_t unacked_frames = 0;
+    uint64_t unacked_writes = 0;
     uint64_t unacked_bytes = 0;  // In memory.
     uint64_t disk_bytes = 0;
     uint64_t dirty_slots = 0;

@@ -571,7 +571,7 @@ void RingNode::hand_over_writes(bool hurries) {
   const auto has_all = [&](NodeIndex node) {
     const LaneFigures::Peer& peer = sum.peers[node];
     // A peer acknowledges nothing in dirty slots until it has pulled them from here.
-    return !peer.linked || (peer.unacked_frames == 0 && peer.dirty_slots == 0) ||
+    return !peer.linked || (peer.unacked_writes == 0 && peer.dirty_slots == 0) ||
            (hurries && was_being_filled_[node].load());
   };
   for (int i = 0; i < kLooks; ++i) {
@@ -585,10 +585,10 @@ void RingNode::hand_over_writes(bool hurries) {
   }
   for (NodeIndex node = 0; node < sum.peers.size(); ++node) {
     const LaneFigures::Peer& peer = sum.peers[node];
-    if (peer.unacked_frames == 0 && peer.dirty_slots == 0) continue;
+    if (peer.unacked_writes == 0 && peer.dirty_slots == 0) continue;
     context_.log.write(LogLevel::kWarning, "a node has not acknowledged all writes of this one",
                        {{"node", name_in(*view(), node)},
-                        {"writes", std::to_string(peer.unacked_frames)},
+                        {"writes", std::to_string(peer.unacked_writes)},
                         {"slots", std::to_string(peer.dirty_slots)}});
   }
 }
@@ -752,6 +752,7 @@ LaneFigures RingNode::figures() const {
   for (const LaneDriver* lane : lanes_) {
     LaneFigures each = lane->figures();
     sum.counts.forwarded += each.counts.forwarded;
+    sum.counts.batches += each.counts.batches;
     sum.counts.failed_over += each.counts.failed_over;
     sum.counts.queued += each.counts.queued;
     sum.counts.compared += each.counts.compared;
@@ -783,7 +784,7 @@ LaneFigures RingNode::figures() const {
     sum.held_bytes += each.held_bytes;
     each.peers.resize(sum.peers.size());  // The lane may have another epoch.
     for (size_t i = 0; i < each.peers.size(); ++i) {
-      sum.peers[i].unacked_frames += each.peers[i].unacked_frames;
+      sum.peers[i].unacked_writes += each.peers[i].unacked_writes;
       sum.peers[i].unacked_bytes += each.peers[i].unacked_bytes;
       sum.peers[i].disk_bytes += each.peers[i].disk_bytes;
       // A slot may be dirty in several lanes.

@@ -17,18 +17,24 @@ void CommandReporter::show(Client& client, Args args, bool in_script) {
 
 void CommandReporter::note_done(const Client& client, const CommandSpec& spec, Args args,
                                 uint64_t cycles, size_t reply_bytes, bool failed) {
+  if (!client.is_load(spec)) [[unlikely]]
+    return;
   bool tracking = config_.latency.tracking.load(std::memory_order_relaxed);
   uint64_t ns = stats_.ns(cycles);
   const bool is_own = !client.is_reported_elsewhere;
-  // Only this node knows what a script calls.
-  if (is_own || (client.last_command != &spec && (client.last_command->flags & kRunsScript) != 0)) {
+  const bool is_inner = client.last_command != &spec;
+  if (client.led.is_on && !is_inner) {
+    // Its reply may have to wait: see src/network/loop/led_command_times.h.
+    stats_.done(spec, 0, 0, failed, /*with_histogram=*/false);
+    client.untimed = {&spec, cycles, failed};
+  } else if (is_own || (is_inner && (client.last_command->flags & kRunsScript) != 0)) {
+    // Only this node knows what a script calls.
     stats_.done(spec, cycles, ns, failed, tracking);
   }
   if (hot_keys_.is_on()) [[unlikely]]
     hot_keys_.note(client.db, spec, args);
   if (key_loads_.is_on()) [[unlikely]]
-    key_loads_.note(spec, args,
-                    {static_cast<int64_t>(ns), reply_bytes, client.last_command != &spec});
+    key_loads_.note(spec, args, {static_cast<int64_t>(ns), reply_bytes, is_inner});
   int64_t slower_us = limits_.slowlog_slower_us;
   int64_t threshold_ms = limits_.latency_threshold_ms;
   if (slower_us < 0 && threshold_ms <= 0) return;

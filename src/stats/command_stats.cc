@@ -74,19 +74,41 @@ CommandStats::PerThread& CommandStats::own() {
   return *rows;
 }
 
+void CommandStats::Row::add_outcome(uint64_t its_cycles, uint64_t ns, bool has_failed,
+                                    bool with_histogram) {
+  cycles.add(static_cast<int64_t>(its_cycles));
+  if (has_failed) failed.add();
+  if (!with_histogram) return;
+  LatencyHistogram* times = histogram.load(std::memory_order_relaxed);
+  if (times == nullptr) [[unlikely]] {
+    times = new LatencyHistogram;
+    histogram.store(times, std::memory_order_release);
+  }
+  times->record(ns);
+}
+
 void CommandStats::done(const CommandSpec& spec, uint64_t cycles, uint64_t ns, bool failed,
                         bool with_histogram) {
   Row& row = own().rows[commands_.index_of(spec)];
   row.calls.add();
-  row.cycles.add(static_cast<int64_t>(cycles));
-  if (failed) row.failed.add();
-  if (!with_histogram) return;
-  LatencyHistogram* histogram = row.histogram.load(std::memory_order_relaxed);
-  if (histogram == nullptr) [[unlikely]] {
-    histogram = new LatencyHistogram;
-    row.histogram.store(histogram, std::memory_order_release);
+  row.add_outcome(cycles, ns, failed, with_histogram);
+}
+
+void CommandStats::replied(const CommandSpec& spec, uint64_t cycles, bool has_failed_since,
+                           bool with_histogram) {
+  own().rows[commands_.index_of(spec)].add_outcome(cycles, ns(cycles), has_failed_since,
+                                                   with_histogram);
+}
+
+std::vector<int64_t> CommandStats::commit_waits() const {
+  std::vector<int64_t> counts(LatencyHistogram::kBuckets);
+  const std::lock_guard lock(mutex_);
+  for (const auto& thread : threads_) {
+    for (int i = 0; i < LatencyHistogram::kBuckets; ++i) {
+      counts[static_cast<size_t>(i)] += thread->commit_waits.count(i);
+    }
   }
-  histogram->record(ns);
+  return counts;
 }
 
 void CommandStats::rejected(const CommandSpec& spec) {

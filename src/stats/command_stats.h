@@ -54,6 +54,13 @@ class CommandStats {
   // `ns` is ns(cycles).
   void done(const CommandSpec& spec, uint64_t cycles, uint64_t ns, bool failed,
             bool with_histogram);
+  // For a command that done() was told of without a time: its reply is ready only now.
+  void replied(const CommandSpec& spec, uint64_t cycles, bool has_failed_since,
+               bool with_histogram);
+  // Some replies of a leader have waited so long for its followers.
+  void waited_for_commit(uint64_t cycles) { own().commit_waits.record(ns(cycles)); }
+  // By bucket. reset() keeps these counts.
+  [[nodiscard]] std::vector<int64_t> commit_waits() const;
   void rejected(const CommandSpec& spec);
   // A request has named no command, or has broken the protocol. reset() keeps this count.
   void unknown() { unknown_.fetch_add(1, std::memory_order_relaxed); }
@@ -79,6 +86,8 @@ class CommandStats {
     Row(const Row&) = delete;
     Row& operator=(const Row&) = delete;
 
+    void add_outcome(uint64_t its_cycles, uint64_t ns, bool has_failed, bool with_histogram);
+
     Counter calls;
     Counter cycles;
     Counter failed;
@@ -88,6 +97,7 @@ class CommandStats {
   struct PerThread {
     explicit PerThread(size_t count) : rows(count) {}
     std::vector<Row> rows;
+    LatencyHistogram commit_waits;
   };
   [[nodiscard]] PerThread& own();
 

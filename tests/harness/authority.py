@@ -9,7 +9,7 @@ import ssl
 import subprocess
 import tempfile
 
-CURVE = ["-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:prime256v1", "-nodes", "-days", "2"]
+CURVE = ["-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:prime256v1", "-nodes"]
 
 
 class Authority:
@@ -17,7 +17,7 @@ class Authority:
 
     def __init__(self, name):
         self.folder = tempfile.mkdtemp(prefix="dyno-tls-")
-        usage = "-addext", "keyUsage=critical,keyCertSign,cRLSign"
+        usage = "-addext", "keyUsage=critical,keyCertSign,cRLSign", "-days", "2"
         self.cert, self.key = self._make(name, "basicConstraints=critical,CA:TRUE", [], *usage)
 
     def __enter__(self):
@@ -29,9 +29,9 @@ class Authority:
     def path(self, name):
         return os.path.join(self.folder, name)
 
-    def issue(self, name, *uris):
+    def issue(self, name, *uris, days=2):
         """The paths of a certificate and of its key."""
-        signed = ["-CA", self.cert, "-CAkey", self.key]
+        signed = ["-CA", self.cert, "-CAkey", self.key, "-days", str(days)]
         return self._make(name, "basicConstraints=critical,CA:FALSE", uris, *signed)
 
     def _make(self, name, extension, uris, *words):

@@ -13,6 +13,8 @@ from tally import PATIENCE, until
 
 PROGRAM = shutil.which("chromium") or shutil.which("google-chrome")
 DESK, PHONE = 1360, 390
+UNUSED_FEATURES = ["BackForwardCache", "RenderDocument", "ProactivelySwapBrowsingInstance"]
+UNUSED_FEATURES += ["SpareRendererForSitePerProcess", "WebUIOmniboxPopup", "WebUIOmniboxAimPopup"]
 
 
 class Browser:
@@ -25,6 +27,9 @@ class Browser:
         self.profile = tempfile.mkdtemp(prefix="dyno-browser-")
         words = [PROGRAM, "--headless", "--no-sandbox", "--disable-gpu", "--hide-scrollbars"]
         words += ["--disable-background-networking", "--disable-component-update"]
+        # Or each page that is opened starts new processes, which costs more than all else.
+        words += ["--disable-site-isolation-trials", "--disable-extensions"]
+        words += ["--disable-features=" + ",".join(UNUSED_FEATURES)]
         words += ["--no-first-run", "--user-data-dir=" + self.profile, "--remote-debugging-pipe"]
         # It reads descriptor 3, and writes 4.
         self.process = subprocess.Popen(
@@ -106,8 +111,11 @@ class Browser:
         return [" ".join(text.split()) for text in self.run(script % json.dumps(selector))]
 
     def await_text(self, text, selector="body"):
+        def is_shown():
+            return any(text in each for each in self.texts(selector))
+
         try:
-            until(lambda: any(text in each for each in self.texts(selector)), "it shows " + text)
+            until(is_shown, "it shows " + text, every=0.15)
         except Exception as error:
             raise AssertionError((text, self.texts(selector), self.complaints)) from error
 

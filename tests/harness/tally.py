@@ -157,9 +157,9 @@ def require(condition, text):
         raise AssertionError(text)
 
 
-def until(judge, what, seconds=PATIENCE):
+def until(judge, what, seconds=PATIENCE, every=0.01):
     """Wait for a condition; `what` says in a failure what was awaited."""
     deadline = time.monotonic() + seconds
     while not judge():
         require(time.monotonic() < deadline, "not in time: %s" % (what,))
-        time.sleep(0.01)
+        time.sleep(every)

@@ -120,6 +120,7 @@ foreach name : [
   'ring_primary',
   'ring_process',
   'ring_queues',
+  'ring_reports',
   'ring_restart',
   'ring_rollback',
   'ring_rot',

@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "engine/replica/delta/delta.h"
 #include "protocol/check.h"
 #include "ring/core/allocated_bytes.h"
 
@@ -15,6 +16,12 @@ constexpr size_t kTrimmedTermsMax = 16;
 
 uint64_t end_of_term(std::span<const TermStart> history, size_t place, uint64_t last) {
   return place + 1 < history.size() ? std::min(history[place + 1].first - 1, last) : last;
+}
+
+uint64_t writes_in(const LogEntry& entry) {
+  uint64_t writes = entry.records.empty() ? 0 : 1;
+  for (std::string_view frames = entry.frames; !frames.empty(); ++writes) (void)take_frame(&frames);
+  return writes;
 }
 
 }  // namespace
@@ -35,23 +42,26 @@ uint64_t RaftLog::term_at(uint64_t index) const {
   return index > last() || later == history_.begin() ? 0 : std::prev(later)->term;
 }
 
-uint64_t RaftLog::bytes_through(uint64_t index) const {
+const LogAmount& RaftLog::total_through(uint64_t index) const {
   index = std::min(index, last());
-  return index <= base_ ? base_bytes_ : held_[index - base_ - 1].bytes_through;
+  return index <= base_ ? base_total_ : held_[index - base_ - 1].total;
 }
 
 uint64_t RaftLog::bytes_between(uint64_t after, uint64_t through) const {
-  return through <= after ? 0 : bytes_through(through) - bytes_through(after);
+  return through <= after ? 0 : total_through(through).bytes - total_through(after).bytes;
 }
 
 void RaftLog::append(SharedEntry entry) {
   DYNO_CHECK(entry->index == last() + 1 && entry->term >= last_term());
   if (entry->term != last_term()) history_.push_back({entry->term, entry->index});
-  uint64_t bytes = bytes_through(last()) + allocated_bytes(sizeof(LogEntry)) + sizeof(Held);
+  LogAmount total = total_through(last());
+  total += {.entries = entry->has_writes() ? 1U : 0U,
+            .writes = writes_in(*entry),
+            .bytes = allocated_bytes(sizeof(LogEntry)) + sizeof(Held)};
   for (const std::string* part : {&entry->frames, &entry->replies, &entry->records}) {
-    bytes += allocated_bytes(part->capacity() + 1);
+    total.bytes += allocated_bytes(part->capacity() + 1);
   }
-  held_.push_back({std::move(entry), bytes});
+  held_.push_back({std::move(entry), total});
 }
 
 std::vector<SharedEntry> RaftLog::truncate(uint64_t index) {
@@ -65,7 +75,7 @@ std::vector<SharedEntry> RaftLog::truncate(uint64_t index) {
 void RaftLog::trim(uint64_t index) {
   DYNO_CHECK(index <= last());
   for (; base_ < index; ++base_) {
-    base_bytes_ = held_.front().bytes_through;
+    base_total_ = held_.front().total;
     held_.pop_front();
   }
   while (history_.size() > kTrimmedTermsMax && history_[kTrimmedTermsMax].first <= base_) {
@@ -74,6 +84,7 @@ void RaftLog::trim(uint64_t index) {
 }
 
 void RaftLog::reset(uint64_t index, std::vector<TermStart> history) {
+  base_total_ = total_through(last());
   held_.clear();
   base_ = index;
   history_ = std::move(history);

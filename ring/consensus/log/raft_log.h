@@ -14,6 +14,7 @@
 
 #include "engine/replica/delta/log_entry.h"
 #include "protocol/log_messages.h"
+#include "ring/consensus/log/log_amount.h"
 
 namespace dyno {
 
@@ -35,6 +36,9 @@ class RaftLog {
   }
   // The memory of those of the entries after the one index, up to the other, that are held.
   [[nodiscard]] uint64_t bytes_between(uint64_t after, uint64_t through) const;
+  // A running total, of which only differences have a meaning. An index before base() counts as
+  // that, and one after last() likewise.
+  [[nodiscard]] const LogAmount& total_through(uint64_t index) const;
 
   // REQUIRES: its index follows last(), and its term is not before last_term().
   void append(SharedEntry entry);
@@ -48,14 +52,13 @@ class RaftLog {
  private:
   struct Held {
     SharedEntry entry;
-    uint64_t bytes_through = 0;
+    LogAmount total;
   };
 
-  [[nodiscard]] uint64_t bytes_through(uint64_t index) const;
   void drop_later_terms();
 
   uint64_t base_ = 0;
-  uint64_t base_bytes_ = 0;
+  LogAmount base_total_;
   std::deque<Held> held_;
   std::vector<TermStart> history_;
 };

@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "ring/consensus/log/groups.h"
+#include "ring/consensus/log/log_amount.h"
 #include "ring/consensus/proposals/leader_state.h"
 #include "ring/consensus/raft/read_lease.h"
 
@@ -19,7 +20,9 @@ struct Leaders {
     uint64_t term = 0;
     std::vector<uint64_t> lag = {};  // See Lead.
     uint64_t commit = 0;
-    uint64_t elections = 0;  // The terms in which this process has seen a leader serve.
+    // The terms in which this process has seen a leader serve, also in the groups that had its keys
+    // before.
+    uint64_t elections = 0;
     // The rest is for the groups of this data center.
     size_t members_up = 0;
     bool has_majority = true;              // Of members that are up.
@@ -47,6 +50,8 @@ struct Leaders {
   bool has_read_leases = false;    // Its followers may get them.
   bool has_been_sound = false;     // See Consensus::is_sound().
   bool has_transferees = false;    // Some group that this node leads could be led by another.
+  // By node: what it has not applied of the logs that this node leads.
+  std::vector<LogAmount> unapplied = {};
 };
 
 [[nodiscard]] inline uint64_t elections_of(const std::shared_ptr<const Leaders>& leaders) {

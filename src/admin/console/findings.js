@@ -2,6 +2,7 @@
 // on from the node's name, if there is one.
 
 const kFarBehindBytes = 16 << 20;
+const kCertificateWarningS = 14 * 86400;
 const kTones = ['bad', 'care', 'busy', 'idle'];
 const is_warning = ({ tone }) => tone === 'bad' || tone === 'care';
 
@@ -40,6 +41,12 @@ function node_troubles(ring, node) {
   if (figures.disk_free < figures.disk) {
     add('care', `has only ${bytes(figures.disk_free)} free on its disk.`);
   }
+  for (const [name, at_s] of Object.entries(figures)) {
+    const [figure, setting] = name.split(':'), left_s = at_s - ring.now_ms / 1000;
+    if (figure !== 'expiry_s' || left_s > kCertificateWarningS) continue;
+    add(left_s > 0 ? 'care' : 'bad', `has a certificate in ${setting} that ` +
+      (left_s > 0 ? `expires in ${duration(left_s)}.` : `expired ${duration(-left_s)} ago.`));
+  }
   if (figures.backup_is_failing) add('bad', 'cannot write backups: see backup_error in its INFO.');
   if (figures.disk_is_stalled) add('bad', 'waits for its disk for seconds.');
   if (figures.disk_is_damaged) add('bad', 'has a damaged file on its disk: see its log.');
@@ -61,12 +68,24 @@ function troubles(ring) {
     ...ring.nodes.flatMap(node => node_troubles(ring, node))]);
 }
 
+function commit_brake(ring, node) {
+  const { commit_p50_us, commit_p99_us } = node.figures;
+  if (!(commit_p50_us > 10_000 || commit_p99_us > 50_000)) return false;
+  const followers = new Set(ring.groups.filter(group => group.leader === node.number)
+    .flatMap(group => group.followers.map(follower => follower.node)));
+  return { tone: 'care', node, text: ['waits for its followers to confirm writes: ' +
+    `${micros(commit_p50_us)} as a rule, and ${micros(commit_p99_us)} at p99.`,
+  followers.size > 0 && [' Look at the network, processors and disks of ',
+    node_links(ring, [...followers]), '.']] };
+}
+
 function node_brakes(ring, node) {
   const { cores, cores_max, threads, disk_delays_writes, disk_reads, executed, evictions } =
     node.figures;
   const usable = Math.min(cores_max, threads);
   const care = text => ({ tone: 'care', node, text });
   return [
+    commit_brake(ring, node),
     cores > 0.85 * usable &&
       care(`keeps ${digits(cores, 2)} of its ${counted(usable, 'processor')} busy.`),
     disk_delays_writes > 0 && care('slows its writes, since compaction does not keep up.'),

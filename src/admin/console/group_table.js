@@ -25,7 +25,7 @@ function group_table(ring) {
     (ring.groups.length > kGroupRowsMax && group_lag(b) - group_lag(a))).slice(0, kGroupRowsMax);
   return section('Leaders', shown.length < ring.groups.length
     ? `The ${shown.length} of ${ring.groups.length} groups that lag most; RING STATUS GROUPS has all`
-    : 'Lag in log entries; elections since this node started',
+    : 'Lag in log entries, of one or more writes; elections since this node started',
   h('div.card', h('table.groups.cards',
     h('thead', h('tr', h('th', 'Group'), h('th', 'Leader'), h('th', 'Followers'),
       h('th.number', 'Elections'))),

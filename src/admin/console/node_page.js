@@ -22,6 +22,7 @@ function node_tiles(node) {
 function node_facts(ring, node) {
   const figures = node.figures;
   const ranges = node.ranges?.map(([first, last]) => h('div', `${whole(first)} to ${whole(last)}`));
+  const restorable_s = ring.newest('restorable_s');
   const facts = {
     'Version': node.version && `${node.version} (${node.commit})`,
     'Started': node.started_ms &&
@@ -35,9 +36,9 @@ function node_facts(ring, node) {
     'Disk': figures && ('disk' in figures
       ? `${bytes(figures.disk)} used, ${bytes(figures.disk_free)} free` : 'not used'),
     'Values only on disk': figures?.cold_keys && whole(figures.cold_keys),
-    'Can be restored up to': figures?.restorable_s && date_and_clock(1000 * figures.restorable_s),
-    'No backup since': figures?.is_durable && !figures.restorable_s &&
-      date_and_clock(1000 * figures.saved_s),
+    'Can be restored up to': restorable_s && date_and_clock(1000 * restorable_s),
+    'No backup since': figures?.is_durable && !restorable_s &&
+      date_and_clock(1000 * Math.max(figures.saved_s, ring.newest('exported_s'))),
     'Behind the ring': ring.is_ring && (behind_text(node) || (behind_note(ring, node) ? 'unknown' : 'no')),
     'Round trip': node.state !== 'DOWN' && node.round_trip_us && micros(node.round_trip_us),
     'Tokens': ranges?.length > 0 &&

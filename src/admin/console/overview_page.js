@@ -6,7 +6,7 @@ function ring_headline(ring) {
   const versions = new Set(ring.nodes.map(node => node.version).filter(Boolean));
   const levels = ring.read_level === ring.write_level ? `level ${ring.read_level}`
     : `reads at ${ring.read_level}, writes at ${ring.write_level}`;
-  const restorable_s = Math.max(0, ...ring.reporting.map(node => node.figures.restorable_s ?? 0));
+  const restorable_s = ring.newest('restorable_s');
   return headline(
     normal < all ? `${normal} of ${counted(all, 'node')} ${normal === 1 ? 'is' : 'are'} normal`
       : all === 1 ? 'The node is normal' : `All ${all} nodes are normal`,
@@ -47,16 +47,24 @@ function ring_tiles(ring) {
           : ring.nodes.some(node => behind_note(ring, node)) && 'not all writes are counted' }));
 }
 
+function left_page(ring) {
+  return [headline('This node has left the ring', 'It owns no keys, and may be stopped'),
+    finding_list([{ tone: 'idle', text: 'To see the ring, open the console of one of its ' +
+      `${counted(ring.nodes.length, 'node')}.` }]), latest_events(ring)];
+}
+
+const latest_events = ring => section('Latest events', h('a', { href: '#/events' }, 'All events'),
+  event_list(ring, ring.events.slice(-5)));
+
 function overview_page({ ring, history }) {
   if (!ring.is_ring) return node_page({ ring, history }, ring.node(ring.self));
+  if (ring.has_left) return left_page(ring);
   return [ring_headline(ring), finding_list(troubles(ring)), ring_tiles(ring), ring_picture(ring),
     chart_section(ring, history, ring.events, usual_charts(ring, which => `, ${which} node`)),
-    node_table(ring), group_table(ring), review_section(ring, ring.nodes),
-    section('Latest events', h('a', { href: '#/events' }, 'All events'),
-      event_list(ring, ring.events.slice(-5)))];
+    node_table(ring), group_table(ring), review_section(ring, ring.nodes), latest_events(ring)];
 }
 
 function events_page({ ring }) {
-  return [headline('Events', 'Starts, changes of state and of level, joins and departures'),
+  return [headline('Events', 'Starts, changes of state, leader and level, joins and departures'),
     event_list(ring, ring.events)];
 }

@@ -52,7 +52,7 @@ function gained_bars(ring, node) {
 function rack_tracks(ring, rack, members) {
   const tracks = [members.flatMap(owned_bars), members.flatMap(node => gained_bars(ring, node))]
     .filter(bars => bars.length).map(bars => h('div.ranges', bars));
-  return [h('span.rack', { title: rack }, rack),
+  return [h('span.rack', rack),
     h('div.tracks', tracks.length ? tracks : soft('No keys: it has only spares'))];
 }
 

@@ -41,6 +41,7 @@ class Ring {
       node.tasks = (node.tasks ?? []).filter(task => !kRingTasks.has(task.what));
       node.warnings ??= [];
     }
+    this.has_left = this.is_ring && !this.node(this.self);
     this.reporting = this.nodes.filter(node => node.figures);
     this.change = (this.reporting.find(node => node.number === this.self) ?? this.reporting[0])
       ?.ring_tasks.find(task => task.what === 'change');
@@ -64,6 +65,15 @@ class Ring {
     return { count: Math.max(...racks.map(count)), is_partial: !full.length };
   }
 
+  // One node can back up all keys, and so can the snapshots of all nodes of a rack.
+  is_backed_up() {
+    const has_own = node => node.figures && !node.figures['review:backup'];
+    return this.has('backs_up_ring') || this.racks.some(rack => rack.every(has_own));
+  }
+
+  // Of a figure that is a time; 0: no node has one.
+  newest(figure) { return this.worst(figure)?.figures[figure] ?? 0; }
+
   // Of all tokens, the share that no node serves.
   unserved_share() {
     if (!this.is_ring) return 0;
@@ -82,6 +92,8 @@ class Ring {
     switch (event.kind) {
       case 'started': return `${name} started, version ${event.detail}`;
       case 'joined': return `${name} joined the ring`;
+      case 'elected':
+        return `${name} became the leader of the keys from token ${event.detail}`;
       case 'left': return `${name} left the ring`;
       case 'levels': return `Levels changed: reads at ${read}, writes at ${write}`;
       case 'overrun': return `${name} has missed too many writes to keep: slots will be compared`;

@@ -76,8 +76,10 @@ void ClientSockets::flush(Client& client) {
     client.last_use_ms = parts_.now_ms;
     NetworkStats::add(stats.writes, 1);
   }
-  NetworkStats::add(stats.input_bytes, in_before);
-  NetworkStats::add(stats.output_bytes, client.net_out - out_before);
+  if (!client.is_internal) [[likely]] {
+    NetworkStats::add(stats.input_bytes, in_before);
+    NetworkStats::add(stats.output_bytes, client.net_out - out_before);
+  }
   client.net_in = 0;
   client.share.note_sent(client.net_out - out_before);
   client.share.report();
@@ -168,6 +170,7 @@ void ClientSockets::close(Client& client, CloseReason reason) {
   leave_loop(client);
   parts_.queue.forget(client);
   parts_.durable.forget(client);
+  if (client.is_internal) parts_.stats.internal_clients.fetch_sub(1, std::memory_order_relaxed);
   parts_.clients.retire(client);
   parts_.stats.clients.fetch_sub(1, std::memory_order_relaxed);
 }

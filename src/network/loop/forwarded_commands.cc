@@ -46,6 +46,8 @@ void ForwardedCommands::note_taken(Client& client, Args args, std::string_view b
   if (place.is_reported) return;
   const CommandSpec& spec = *context_.executor.commands().find(args);
   client.last_command = &spec;
+  if (!client.is_load(spec)) [[unlikely]]
+    return;
   if (may_be_audited(spec)) [[unlikely]] {
     if (auto event = audit_event_of(client, spec, args, context_.config.log)) {
       queue.audited.emplace_back(0, std::move(*event));
@@ -112,10 +114,18 @@ void ForwardedCommands::on_reply(const SentCommand& sent, std::string_view reply
   const Limits& limits = context_.executor.limits();
   const int64_t slower_us = limits.slowlog_slower_us;
   const auto us = static_cast<int64_t>(ns / 1000);
-  if (slower_us >= 0 && us >= slower_us) [[unlikely]]
+  if (slower_us >= 0 && us >= slower_us && !repeats_slow(sent, now, slower_us)) [[unlikely]]
     log(sent, context_.slow_log, us, limits.slowlog_entries);
   if (LargeCommands::reaches(reply.size(), limits.large_reply_bytes)) [[unlikely]]
     log(sent, context_.large_commands.replies, std::ssize(reply), limits.large_reply_entries);
+}
+
+bool ForwardedCommands::repeats_slow(const SentCommand& sent, uint64_t now, int64_t slower_us) {
+  if (context_.stats.ns(now - slow_since_) / 1000 >= static_cast<uint64_t>(slower_us)) {
+    slow_.clear();
+    slow_since_ = now;
+  }
+  return !slow_.emplace(sent.spec, sent.text.substr(0, sent.text.find('\n'))).second;
 }
 
 void ForwardedCommands::end_audits(const SentCommand& sent, std::string_view reply) {

@@ -6,6 +6,7 @@ dyno_loop_sources = files(
   'disk_waits.cc',
   'durable_replies.cc',
   'forwarded_commands.cc',
+  'led_command_times.cc',
   'maintenance.cc',
   'pushes.cc',
   'request_batch.cc',

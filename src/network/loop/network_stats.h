@@ -20,6 +20,8 @@ struct NetworkStats {
   std::atomic<int64_t> writes{0};            // Likewise.
   std::atomic<int64_t> hurried_expiries{0};  // Their time was over before all keys were removed.
   std::atomic<int64_t> clients{0};
+  // Those that are threads of this process. Only the sum over all threads has a meaning.
+  std::atomic<int64_t> internal_clients{0};
   std::atomic<int64_t> client_memory_bytes{0};
   std::atomic<int64_t> blocked_clients{0};
 };

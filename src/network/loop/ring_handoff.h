@@ -13,6 +13,7 @@
 
 #include "src/clients/client_home.h"
 #include "src/network/loop/forwarded_commands.h"
+#include "src/network/loop/led_command_times.h"
 #include "src/network/loop/network_context.h"
 #include "src/network/loop/request_batch.h"
 #include "src/routing/ring_gate.h"
@@ -31,7 +32,8 @@ class RingHandoff {
     // See CatalogKeeper::await().
     std::function<void(Then)> await_catalog;
   };
-  explicit RingHandoff(Parts parts) : parts_(std::move(parts)), forwarded_(parts_.context) {}
+  explicit RingHandoff(Parts parts)
+      : parts_(std::move(parts)), forwarded_(parts_.context), led_times_(parts_.context) {}
 
   // The request is the first in its client's input, from which it is removed if it is kTaken.
   [[nodiscard]] Take take(const ParsedRequest& request, Args args);
@@ -42,6 +44,7 @@ class RingHandoff {
     if (!client.due_compactions.empty()) [[unlikely]]
       parts_.gate.compact_for(client);
     const bool is_held = client.led.is_on && parts_.gate.hold_reply(client);
+    if (client.untimed.spec != nullptr) led_times_.take(client, is_held);
     if (std::exchange(client.has_changed_catalog, false) && !client.close_after_reply) {
       await_catalog(client);
     } else if (!is_held && !client.pending.empty()) {
@@ -55,6 +58,7 @@ class RingHandoff {
 
   const Parts parts_;
   ForwardedCommands forwarded_;
+  LedCommandTimes led_times_;
 };
 
 }  // namespace dyno

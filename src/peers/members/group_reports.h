@@ -15,7 +15,7 @@ namespace dyno {
 struct GroupReport {
   struct Follower {
     NodeIndex node = kNoNode;
-    uint64_t lag = 0;  // Committed entries that it has not applied.
+    uint64_t lag = 0;  // Committed entries with writes that it has not applied.
   };
 
   // Its requests fail for lack of a leader.
@@ -27,7 +27,7 @@ struct GroupReport {
   NodeIndex leader = kNoNode;
   bool needs_leader = false;
   int64_t elected_ms = 0;                // By the leader's clock.
-  uint64_t elections = 0;                // That this process has seen the group end with a leader.
+  uint64_t elections = 0;                // See Leaders::OfGroup.
   std::vector<Follower> followers = {};  // All other members; without a leader, with no lag.
 };
 

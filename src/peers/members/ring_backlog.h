@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// How far each node is behind the whole ring: the sum of what all nodes hold for it.
+// How far each node is behind the whole ring: the sum of what all nodes hold for it, as hints or in
+// the logs that they lead.
 //
 // A node tells all others what it holds for replicas that are late. Writes on their way are not
 // late, so a healthy ring sends nothing. Each node counts its own part as it has told it, so that

@@ -80,6 +80,9 @@ uint64_t InFlightRequests::begin(Receiver&& receiver, RoutedRequest&& request) {
   sent.is_withdrawable = request.kind == Kind::kPop;
   sent.is_inquiry = request.kind == Kind::kInquiry;
   sent.repeatable = !request.write || request.kind == Kind::kRepeatable || sent.is_inquiry;
+  const auto* group = std::get_if<std::vector<OwedReply>>(&unanswered.receiver);
+  if (group != nullptr) sent.client_requests = static_cast<uint32_t>(group->size());
+  if (sent.is_inquiry) sent.client_requests = 0;
   sent.may_use_lease = request.may_use_lease;
   sent.level = request.level;
   sent.only_node = request.facts.only_node;

@@ -96,7 +96,7 @@ class OrderTest(unittest.TestCase):
                     self.assertEqual(lengths, [number * count + i + 1 for i in range(count)])
                     client.pipeline([("SET", "{t}%d" % i, i) for i in range(count)])
             time.sleep(0.3)  # INFO shows what the threads have counted a moment ago.
-            forwarded = [int(ring.ring_info(n)["ring_requests_forwarded"]) for n in ring.nodes]
+            forwarded = [int(ring.ring_info(n)["ring_batches_forwarded"]) for n in ring.nodes]
             self.assertIn(sum(forwarded), range(1, count // 4))
 
     def test_requests_that_depend_on_each_other_share_round_trips_at_dc_one(self):
@@ -110,7 +110,7 @@ class OrderTest(unittest.TestCase):
                 replies += [b"%d" % i if i else None, b"OK", i + 1]
             self.assertEqual(client.pipeline(commands), replies)
             time.sleep(0.3)  # INFO shows what the threads have counted a moment ago.
-            self.assertLess(int(ring.ring_info(ring.nodes[0])["ring_requests_forwarded"]), count)
+            self.assertLess(int(ring.ring_info(ring.nodes[0])["ring_batches_forwarded"]), count)
 
     def test_replies_to_a_pipeline_leave_together_unless_an_owner_is_late(self):
         with Ring(racks=1, nodes=2, options=["--ring-timeout=4s"]) as ring:

@@ -54,6 +54,19 @@ tests:
           - {labels: '{alertname="DynoNoLeader",instance="cut"}', value: 1}
           - {labels: '{alertname="DynoManyElections",instance="flaps"}', value: 1}
 
+  - name: a certificate is reported two weeks before it expires, and afterwards
+    interval: 1m
+    input_series:
+      - {series: 'dyno_certificate_expiry_timestamp_seconds{instance="far"}', values: 1300000x30}
+      - {series: 'dyno_certificate_expiry_timestamp_seconds{instance="near"}', values: 1100000x30}
+      - {series: 'dyno_certificate_expiry_timestamp_seconds{instance="past"}', values: 60x30}
+    promql_expr_test:
+      - expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
+        eval_time: 20m
+        exp_samples:
+          - {labels: '{alertname="DynoCertificateExpires",instance="near"}', value: 1}
+          - {labels: '{alertname="DynoCertificateExpires",instance="past"}', value: 1}
+
   - name: memory alerts spare a full cache and a node without maxmemory
     interval: 1m
     input_series:

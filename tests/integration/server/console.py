@@ -29,10 +29,11 @@ EVIL_KEY = b"</code><script>alert(1)</script>\xff\n"
 EVIL_KEY_SHOWN = r"</code><script>alert(1)</script>\xff\x0a"
 SCREENS = list(itertools.product((browser.PHONE, browser.DESK), ("light", "dark")))
 PAGES = {"": "Token ranges", "slow": "Hottest keys", "node/0": "Details", "events": "started"}
-# Elements that stick out of the window, or whose text is wider than they are.
+# Elements that stick out of the window, or whose text is wider than they are, or is cut.
 STICKING_OUT = """[...document.querySelectorAll('main *:not(svg *, .range *, .plot *)')].filter(
   each => each.getBoundingClientRect().right > innerWidth + 1 ||
-    (each.matches('td, .tile, li') && each.scrollWidth > each.clientWidth + 1)
+    ((each.matches('td, .tile, li') || getComputedStyle(each).overflowX === 'hidden') &&
+      each.scrollWidth > each.clientWidth + 1)
 ).map(each => each.outerHTML.slice(0, 200))"""
 
 
@@ -349,6 +350,7 @@ class PageTest(unittest.TestCase):
             page.tap(".plot", 0.98)
             page.await_text(":", ".pointer")
             self.assertRegex(page.texts("figcaption")[0], r"^Requests per second \d")
+            self.assertEqual(page.run(STICKING_OUT), [])
             self.shoot("tapped")
             page.tap(".plot", 0.5)
             ring.await_true("it is hidden", lambda: page.texts(".pointer") == [])

@@ -1,13 +1,18 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
-"""Signing in to the console from another address, and through a reverse proxy with a path prefix.
+"""Signing in to the console from another address, and through a reverse proxy with a path prefix;
+and what the console says of ports that other addresses reach.
 The program runs in a network namespace of its own, which has the other address."""
 
 import base64
 import contextlib
 import http.client
 import http.server
+import os
+import shutil
+import socket
 import subprocess
+import tempfile
 import threading
 import unittest
 
@@ -15,10 +20,22 @@ import browser
 import local_ring
 import network
 from server_process import free_port
-from tally import PATIENCE
+from tally import PATIENCE, until
 
 OTHER = "10.79.0.1"
 PREFIX = "/tools/dyno"
+HAPROXY = shutil.which("haproxy", path=os.environ["PATH"] + ":/usr/sbin")
+HAPROXY_SETTINGS = """listen console
+  mode http
+  maxconn 100
+  timeout connect 60s
+  timeout client 60s
+  timeout server 60s
+  bind fd@%d
+  option forwardfor
+  http-request replace-path %s/?(.*) /\\1
+  server node 127.0.0.1:%d
+"""
 
 
 class Proxy(http.server.BaseHTTPRequestHandler):
@@ -60,6 +77,19 @@ def proxy_to(port, password=b""):
             yield "%s:%d" % proxy.server_address
         finally:
             proxy.shutdown()
+
+
+@contextlib.contextmanager
+def haproxy_to(port):
+    """Gives its address, which is of this machine: only its header tells that visitors may not be."""
+    with socket.create_server(("127.0.0.1", 0)) as door, tempfile.NamedTemporaryFile("w") as file:
+        file.write(HAPROXY_SETTINGS % (door.fileno(), PREFIX, port))
+        file.flush()
+        with subprocess.Popen([HAPROXY, "-db", "-f", file.name], pass_fds=[door.fileno()]) as proxy:
+            try:
+                yield "%s:%d" % door.getsockname()
+            finally:
+                proxy.kill()
 
 
 @unittest.skipUnless(browser.PROGRAM, "apt-get install chromium")
@@ -131,6 +161,35 @@ class VisitorTest(unittest.TestCase):
                 self.check_visit("http://" + proxy + PREFIX + end)
                 self.page.click("footer a")
                 self.page.await_text('"ring_state"')
+
+    @unittest.skipUnless(HAPROXY, "apt-get install haproxy")
+    def test_behind_haproxy(self):
+        with haproxy_to(self.admin) as proxy:
+            self.check_visit("http://" + proxy + PREFIX + "/")
+
+    def test_open_ports_are_findings_at_the_nodes_that_have_them(self):
+        def place(node, number):
+            if number == 1:
+                node.host = OTHER
+                node.command = ["env", "DYNO_PEER_ALLOW_UNAUTHENTICATED=yes"]
+
+        def findings():
+            return [each for each in self.page.texts(".review li") if "An open port" in each]
+
+        self.page.open("http://127.0.0.1:%d/" % self.admin)
+        self.page.await_text("An open port: admin.listen is beyond loopback", ".review")
+        self.assertEqual(len(findings()), 1)
+        options = ["--protected-mode=no"] + local_ring.WITH_SECRET
+        with local_ring.Ring(racks=2, place=place, options=options) as ring:
+            closed, opened = ring.nodes
+            at = " At 127.0.0.1:%d." % opened.peer
+            self.page.open("http://127.0.0.1:%d/" % closed.admin)
+            self.page.await_text("Set client.requirepass." + at, ".review")
+            self.page.await_text("Set peer.allow_unauthenticated = false." + at, ".review")
+            self.assertEqual(len(findings()), 2)
+            ring.call(opened, "CONFIG", "SET", "requirepass", "secret")
+            until(lambda: len(findings()) == 1, "the port for clients is closed")
+            self.assertIn("peer.listen", findings()[0])
 
     def test_behind_a_proxy_with_a_password_of_its_own(self):
         with proxy_to(self.admin, b"door") as proxy:

@@ -10,6 +10,7 @@ import urllib.request
 
 import local_ring
 import tally
+from authority import Authority
 
 PAGE = pathlib.Path(tally.ROOT) / "docs" / "reference" / "metrics.md"
 HEAD = """# Metrics
@@ -45,8 +46,11 @@ def metrics_of(node):
 
 def metrics_of_a_leader():
     """Labels show only on samples, and only a leader has those of its followers."""
-    with tempfile.TemporaryDirectory() as backups:
+    with tempfile.TemporaryDirectory() as backups, Authority("ca") as authority:
+        cert, key = authority.issue("node")
         options = ["--storage-mode=durable", "--backup-path=" + backups]
+        options += ["--client-tls-listen=127.0.0.1:0", "--client-tls-cert-file=" + cert]
+        options += ["--client-tls-key-file=" + key]
         with local_ring.DiskRing(base=(), options=options) as ring:
             first, metrics = ring.nodes[0], ""
             with ring.client(first) as client:
