@@ -99,6 +99,8 @@ foreach name : [
   'ring_atomic',
   'ring_balancer',
   'ring_cache',
+  'ring_catalog',
+  'ring_instants',
   'ring_clock',
   'ring_commands_page',
   'ring_counters',

@@ -27,8 +27,9 @@ class RoutedClients::Connection {
   [[nodiscard]] bool is_idle() const { return hearers_.empty(); }
 
   void send_pipeline(Random& random) {
+    const int64_t dice_end = random.percent(20) ? 55 : 100;  // Some have no MULTI.
     for (int64_t left = random.percent(50) ? 1 : random.between(2, 6); left > 0; --left) {
-      const int64_t dice = random.below(100);
+      const int64_t dice = random.below(dice_end);
       const bool only_reads = random.percent(25);
       if (dice < 55) {
         add_single(history_.draw(random, 1, only_reads).front());
@@ -68,8 +69,16 @@ class RoutedClients::Connection {
     return {"RPUSH", list, std::to_string(number)};
   }
 
+  size_t begin(const std::vector<Access>& accesses) {
+    const size_t number = history_.begin(accesses);
+    if (std::ranges::any_of(accesses, &Access::appends)) {
+      history_[number].follows = std::exchange(last_write_, number);
+    }
+    return number;
+  }
+
   void add_single(const Access& access) {
-    const size_t number = history_.begin({access});
+    const size_t number = begin({access});
     const std::string list = access.key.name;
     add(access.appends ? append_of(list, number) : read_of(list),
         [this, number, list](const std::string& reply) {
@@ -79,7 +88,7 @@ class RoutedClients::Connection {
   }
 
   void add_multi(std::vector<Access> accesses, bool watches) {
-    const size_t number = history_.begin(accesses);
+    const size_t number = begin(accesses);
     const auto is_guarded = std::make_shared<bool>(true);
     if (watches) {
       const std::string list = accesses.front().key.name;
@@ -146,6 +155,7 @@ class RoutedClients::Connection {
   std::vector<std::string> unsent_;
   std::deque<std::string> in_flight_;
   std::deque<Hearer> hearers_;
+  std::optional<size_t> last_write_;
   std::map<std::string, size_t> lengths_;  // Of the lists, as its last requests have left them.
 };
 

@@ -2,12 +2,13 @@
 //
 // Judges whether a history of transactions on lists is strictly serializable. Each appends its own
 // number, so a list shows the order of its writers, and a read shows which it follows. The history
-// is good if those orders and that of real time have no cycle together (Kingsbury and Alvaro,
-// Elle).
+// is good if those orders, that of each connection's writes, and that of real time have no cycle
+// together (Kingsbury and Alvaro, Elle).
 #pragma once
 
 #include <cstdint>
 #include <map>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -25,6 +26,8 @@ struct ListTransaction {
   // The lists that it appends to, with the length that it was told; 0: none.
   std::map<std::string, size_t> appends;
   Lists reads;  // Before its own appends.
+  // If it appends: the last that its connection has sent before it, of those that do.
+  std::optional<size_t> follows;
 };
 
 // Empty, or the first violation. `lists` are those at the end.

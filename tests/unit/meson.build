@@ -177,6 +177,7 @@ unit_names = [
   'ring/membership/address_gossip',
   'ring/membership/admission',
   'ring/membership/catalog',
+  'ring/membership/catalog_quorum',
   'ring/membership/clock_fence',
   'ring/membership/clock_vote',
   'ring/membership/failure_detector',

@@ -1,0 +1,191 @@
+#!/usr/bin/env python3
+# SPDX-License-Identifier: Apache-2.0
+"""With default settings, commands on all keys are one instant, and the writes of a pipeline become
+visible in their order. Redis is the control."""
+
+import concurrent.futures
+import contextlib
+import itertools
+import threading
+import unittest
+
+import local_ring
+from held_link import HeldLink
+from local_ring import Ring
+from resp_client import Error
+from server_process import ServerProcess
+
+ROUNDS = 150
+NAMES = ["name%d" % i for i in range(8)]
+PATIENT = "--ring-timeout=30s"
+
+
+@contextlib.contextmanager
+def meanwhile(connect, step):
+    """Calls step(client, number) again and again, on a connection of its own."""
+    is_over = threading.Event()
+
+    def run():
+        with connect() as client:
+            for number in itertools.takewhile(lambda _: not is_over.is_set(), itertools.count()):
+                step(client, number)
+
+    with concurrent.futures.ThreadPoolExecutor(1) as pool:
+        running = pool.submit(run)
+        try:
+            yield
+        finally:
+            is_over.set()
+        running.result()
+
+
+class Instants:
+    """`self.writer()` and `self.reader()` connect."""
+
+    def setUp(self):
+        self.client = self.enterContext(self.reader())
+        self.client.must("FLUSHALL")
+
+    def test_keys_and_dbsize_during_renames(self):
+        def rename(client, _):
+            client.pipeline([("RENAME", *pair) for pair in zip(NAMES, NAMES[1:] + NAMES[:1])] * 4)
+
+        self.client.must("SET", NAMES[0], 1)
+        with meanwhile(self.writer, rename):
+            for _ in range(ROUNDS):
+                self.assertEqual(len(self.client.must("KEYS", "*")), 1)
+                self.assertEqual(self.client.must("DBSIZE"), 1)
+
+    def test_a_flush_leaves_no_half_of_an_mset(self):
+        pairs = [word for name in NAMES for word in (name, 1)]
+        with self.writer() as writer:
+            for _ in range(ROUNDS // 3):
+                self.client.send("FLUSHALL")
+                writer.pipeline([("MSET", *pairs)])
+                self.assertEqual(self.client.read_reply(), b"OK")
+                self.assertIn(self.client.must("EXISTS", *NAMES), (0, len(NAMES)))
+        with meanwhile(self.writer, lambda client, _: client.must("MSET", *pairs)):
+            for _ in range(ROUNDS // 3):
+                self.client.must("FLUSHALL")
+                self.assertIn(self.client.must("DBSIZE"), (0, len(NAMES)))
+
+    def check_jobs(self, at_once, data):
+        def produce(client, number):
+            jobs = range(number * at_once, (number + 1) * at_once)
+            sent = [each for i in jobs for each in (("SET", i, data), ("RPUSH", "queue", i))]
+            self.assertFalse([it for it in client.pipeline(sent) if isinstance(it, Error)])
+            client.must("BLPOP", "done", "0.05")
+
+        with meanwhile(self.writer, produce):
+            for _ in range(ROUNDS):
+                jobs = self.client.must("BLMPOP", 0, 1, "queue", "LEFT", "COUNT", 100)[1]
+                self.assertEqual(self.client.must("EXISTS", jobs[-1]), 1)
+                self.client.must("DEL", *jobs)
+                self.client.must("RPUSH", "done", 1)
+
+    def test_a_job_is_not_seen_before_its_data(self):
+        self.check_jobs(1, "data")
+
+    def test_nor_are_many_jobs(self):
+        self.check_jobs(8, "data")
+
+    def test_nor_is_a_job_with_much_data(self):
+        self.check_jobs(2, "x" * 100_000)
+
+    def test_each_command_of_a_pipeline_gets_its_own_reply(self):
+        sent = [each for name in NAMES * 3 for each in (("INCR", name), ("LPOP", name))]
+        sent += [("MSET", *[word for name in NAMES for word in (name, "v")]), ("MGET", *NAMES)]
+        with self.writer() as writer:
+            replies = writer.pipeline(sent)
+        self.assertEqual(replies[:-2:2], [count for count in (1, 2, 3) for _ in NAMES])
+        self.assertEqual({reply[:9] for reply in replies[1:-2:2]}, {b"WRONGTYPE"})
+        self.assertEqual(replies[-2:], [b"OK", [b"v"] * len(NAMES)])
+
+
+class OneNodeTest(Instants, unittest.TestCase):
+    @classmethod
+    def setUpClass(cls):
+        server = cls.enterClassContext(ServerProcess(cls.program()))
+        cls.writer = cls.reader = staticmethod(server.client)
+
+    @staticmethod
+    def program():
+        return local_ring.SERVER[0]
+
+
+class RedisTest(OneNodeTest):
+    @staticmethod
+    def program():
+        return "redis-server"
+
+
+class OneGroupTest(Instants, unittest.TestCase):
+    NODES = 1
+
+    @classmethod
+    def setUpClass(cls):
+        ring = cls.enterClassContext(Ring(nodes=cls.NODES, base=(), options=[PATIENT]))
+        ring.await_true("all are ready", lambda: all(map(ring.is_ready, ring.nodes)))
+        cls.ring = ring
+        cls.writer = staticmethod(lambda: ring.client(ring.nodes[1]))
+        cls.reader = staticmethod(lambda: ring.client(ring.nodes[-1]))
+
+
+class TwoGroupsTest(OneGroupTest):
+    NODES = 2
+
+
+class FaultsTest(unittest.TestCase):
+    """The client's node reaches the leader of the second group through a link that can be held."""
+
+    def setUp(self):
+        def route(dialer, node):
+            is_its = (dialer.rack, dialer.token, node.rack) == ("rack0", 0, "rack0")
+            return HeldLink(node.peer) if is_its else None
+
+        self.ring = ring = self.enterContext(Ring(nodes=2, base=(), route=route))
+        self.near, self.far = (ring.keys_of(node, 4) for node in ring.nodes[:2])
+        for leader, keys in zip(ring.nodes, (self.near, self.far)):
+            ring.await_leader(leader, keys[0])
+        self.client = self.enterContext(ring.client(ring.nodes[0]))
+        self.keys = [key for pair in zip(self.far, self.near) for key in pair]
+
+    def test_no_write_overtakes_one_that_is_held_up(self):
+        ring = self.ring
+        ring.call(ring.nodes[0], "CONFIG", "SET", "ring.timeout", "30s")
+        link = ring.links[ring.nodes[0], ring.nodes[1]]
+        for value, (mode, count) in enumerate(itertools.product(("ON", "OFF"), (2, 8))):
+            keys = self.keys[:count]
+            with ring.client(ring.nodes[0]) as client, ring.client(ring.nodes[2]) as other:
+                link.delay_seconds = 0.1
+                for words in [("CLIENT", "REPLY", mode)] + [("SET", key, value) for key in keys]:
+                    client.send(*words)
+                while True:
+                    # From the last to the first, so a later write is looked at earlier.
+                    seen = [other.must("GET", key) == b"%d" % value for key in reversed(keys)]
+                    self.assertEqual(seen, sorted(seen))
+                    if all(seen):
+                        break
+                link.delay_seconds = 0
+
+    def test_a_flush_with_a_paused_leader_is_whole(self):
+        ring = self.ring
+        self.client.must("MSET", *[word for key in self.keys for word in (key, 1)])
+        ring.pause(ring.nodes[1])
+        reply = self.client.call("FLUSHALL")
+        ring.resume(ring.nodes[1])
+        ring.await_true("it serves", lambda: self.client.call("EXISTS", *self.keys) in range(9))
+        self.assertIn(self.client.must("EXISTS", *self.keys), (0,) if reply == b"OK" else (0, 8))
+
+    def test_writes_to_a_group_with_a_majority_go_on(self):
+        ring = self.ring
+        for node in ring.nodes[3::2]:
+            ring.kill(node)
+        ring.await_true("it is refused", lambda: ring.call(ring.nodes[0], "GET", self.far[0]))
+        replies = self.client.pipeline([("SET", key, 1) for key in reversed(self.keys)])
+        self.assertEqual(replies[::2], [b"OK"] * 4)
+        self.assertTrue(all(isinstance(reply, Error) for reply in replies[1::2]), replies)
+
+
+if __name__ == "__main__":
+    local_ring.main()
