@@ -205,7 +205,8 @@ void OrderedWrites::end_transaction(const std::vector<uint64_t>& clients,
   --transactions_;
   std::vector<std::string> replies = replies_of_exec(reply);
   const bool is_refused = replies.empty() && !reply.starts_with("-UNKNOWN");
-  const std::vector<NodeIndex> leaders = parts_.planner.leaders();
+  std::vector<NodeIndex> leaders = parts_.planner.leaders();
+  std::erase_if(leaders, [this](NodeIndex node) { return !parts_.planner.may_ask(node, true); });
   auto next = replies.begin();
   for (const uint64_t client : clients) {
     Queue& queue = queues_.at(client);

@@ -33,6 +33,7 @@ void note_lost_writes(const View& view, Client& client) {
 }
 
 void ClientWriters::note(Client& client, NodeIndex node) const {
+  if (node == ring_.self()) return;
   const uint32_t incarnation = lane_.incarnation_of(node);
   auto writer = std::ranges::find_if(client.writers, [&](const ClientWriter& each) {
     return each.node == node && each.incarnation == incarnation;

@@ -14,6 +14,7 @@ from held_link import HeldLink
 from local_ring import Ring
 from resp_client import Error
 from server_process import ServerProcess
+from tally import until
 
 ROUNDS = 150
 NAMES = ["name%d" % i for i in range(8)]
@@ -160,12 +161,14 @@ class FaultsTest(unittest.TestCase):
                 link.delay_seconds = 0.1
                 for words in [("CLIENT", "REPLY", mode)] + [("SET", key, value) for key in keys]:
                     client.send(*words)
-                while True:
+
+                def are_all_seen(keys=keys, value=b"%d" % value, other=other):
                     # From the last to the first, so a later write is looked at earlier.
-                    seen = [other.must("GET", key) == b"%d" % value for key in reversed(keys)]
+                    seen = [other.must("GET", key) == value for key in reversed(keys)]
                     self.assertEqual(seen, sorted(seen))
-                    if all(seen):
-                        break
+                    return all(seen)
+
+                until(are_all_seen, "all writes", every=0)
                 link.delay_seconds = 0
 
     def test_a_flush_with_a_paused_leader_is_whole(self):
