@@ -246,6 +246,10 @@ int64_t RingGate::next_look_us() const {
                    cross_ ? cross_->timers().next_look_us() : kNever});
 }
 
+void RingGate::await_workers() {
+  cross_->await_workers();
+}
+
 uint64_t RingGate::lock_epoch() const {
   return cross_->lock_epoch();
 }

@@ -98,6 +98,9 @@ class RingGate final : public LaneGate {
   [[nodiscard]] bool is_followed(const Client& client, std::string_view key,
                                  ChangeFeeds& feeds) const;
 
+  // See StepWorkers::await_rest().
+  void await_workers();
+
   // See Session::awaits_lock.
   [[nodiscard]] uint64_t lock_epoch() const;
 

@@ -37,6 +37,7 @@ simulator_sources = files(
   'told_store.cc',
   'transfers.cc',
   'waits.cc',
+  'whole_commands.cc',
   'workload.cc',
   'world.cc',
 )

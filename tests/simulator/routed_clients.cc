@@ -163,6 +163,7 @@ RoutedClients::RoutedClients(World& world, uint64_t seed)
     : world_(world),
       random_(seed ^ 0x40c7),
       history_(world, random_.between(4, 24), /*has_counters=*/false),
+      whole_(world, *this, seed),
       every_us_(random_.between(8, 40) * kMs),
       config_(std::make_unique<Config>()),
       connections_(static_cast<size_t>(random_.between(4, 16))) {
@@ -182,9 +183,16 @@ RoutedNode& RoutedClients::start(NodeIndex node) {
 
 void RoutedClients::stop(NodeIndex node) {
   nodes_.erase(node);
+  whole_.stop(node);
   for (auto& connection : connections_) {
     if (connection && connection->node() == node) connection.reset();
   }
+}
+
+void RoutedClients::begin() {
+  next();
+  // While keys move, commands on all keys are no instant.
+  if (!world_.has_operators()) whole_.next();
 }
 
 void RoutedClients::next() {
@@ -204,6 +212,7 @@ void RoutedClients::next() {
 }
 
 std::string RoutedClients::unrest() const {
+  if (whole_.is_waiting()) return "a command on all keys has no reply";
   for (const auto& connection : connections_) {
     if (connection && !connection->is_idle() && world_.is_member(connection->node())) {
       return "node " + std::to_string(connection->node()) + " owes replies";

@@ -14,6 +14,7 @@
 
 #include "ring/core/topology.h"
 #include "tests/simulator/list_history.h"
+#include "tests/simulator/whole_commands.h"
 
 namespace dyno {
 struct Config;
@@ -34,7 +35,7 @@ class RoutedClients {
   // REQUIRES: it is up.
   [[nodiscard]] RoutedNode& at(NodeIndex node) { return *nodes_.at(node); }
 
-  void next();
+  void begin();
   // Empty once all is answered, no locks are left, and all racks have the same lists.
   [[nodiscard]] std::string unrest() const;
   void check_end() { history_.check_end(); }
@@ -42,9 +43,12 @@ class RoutedClients {
  private:
   class Connection;
 
+  void next();
+
   World& world_;
   Random random_;
   ListHistory history_;
+  WholeCommands whole_;
   const int64_t every_us_;
   const std::unique_ptr<Config> config_;
   std::map<NodeIndex, std::unique_ptr<RoutedNode>> nodes_;  // Those that are up.

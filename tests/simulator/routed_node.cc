@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <ctime>
 #include <map>
+#include <mutex>
 #include <utility>
 
 #include "protocol/check.h"
@@ -22,7 +23,7 @@ class ShownTime {
   ShownTime(const ShownTime&) = delete;
   ShownTime& operator=(const ShownTime&) = delete;
 
-  static inline std::optional<Now> shown;
+  static inline thread_local std::optional<Now> shown;
 
  private:
   const std::optional<Now> outer_;
@@ -84,6 +85,20 @@ class RoutedNode::Thread final : public LaneHost {
       for (auto& [id, connection] : connections_) serve(connection);
       world_.settle(node_.node_, lane_.number());
     });
+  }
+
+  void await_workers() {
+    gate_.await_workers();
+    for (auto& task : std::exchange(posted_, {})) {
+      world_.on(node_.node_, world_.turn_random_.below(200), [this, task = std::move(task)] {
+        {
+          const ShownTime shown(world_.now_of(node_.node_));
+          task();
+          await_workers();
+        }
+        world_.settle(node_.node_, lane_.number());
+      });
+    }
   }
 
   void arm() {
@@ -173,7 +188,10 @@ class RoutedNode::Thread final : public LaneHost {
     DYNO_CHECK(out.empty());
   }
 
-  void post(std::function<void()>) override { is_not_simulated(); }
+  void post(std::function<void()> task) override {
+    const std::lock_guard lock(mutex_);
+    posted_.push_back(std::move(task));
+  }
   void reach(uint64_t, Act) override { is_not_simulated(); }
   bool try_reach(uint64_t, size_t, Act) override { return is_not_simulated(); }
   void close_client(uint64_t, CloseReason) override { is_not_simulated(); }
@@ -199,6 +217,8 @@ class RoutedNode::Thread final : public LaneHost {
   NodeEngine& engine_;
   Lane& lane_;
   std::map<uint64_t, Connection> connections_;
+  std::mutex mutex_;
+  std::vector<std::function<void()>> posted_;  // By a worker.
   RingGate gate_;
   bool is_scheduled_ = false;
   int64_t timer_us_ = kNever;
@@ -251,6 +271,7 @@ void RoutedNode::answer(uint16_t lane, Outbox::Answer answer) {
 void RoutedNode::end_turn(uint16_t lane) {
   const ShownTime shown(world_.now_of(node_));
   threads_[lane]->gate().flush_answered();
+  threads_[lane]->await_workers();
   threads_[lane]->arm();
 }
 
@@ -258,14 +279,20 @@ SharedView RoutedNode::view() const {
   return world_.processes_[node_].steward->view();
 }
 
-std::string RoutedNode::probe_of(NodeIndex /*node*/) const {
-  is_not_simulated();
-  return {};
+std::string RoutedNode::probe_of(NodeIndex node) const {
+  const SharedTopology ring = topology();
+  for (int i = 0;; ++i) {
+    std::string name = "probe" + std::to_string(i);
+    if (ring->node(node).ranges.empty() || ring->owns(node, token_of(name, NodeEngine::kHashSeed)))
+      return name;
+  }
 }
 
+// That is about writes at weaker levels, which these clients do not make.
 RackSet RoutedNode::racks_with(Stamp /*stamp*/) const {
-  is_not_simulated();
-  return {};
+  RackSet all;
+  for (const Topology::Rack& rack : view()->epoch->racks()) all.insert(rack.number);
+  return all;
 }
 
 // --- Runs at owners -----------------------------------------------------------------------------
@@ -307,6 +334,8 @@ void RoutedNode::run(uint16_t lane, Outbox::Run wanted, std::optional<OrderRun> 
     if (order && order->order().runs_prepared()) facts.watched.clear();
     if (order && order->order().prepares) wanted.command.clear();
     if (order) order->begin(&ran.commit_wait);
+    if (order && !facts.part_of.empty() && world_.turn_random_.percent(50)) order->keep_no_images();
+    ran.uses_any_key = wanted.command.find("KEYS") != std::string::npos;
     process.engine->set_time(now.unix_ms);
     const ShownTime shown(now);
     ran.reply = replies_of(wanted, facts, &ran.commit_wait);
@@ -337,6 +366,7 @@ std::string RoutedNode::replies_of(const Outbox::Run& wanted, const SessionFacts
   NodeEngine& engine = *world_.processes_[node_].engine;
   Executor& executor = engine.executor();
   Session session;
+  session.db = facts.db;
   session.owns_locks = true;  // They have been asked already.
   LedCommand led;
   session.read_permit = led.permit_for(wanted);
@@ -348,6 +378,13 @@ std::string RoutedNode::replies_of(const Outbox::Run& wanted, const SessionFacts
     if (facts.is_transaction) out.clear();
     ++count;
     if (args[0] != "RING") return engine.run(session, args, reply, commit_wait);
+    if (args[1] == "APPLIED") {
+      const std::vector<Topology::Rack>& racks = view()->epoch->racks();
+      reply.array(1 + racks.size());
+      reply.integer(1);
+      for (const Topology::Rack& rack : racks) reply.integer(rack.number);
+      return;
+    }
     world_.probe<"routed: watched at another node">();
     Context context{executor, executor.keyspace(), executor.limits(), session, reply};
     const Version version = watches_.watch(context, args[2], elections());

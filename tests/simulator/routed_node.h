@@ -4,7 +4,7 @@
 // lane. This stands for what is around it: the network threads, which pass it the requests of
 // connections, and src/peers/serving/remote_runs.h, which runs what it sends to owners.
 //
-// No request may need a worker thread, as scripts on several owners do, nor block.
+// No request may block. One at a time may need a worker thread, which runs while the world waits.
 #pragma once
 
 #include <cstdint>

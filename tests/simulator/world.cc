@@ -339,7 +339,7 @@ bool World::run() {
   look();
   if (transfers_) transfers_->begin();
   if (appends_) appends_->next();
-  if (routed_) routed_->next();
+  if (routed_) routed_->begin();
   // Leaves time for all to start; bursts begin at whole multiples of their period.
   at(6 * kSecond, [this] { play_scene(); });
   for (int i = 0; i < 2 && has_operators(); ++i) {

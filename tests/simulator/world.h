@@ -104,6 +104,7 @@ class World {
   friend class RoutedClients;
   friend class RoutedNode;
   friend class Transfers;
+  friend class WholeCommands;
 
   struct Event {
     int64_t at_us;

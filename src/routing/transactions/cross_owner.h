@@ -53,6 +53,7 @@ class CrossOwner {
   [[nodiscard]] LaneTransactions& timers() { return host_; }
   [[nodiscard]] const LaneTransactions& timers() const { return host_; }
   [[nodiscard]] uint64_t lock_epoch() const { return locks_.epoch(); }
+  void await_workers() { workers_.await_rest(); }
   [[nodiscard]] bool is_idle() const { return jobs_.empty(); }
 
  private:

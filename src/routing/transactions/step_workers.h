@@ -38,7 +38,7 @@ class StepWorkers {
     ClientHome& home_;
     std::mutex mutex_;
     std::condition_variable wake_;
-    bool is_done_ = false;  // Guarded by mutex_, as is the next.
+    bool is_running_ = false;  // Its program waits for nothing. Guarded by mutex_, as is the next.
     bool is_closed_ = false;
     SideThread thread_{"steps"};  // Ends first.
   };
@@ -52,6 +52,8 @@ class StepWorkers {
 
   // Network thread only, where `then` is called afterwards.
   void run(Program program, Done then);
+  // Waits until no program is running. The simulator lets one thread run at a time.
+  void await_rest();
 
  private:
   static constexpr size_t kWorkersMax = 16;
