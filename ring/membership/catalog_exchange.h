@@ -62,6 +62,10 @@ class CatalogExchange {
   [[nodiscard]] std::vector<NodeIndex> lagging(uint64_t edition) const;
   // The same for those that are down.
   [[nodiscard]] std::vector<NodeIndex> absent(uint64_t edition) const;
+  // As of its last greeting.
+  [[nodiscard]] bool keeps_none(NodeIndex node) const {
+    return !peers_.at(node).shares.value_or(true);
+  }
   // Those that are up and keep none.
   [[nodiscard]] std::vector<NodeIndex> outsiders() const;
 

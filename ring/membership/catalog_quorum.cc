@@ -19,16 +19,24 @@ constexpr int64_t kAskAgainUs = 250 * kMicrosPerMs;
 
 }  // namespace
 
-bool CatalogQuorum::is_majority(const auto& counts) const {
-  const auto count = std::ranges::count_if(
-      voters_, [&](NodeIndex voter) { return counts(voter, nodes_.at(voter)); });
-  return voters_.empty() || 2 * count > std::ssize(voters_);
+void CatalogQuorum::set_voters(const std::vector<std::vector<NodeIndex>>& racks) {
+  constexpr int64_t kRackWeight = 720'720;  // All numbers up to 16 divide it.
+  voters_.clear();
+  for (const std::vector<NodeIndex>& rack : racks) {
+    for (const NodeIndex node : rack) voters_[node] = kRackWeight / std::ssize(rack);
+  }
+}
+
+bool CatalogQuorum::is_majority(const std::function<bool(NodeIndex)>& counts) const {
+  int64_t balance = 0;
+  for (const auto& [voter, weight] : voters_) balance += counts(voter) ? weight : -weight;
+  return voters_.empty() || balance > 0;
 }
 
 void CatalogQuorum::set_peers(const std::vector<NodeIndex>& peers) {
   const auto has_gone = [&](NodeIndex node) { return node != self_ && !contains(peers, node); };
   std::erase_if(nodes_, [&](const auto& each) { return has_gone(each.first); });
-  std::erase_if(voters_, has_gone);
+  std::erase_if(voters_, [&](const auto& each) { return has_gone(each.first); });
   if (holder_ != kNoNode && has_gone(holder_)) holder_ = kNoNode;
   for (const NodeIndex node : peers) nodes_.try_emplace(node);
 }
@@ -112,17 +120,17 @@ void CatalogQuorum::advance(Now now, bool keeps_lease) {
   grant(now);
   if (keeps_lease) renew_lease(now);
   if (has_turn_ || holder_ != self_) return;
-  const auto grants = [this](NodeIndex index, const Node& node) {
-    return index == self_ || node.grant != 0;
+  const auto grants = [this](NodeIndex node) {
+    return node == self_ || nodes_.at(node).grant != 0;
   };
   has_turn_ = is_majority(grants) && std::ranges::all_of(nodes_, [&](const auto& each) {
-                return !each.second.is_needed || grants(each.first, each.second);
+                return !each.second.is_needed || grants(each.first);
               });
 }
 
 void CatalogQuorum::renew_lease(Now now) {
   if (lease_us() > now.mono_us + kLeaseUs / 2) return;
-  for (const NodeIndex voter : voters_) {
+  for (const auto& [voter, weight] : voters_) {
     Node& node = nodes_.at(voter);
     if (now.mono_us - node.asked_us < kAskAgainUs) continue;
     node.asked_us = now.mono_us;
@@ -156,28 +164,34 @@ CatalogVote CatalogQuorum::vote_for(Now now, NodeIndex to) {
 }
 
 bool CatalogQuorum::is_safe(uint64_t edition) const {
-  return has_turn_ && is_majority([&](NodeIndex index, const Node& node) {
+  return has_turn_ && is_majority([&](NodeIndex index) {
+           const Node& node = nodes_.at(index);
            return index == self_ || (node.grant != 0 && node.confirmed >= edition);
          });
 }
 
 bool CatalogQuorum::has_no_lease_before(Now now, NodeIndex of, uint64_t edition) const {
-  return is_majority([&](NodeIndex index, const Node& node) {
+  return is_majority([&](NodeIndex index) {
     if (index == self_) return now.mono_us - nodes_.at(of).heard_us.value_or(kNever) > kLeaseOverUs;
+    const Node& node = nodes_.at(index);
     return node.grant != 0 && node.confirmed >= edition && contains(node.vote.silent, of);
   });
 }
 
 int64_t CatalogQuorum::lease_us() const {
-  if (voters_.empty()) return kNever;
-  std::vector<int64_t> times;
-  times.reserve(voters_.size());
-  for (const NodeIndex voter : voters_) {
-    times.push_back(voter == self_ ? kNever - kLeaseUs : nodes_.at(voter).vouched_us);
+  std::vector<std::pair<int64_t, int64_t>> vouched;  // When, and with which weight.
+  vouched.reserve(voters_.size());
+  int64_t balance = 0;
+  for (const auto& [voter, weight] : voters_) {
+    vouched.emplace_back(voter == self_ ? kNever - kLeaseUs : nodes_.at(voter).vouched_us, weight);
+    balance -= weight;
   }
-  const auto middle = times.begin() + std::ssize(times) / 2;
-  std::ranges::nth_element(times, middle, std::greater());
-  return *middle + kLeaseUs;
+  std::ranges::sort(vouched, std::greater());
+  for (const auto& [since_us, weight] : vouched) {
+    balance += 2 * weight;
+    if (balance > 0) return since_us + kLeaseUs;
+  }
+  return kNever;
 }
 
 }  // namespace dyno

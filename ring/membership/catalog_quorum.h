@@ -17,9 +17,9 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <optional>
-#include <utility>
 #include <vector>
 
 #include "protocol/catalog_messages.h"
@@ -44,8 +44,11 @@ class CatalogQuorum {
   CatalogQuorum(NodeIndex self, uint64_t process) : self_(self), last_number_(process) {}
 
   void set_peers(const std::vector<NodeIndex>& peers);
-  // This node may be among them. None: no majority is needed.
-  void set_voters(std::vector<NodeIndex> voters) { voters_ = std::move(voters); }
+  // Each rack has the same weight, which its nodes share. This node may be among them. None: no
+  // majority is needed.
+  void set_voters(const std::vector<std::vector<NodeIndex>>& racks);
+  [[nodiscard]] bool has_voters() const { return !voters_.empty(); }
+  [[nodiscard]] bool is_majority(const std::function<bool(NodeIndex)>& counts) const;
   // The peer is up, and has the ring's catalog.
   void set_needed(NodeIndex node, bool is_needed) { nodes_.at(node).is_needed = is_needed; }
   // Another process has taken its place.
@@ -85,7 +88,6 @@ class CatalogQuorum {
     uint64_t confirmed = 0;          // Under that grant.
   };
 
-  [[nodiscard]] bool is_majority(const auto& counts) const;
   void renumber_request();
   void grant(Now now);
   void renew_lease(Now now);
@@ -93,7 +95,7 @@ class CatalogQuorum {
   const NodeIndex self_;
   uint64_t last_number_;
   std::map<NodeIndex, Node> nodes_ = {{self_, {}}};
-  std::vector<NodeIndex> voters_;
+  std::map<NodeIndex, int64_t> voters_;  // With their weights.
   bool has_turn_ = false;
   // What this node grants.
   NodeIndex holder_ = kNoNode;

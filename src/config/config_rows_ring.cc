@@ -142,7 +142,8 @@ void add_place_rows(std::vector<ConfigRow>& rows, Config& config) {
         .number = bind(ring.trust_own_users),
         .is_temporary = true,
         .doc = "Lets users sign in although no other node has answered since the start. They may "
-               "have been deleted meanwhile. For the last node of a ring."},
+               "have been deleted meanwhile. The process also serves them without a majority. For "
+               "the last node of a ring."},
        {.name = "ring.scope",
         .alias = "ring-scope",
         .shape = one_of(kScopeNames),

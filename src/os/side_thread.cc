@@ -34,7 +34,8 @@ void SideThread::run() {
     std::function<void()> task = std::move(tasks_.front());
     tasks_.pop_front();
     lock.unlock();
-    task();
+    // What it has captured may post a task when it ends.
+    std::exchange(task, nullptr)();
     lock.lock();
   }
 }

@@ -5,14 +5,22 @@
 #include <memory>
 #include <utility>
 
+#include "protocol/words.h"
 #include "src/config/config.h"
 
 namespace dyno {
 namespace {
 
 // The others are what an operator needs to find out what is wrong, and to recover.
-bool uses_data(const Client& client, const CommandSpec& spec) {
+bool needs_lease(const Client& client, const CommandSpec& spec, Args args) {
   if (spec.name == "EXEC") return client.in_multi;
+  // A weaker level would lift the need for it. The default user cannot have been deleted.
+  const auto is_level = [](std::string_view word) {
+    return to_lower(word).ends_with("consistency");
+  };
+  if (spec.name == "RING|CONSISTENCY" || spec.name == "CONFIG|SET") {
+    return std::ranges::any_of(args, is_level) && client.facts.user_name() != "default";
+  }
   const bool leaves = spec.name.ends_with("UNSUBSCRIBE");
   return (spec.flags & (kWrite | kReadonly | kPubSub | kRunsScript)) != 0 && !leaves &&
          (spec.flags & kAdmin) == 0;
@@ -38,12 +46,13 @@ bool CatalogGate::is_change(const Client& client, const CommandSpec& spec, Args 
   });
 }
 
-Take CatalogGate::take(Client& client, const CommandSpec& spec, Args args) {
-  const std::string error = std::exchange(client.catalog_error, {});
+Take CatalogGate::take(Client& client, const CommandSpec& spec, Args args, bool takes_turn) {
   const bool has_turn = client.catalog_turn != nullptr && !client.catalog_turn->has_lapsed.load();
-  const bool lacks_turn = !has_turn && is_change(client, spec, args);
-  const bool lacks_lease =
-      !client.is_internal && monotonic_us() >= catalog_.lease_us() && uses_data(client, spec);
+  const bool lacks_turn = takes_turn && !has_turn && is_change(client, spec, args);
+  const bool lacks_lease = !client.is_internal && monotonic_us() >= catalog_.lease_us() &&
+                           needs_lease(client, spec, args);
+  if (!takes_turn && !lacks_lease) return Take::kHere;
+  const std::string error = std::exchange(client.catalog_error, {});
   if (!lacks_turn && !lacks_lease) return Take::kHere;
   client.catalog_turn.reset();
   if (!error.empty()) return replies_.refuse(client, error);

@@ -27,8 +27,8 @@ class CatalogGate {
     return may_change_[commands_.index_of(spec)] || !client.catalog_error.empty() ||
            (lease_us != INT64_MAX && monotonic_us() >= lease_us);
   }
-  // kHere: the request may go on. A change then has Client::catalog_turn.
-  [[nodiscard]] Take take(Client& client, const CommandSpec& spec, Args args);
+  // kHere: the request may go on. A change then has Client::catalog_turn, if it `takes_turn`.
+  [[nodiscard]] Take take(Client& client, const CommandSpec& spec, Args args, bool takes_turn);
   [[nodiscard]] bool is_change(const Client& client, const CommandSpec& spec, Args args) const;
 
  private:

@@ -5,6 +5,7 @@
 #include <iterator>
 #include <utility>
 
+#include "engine/base/system_clock.h"
 #include "ring/coordinator/error_replies.h"
 #include "src/peers/serving/request_text.h"
 #include "src/routing/requests/request_batcher.h"
@@ -22,6 +23,18 @@ constexpr size_t kRunsAloneMax = 2;
 // With so much, a transaction takes no further queue.
 constexpr size_t kSharedKeysMax = 1024;
 constexpr size_t kSharedBytesMax = size_t{1} << 20;
+
+// A transaction that waits for a lock or a leader holds up the next one for no longer.
+constexpr int64_t kStuckUs = 100 * kMicrosPerMs;
+constexpr size_t kReadsMax = 32;
+
+bool may_wake_clients(const CommandSpec& spec) {
+  const bool may_add = spec.group == CommandGroup::kList ||
+                       spec.group == CommandGroup::kSortedSet ||
+                       spec.group == CommandGroup::kStream;
+  return (may_add && (spec.flags & kDenyOom) != 0) || spec.name.starts_with("RENAME") ||
+         spec.name.starts_with("RESTORE");
+}
 
 bool may_share_transaction(const RoutedRequest& a, const RoutedRequest& b) {
   return a.level == b.level && a.facts.db == b.facts.db && a.facts.protocol == b.facts.protocol &&
@@ -70,6 +83,7 @@ void OrderedWrites::add(Client& client, const CommandSpec& spec, Args args, std:
   parts_.replies.bytes() += static_cast<int64_t>(request.command.size() - size);
   queue.commands.push_back(
       {{client.id, parts_.replies.add_place(client, /*write=*/true, tokens), is_read_only(spec)},
+       &spec,
        parts_.planner.companions(tokens, request.level),
        request.keys.size() - keys,
        request.command.size() - size});
@@ -80,14 +94,41 @@ bool OrderedWrites::is_ready(uint64_t client, const Queue& queue) const {
   const Client* found = parts_.replies.find_client(client);
   const bool is_next = found == nullptr ||
                        queue.commands.front().owed.place->position == found->pending.handed_over();
-  return is_next && (transactions_ == 0 || !needs_transaction(queue));
+  return is_next &&
+         (transactions_ == 0 || !needs_transaction(queue) || monotonic_us() - began_us_ > kStuckUs);
+}
+
+size_t OrderedWrites::shareable(const Queue& queue, Pushes* pushes) const {
+  std::span<const RequestKey> rest = queue.request.keys;
+  size_t reads = 0;
+  for (size_t i = 0; i < queue.commands.size(); ++i) {
+    const Command& command = queue.commands[i];
+    const std::span<const RequestKey> keys = rest.first(command.keys);
+    rest = rest.subspan(command.keys);
+    if (command.owed.only_reads) {
+      if (++reads > reads_max_) return i;
+      continue;
+    }
+    const auto may_take_back = [&](const RequestKey& key) {
+      const auto pushed = pushes->find(key.token);
+      if (pushed == pushes->end() || command.spec->name.find("EXPIRE") != std::string::npos)
+        return false;
+      return pushed->second != command.spec || command.keys > 1;
+    };
+    if (!pushes->empty() && std::ranges::any_of(keys, may_take_back)) return i;
+    if (!may_wake_clients(*command.spec)) continue;
+    for (const RequestKey& key : keys) (*pushes)[key.token] = command.spec;
+  }
+  return queue.commands.size();
 }
 
 bool OrderedWrites::needs_transaction(const Queue& queue) const {
   if (queue.commands.front().companions == 0) return true;
   if (queue.refused != 0 || parts_.cross == nullptr || !parts_.cross->is_enabled()) return false;
+  Pushes pushes;
+  const size_t count = shareable(queue, &pushes);
   size_t runs = 1;
-  for (size_t i = 1; i < queue.commands.size() && runs <= kRunsAloneMax; ++i) {
+  for (size_t i = 1; i < count && runs <= kRunsAloneMax; ++i) {
     runs += queue.commands[i].companions != queue.commands[i - 1].companions ? 1 : 0;
   }
   return runs > kRunsAloneMax;
@@ -106,6 +147,7 @@ void OrderedWrites::begin_ready() {
   }
   std::ranges::rotate(ready, std::ranges::lower_bound(ready, first_client_));
   std::map<uint64_t, size_t> shared;
+  Pushes pushes;
   size_t keys = 0;
   size_t bytes = 0;
   for (const uint64_t client : ready) {
@@ -123,7 +165,9 @@ void OrderedWrites::begin_ready() {
     } else if (shared.empty() ||
                (keys < kSharedKeysMax && bytes < kSharedBytesMax &&
                 may_share_transaction(queue.request, queues_.at(shared.begin()->first).request))) {
-      shared[client] = queue.commands.size();
+      const size_t count = shareable(queue, &pushes);
+      if (count == 0) continue;
+      shared[client] = count;
       keys += queue.request.keys.size();
       bytes += queue.request.command.size();
       first_client_ = client + 1;
@@ -194,6 +238,7 @@ void OrderedWrites::begin_transaction(const std::map<uint64_t, size_t>& counts) 
     });
   }
   ++transactions_;
+  began_us_ = monotonic_us();
   parts_.cross->run_transaction(
       session, std::move(request),
       [this, clients](const std::string& reply) { end_transaction(clients, reply); });
@@ -203,6 +248,8 @@ void OrderedWrites::end_transaction(const std::vector<uint64_t>& clients,
                                     const std::string& reply) {
   static constexpr std::string_view kAborted = "-EXECABORT Transaction discarded because of: ";
   --transactions_;
+  reads_max_ = reply.size() > kSharedBytesMax ? std::max<size_t>(reads_max_ / 4, 1)
+                                              : std::min(reads_max_ + 1, kReadsMax);
   std::vector<std::string> replies = replies_of_exec(reply);
   const bool is_refused = replies.empty() && !reply.starts_with("-UNKNOWN");
   std::vector<NodeIndex> leaders = parts_.planner.leaders();

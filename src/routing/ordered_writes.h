@@ -10,6 +10,9 @@
 // however long it is. A thread has one such transaction at a time, for the queues of all its
 // clients, so that those do not wait for each other's locks. If it is refused, its queues go run by
 // run after all, and so each command gets the reply that it would have had alone.
+//
+// Blocked clients are served only after a transaction. So it ends before a command that could take
+// back what an earlier one has pushed.
 #pragma once
 
 #include <cstddef>
@@ -57,6 +60,7 @@ class OrderedWrites {
  private:
   struct Command {
     OwedReply owed;
+    const CommandSpec* spec = nullptr;
     uint32_t companions = 0;  // See Coordinator; 0 if its keys have several owners.
     size_t keys = 0;
     size_t bytes = 0;
@@ -69,6 +73,11 @@ class OrderedWrites {
     size_t refused = 0;  // So many were in one that was refused.
   };
 
+  // By token: the command that may have given a key what clients wait for.
+  using Pushes = std::map<Token, const CommandSpec*>;
+
+  // How many of the first commands can join a transaction that has these, which get theirs.
+  [[nodiscard]] size_t shareable(const Queue& queue, Pushes* pushes) const;
   [[nodiscard]] bool is_ready(uint64_t client, const Queue& queue) const;
   [[nodiscard]] bool needs_transaction(const Queue& queue) const;
   void begin_run(uint64_t client);
@@ -82,6 +91,9 @@ class OrderedWrites {
   std::map<uint64_t, Queue> queues_;  // By client.
   uint64_t first_client_ = 0;         // Of the next transaction, so that all get their turn.
   size_t transactions_ = 0;
+  int64_t began_us_ = 0;  // The last of them.
+  // Of one client in a transaction. The size of their replies is known only afterwards.
+  size_t reads_max_ = 8;
 };
 
 }  // namespace dyno

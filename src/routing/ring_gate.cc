@@ -53,8 +53,11 @@ RingGate::RingGate(const RingState& ring, Replica& replica, Executor& executor,
     compactions_ =
         std::make_unique<RingCompactions>(home, executor.commands(), planner_, replies_, *cross_);
     in_flight_.set_compactor(*compactions_);
-    wide_.set_locks([this](const Client& client, Args args, RoutedRequest request, auto then) {
-      cross_->run_command(client, *executor_.commands().find(args), args, std::move(request),
+    wide_.set_locks([this](uint64_t client, Args args, RoutedRequest request, auto then) {
+      // The client may have gone.
+      Client session(home_, -1, "ring", "ring", false);
+      session.id = client;
+      cross_->run_command(session, *executor_.commands().find(args), args, std::move(request),
                           std::move(then));
     });
   }
@@ -114,7 +117,7 @@ Take RingGate::take(Client& client, Args args, std::string_view bytes, const Key
     return Take::kHere;
   }
   if (catalog_ && catalog_->may_stop(client, *spec)) [[unlikely]] {
-    const Take taken = catalog_->take(client, *spec, args);
+    const Take taken = catalog_->take(client, *spec, args, spec->group != search::kSearchGroup);
     if (taken == Take::kTaken && special == Special::kExec) transactions_.leave_multi(client);
     if (taken != Take::kHere) return taken;
   }
@@ -148,10 +151,22 @@ Take RingGate::take(Client& client, Args args, std::string_view bytes, const Key
   if (may_follow_held ? client.pending.has_requests() : !client.pending.empty())
     return park(client);
   if (searches_ != nullptr && spec->group == search::kSearchGroup) {
-    return searches_->take(client, *spec, args);
+    return take_search(client, *spec, args);
   }
   if (special != Special::kNone) return take_special(client, special, command);
   return runs_script ? router_.take_keyless_script(client, command) : Take::kHere;
+}
+
+// A change takes its turn only after its search, which may delete documents for a long time.
+Take RingGate::take_search(Client& client, const CommandSpec& spec, Args args) {
+  Take taken = searches_->take(client, spec, args);
+  if (taken != Take::kHere || !catalog_ || !catalog_->is_change(client, spec, args)) return taken;
+  taken = catalog_->take(client, spec, args, /*takes_turn=*/true);
+  if (taken == Take::kParked && client.gathered != nullptr) {
+    client.gathered->places = client.pending.added();
+    client.gathered->is_offered = false;
+  }
+  return taken;
 }
 
 Take RingGate::take_special(Client& client, Special special, const KeyedCommand& command) {

@@ -125,7 +125,8 @@ class RingGate final : public LaneGate {
   [[nodiscard]] const RequestTimes& request_times() const override { return in_flight_.times(); }
 
  private:
-  // REQUIRES: all earlier requests of the client are answered.
+  // Both REQUIRE that all earlier requests of the client are answered.
+  [[nodiscard]] Take take_search(Client& client, const CommandSpec& spec, Args args);
   [[nodiscard]] Take take_special(Client& client, Special special, const KeyedCommand& command);
   // The error MOVED, if the keys have one slot that CLUSTER shows at another node; else empty.
   [[nodiscard]] std::string redirection(const Client& client, const CommandSpec& spec, Args args,

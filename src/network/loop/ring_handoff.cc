@@ -60,11 +60,14 @@ void RingHandoff::await_catalog(Client& client) {
   const std::string_view name = client.last_command->name;
   const bool may_fail =
       name != "EXEC" && name != "SCRIPT|LOAD" && name != "ACL|SAVE" && name != "CONFIG|REWRITE";
-  const auto settle = [&home, may_fail, id = client.id, reply = std::move(reply),
+  // One that has deleted its own user.
+  const bool closes = std::exchange(client.close_after_reply, false);
+  const auto settle = [&home, may_fail, closes, id = client.id, reply = std::move(reply),
                        weak = std::weak_ptr(place)](const std::string& error) {
     const ReplyPlace kept = weak.lock();
     if (kept == nullptr) return;
-    const bool fails = may_fail && !error.empty();
+    if (Client* found = home.find_client(id)) found->close_after_reply |= closes;
+    const bool fails = error.starts_with("UNKNOWN") || (may_fail && !error.empty());
     if (fails) count_error(error);
     kept->settle(fails ? "-" + error + "\r\n" : reply);
     home.hand_over_pending(id);

@@ -46,7 +46,7 @@ class RingHandoff {
       parts_.gate.compact_for(client);
     const bool is_held = client.led.is_on && parts_.gate.hold_reply(client);
     if (client.untimed.spec != nullptr) led_times_.take(client, is_held);
-    if (std::exchange(client.has_changed_catalog, false) && !client.close_after_reply) {
+    if (std::exchange(client.has_changed_catalog, false)) {
       await_catalog(client);
     } else if (!is_held && !client.pending.empty()) {
       client.pending.add_ready(client.out.view().substr(client.reply_begun));

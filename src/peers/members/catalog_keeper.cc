@@ -157,24 +157,22 @@ void CatalogKeeper::await_lease(int64_t timeout_ms, Then then) {
 }
 
 // Two racks cannot outvote one that has failed.
-std::vector<NodeIndex> CatalogKeeper::voters() const {
+std::vector<std::vector<NodeIndex>> CatalogKeeper::voters() const {
   const SharedTopology topology = ring_.topology();
   const std::vector<RackNumber>& racks = topology->dcs()[topology->serving_dc(ring_.self())].racks;
-  const std::vector<NodeIndex> outsiders = exchange_.outsiders();
-  std::vector<NodeIndex> voters;
+  std::vector<std::vector<NodeIndex>> voters;
+  if (racks.size() < 3) return voters;
   for (const RackNumber rack : racks) {
-    for (const NodeIndex node : topology->rack(rack).nodes) {
-      const bool is_member = node == ring_.self() || contains(peers_, node);
-      if (racks.size() > 2 && is_member && !contains(outsiders, node)) voters.push_back(node);
-    }
+    std::erase_if(voters.emplace_back(topology->rack(rack).nodes), [this](NodeIndex node) {
+      return node != ring_.self() && (!contains(peers_, node) || exchange_.keeps_none(node));
+    });
   }
   return voters;
 }
 
 bool CatalogKeeper::lacks_majority(const View& view) const {
-  const auto up = std::ranges::count_if(
-      voters_, [&](NodeIndex node) { return view.nodes[node].state != NodeState::kDown; });
-  return !voters_.empty() && 2 * up <= std::ssize(voters_);
+  return !exchange_.quorum().is_majority(
+      [&](NodeIndex node) { return view.nodes[node].state != NodeState::kDown; });
 }
 
 void CatalogKeeper::advance_turn(Now now, const View& view) {
@@ -264,10 +262,9 @@ void CatalogKeeper::conclude() {
   }
   store();
   const Now now = catalog_now();
-  voters_ = voters();
-  exchange_.quorum().set_voters(voters_);
+  exchange_.quorum().set_voters(voters());
   const auto has_owners = [](const Topology::DataCenter& dc) { return !dc.racks.empty(); };
-  has_leases_ = !voters_.empty() && needs_leaders_(*view) &&
+  has_leases_ = exchange_.quorum().has_voters() && needs_leaders_(*view) &&
                 std::ranges::count_if(ring_.topology()->dcs(), has_owners) == 1;
   const bool keeps_lease = has_leases_ && contents_->guards_users();
   // The first may request the turn, and the second gives it to a client.

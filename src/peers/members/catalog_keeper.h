@@ -122,7 +122,7 @@ class CatalogKeeper final : public CatalogAccess {
   // Follows each task.
   void conclude();
   void store();
-  [[nodiscard]] std::vector<NodeIndex> voters() const;
+  [[nodiscard]] std::vector<std::vector<NodeIndex>> voters() const;
   // Nothing has answered for long, so a request need not wait.
   [[nodiscard]] bool lacks_majority(const View& view) const;
   void advance_turn(Now now, const View& view);
@@ -151,7 +151,6 @@ class CatalogKeeper final : public CatalogAccess {
   std::optional<uint64_t> stored_edition_;
   std::string store_failure_;
   int64_t next_store_us_ = 0;
-  std::vector<NodeIndex> voters_;
   bool has_leases_ = false;  // The nodes of the ring keep them, if they have users.
   std::deque<TurnRequest> turn_requests_;
   std::optional<Turn> turn_;

@@ -50,7 +50,7 @@ bool HeldReplies::hold(Client& client) {
     is_last_open_ = !led.is_speculative;
     watch_.note_added();
   }
-  if (!led.only_reads) {
+  if (!led.only_reads && led.commit_wait.has_written()) {
     client.pending.note_write(led.tokens.empty() ? 0 : led.tokens.front(), /*has_run_here=*/true);
   }
   held->bytes += reply;

@@ -163,21 +163,24 @@ void ClusterWideCommands::read_at_leaders(const Client& client, const Wide& wide
   };
   const std::vector<NodeIndex> leaders = planner_.leaders();
   if (leaders.empty()) return then({std::string(kNoLeaderError)});
-  if (needs_locks()) return run_locked(client, wide, then);
+  if (needs_locks()) return run_locked(wide, locked_request(client, wide), then);
   RoutedRequest request =
       planner_.request_for_keys_of(leaders.front(), client, wide.words(), /*write=*/false);
   request.level = level;
   in_flight_.ask_all(client.id, {std::move(request)}, then);
 }
 
-void ClusterWideCommands::run_locked(const Client& client, const Wide& wide,
-                                     InFlightRequests::AllThen then) {
+RoutedRequest ClusterWideCommands::locked_request(const Client& client, const Wide& wide) const {
   const bool writes = wide.special == Special::kFlush;
-  RoutedRequest request{.facts = planner_.facts_of(client),
-                        .level = planner_.level_of(client, writes),
-                        .only_reads = !writes};
+  return {.facts = planner_.facts_of(client),
+          .level = planner_.level_of(client, writes),
+          .only_reads = !writes};
+}
+
+void ClusterWideCommands::run_locked(const Wide& wide, RoutedRequest request,
+                                     InFlightRequests::AllThen then) {
   run_locked_(
-      client, wide.words(), std::move(request), [then = std::move(then)](std::string reply) {
+      wide.client, wide.words(), std::move(request), [then = std::move(then)](std::string reply) {
         // The last is for leaders that have come to hold the same keys.
         const bool may_repeat = reply.starts_with("-TRYAGAIN") || says_away(reply) ||
                                 reply.starts_with("-ERR a script or a transaction cannot flush");
@@ -519,12 +522,11 @@ void ClusterWideCommands::flush_in_order(const Client& client, const Wide& wide,
     flushes.push_back(planner_.request_for_keys_of(node, client, wide.words(), true));
   }
   const bool locks = planner_.rule_of(client, true).has_leader() && !overlaps && needs_locks();
-  waits_.await_writes(
-      client, planner_.near_nodes(), racks, patience_ms, [=, this, id = client.id](bool) {
-        if (!locks) return in_flight_.ask_all(id, flushes, flushed);
-        const Client* found = replies_.find_client(id);
-        found == nullptr ? settle(wide, resp_error(kNeedsAll)) : run_locked(*found, wide, flushed);
-      });
+  waits_.await_writes(client, planner_.near_nodes(), racks, patience_ms,
+                      [=, this, request = locked_request(client, wide)](bool) {
+                        locks ? run_locked(wide, request, flushed)
+                              : in_flight_.ask_all(wide.client, flushes, flushed);
+                      });
 }
 
 // Not through the lane, which would refuse it while this node serves no reads.

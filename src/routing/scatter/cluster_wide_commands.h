@@ -67,7 +67,8 @@ class ClusterWideCommands {
   void set_searches(RingSearches& searches) { searches_ = &searches; }
 
   // Runs a command as a transaction, and calls its last argument with the reply.
-  using RunLocked = std::function<void(const Client&, Args, RoutedRequest, InFlightRequests::Then)>;
+  using RunLocked =
+      std::function<void(uint64_t client, Args, RoutedRequest, InFlightRequests::Then)>;
   void set_locks(RunLocked run) { run_locked_ = std::move(run); }
 
   // DBSIZE, KEYS, SCAN, RANDOMKEY, the flushes, and queries by label.
@@ -102,8 +103,9 @@ class ClusterWideCommands {
   [[nodiscard]] bool needs_locks() const;
   [[nodiscard]] bool reads_at_leaders(const Client& client, Special special) const;
   void read_at_leaders(const Client& client, const Wide& wide);
+  [[nodiscard]] RoutedRequest locked_request(const Client& client, const Wide& wide) const;
   // `then` gets kMovedError in place of any error after which it may be tried again.
-  void run_locked(const Client& client, const Wide& wide, InFlightRequests::AllThen then);
+  void run_locked(const Wide& wide, RoutedRequest request, InFlightRequests::AllThen then);
   void ask_rack(const Client& client, NodeSpan rack, Wide wide);
   // `refusal` is the reply if there is none.
   void ask_other_rack(Wide wide, NodeIndex away, std::string refusal);

@@ -78,6 +78,7 @@ class OrderTest(unittest.TestCase):
         for kind in "READ", "WRITE":
             lone.must("CLIENT", "CONSISTENCY", kind, "dc_one")
         lone.must("SET", "key", 1)
+        first.must("AUTH", "admin", "secret")
         with self.cut_off(self.ring.nodes[2]):
             self.assertEqual(first.call("ACL", "DELUSER", "admin"), 1)
             for words in ("GET", "key"), ("SET", "key", 2), ("PUBLISH", "channel", 1):
@@ -88,6 +89,7 @@ class OrderTest(unittest.TestCase):
                 ("FUNCTION", "LOAD", library("lone", 1)),
                 ("FT.CREATE", "lone", *SCHEMA, "field", "TAG"),
                 ("CONFIG", "SET", "maxmemory-samples", 7),
+                ("CONFIG", "SET", "read-consistency", "dc_one", "write-consistency", "dc_one"),
             ):
                 self.assertTrue(lone.call(*words).startswith(b"CLUSTERDOWN"), words)
             load = "FUNCTION", "LOAD", library("lone", 1)
@@ -112,6 +114,22 @@ class OrderTest(unittest.TestCase):
                 self.assertIn(b"NOPERM", worker.read_reply())
             self.assertEqual(admin.must("BLPOP", "jobs", 30), [b"jobs", b"1"])
         admin.must("ACL", "DELUSER", "worker")
+
+
+class MajorityTest(unittest.TestCase):
+    def test_a_ring_with_a_password_survives_the_loss_of_its_largest_rack(self):
+        with ClosedRing(nodes=lambda _, rack: 1 if rack else 2, options=()) as ring:
+            for node in ring.nodes[:2]:
+                ring.kill(node)
+            ring.await_normal(ring.nodes[2:])
+            last = ring.nodes[-1]
+            self.assertEqual(ring.call(last, "ACL", "SETUSER", "user"), b"OK")
+            ring.await_true("it serves", lambda: ring.call(last, "SET", "key", 1) == b"OK")
+
+    def test_a_ring_of_one_node_makes_one_change_after_another(self):
+        with Ring(racks=1, base=()) as ring, ring.client(ring.nodes[0]) as client:
+            changes = [("CONFIG", "SET", "maxmemory-samples", count) for count in range(1, 9)]
+            self.assertEqual(client.pipeline(changes), [b"OK"] * 8)
 
 
 class SettingsTest(unittest.TestCase):

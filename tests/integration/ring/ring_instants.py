@@ -6,13 +6,15 @@ visible in their order. Redis is the control."""
 import concurrent.futures
 import contextlib
 import itertools
+import select
 import threading
+import time
 import unittest
 
 import local_ring
 from held_link import HeldLink
 from local_ring import Ring
-from resp_client import Error
+from resp_client import Error, blocked_clients, encode
 from server_process import ServerProcess
 from tally import until
 
@@ -93,6 +95,23 @@ class Instants:
     def test_nor_is_a_job_with_much_data(self):
         self.check_jobs(2, "x" * 100_000)
 
+    def test_a_pipeline_takes_nothing_from_a_client_that_waits(self):
+        with self.writer() as writer, self.reader() as observer:
+            self.client.send("BLPOP", "queue", 0)
+            until(lambda: blocked_clients(observer) == 1, "it waits")
+            time.sleep(0.2)  # On a ring, the request may still be on its way to the leader.
+            sent = [("SET", name, 1) for name in NAMES] + [("RPUSH", "queue", 1), ("LPOP", "queue")]
+            self.assertEqual(writer.pipeline(sent)[-2:], [1, None])
+        self.assertEqual(self.client.read_reply(), [b"queue", b"1"])
+
+    def test_a_flush_of_a_client_that_has_gone(self):
+        self.client.must("MSET", *[word for name in NAMES for word in (name, 1)])
+        with self.writer() as writer:
+            writer.send_raw(encode(["PING"]) + encode(["FLUSHALL"]))
+            # It closes with a reply unread, which resets the connection.
+            writer.sock.recv(1)
+        until(lambda: self.client.must("DBSIZE") == 0, "it runs")
+
     def test_each_command_of_a_pipeline_gets_its_own_reply(self):
         sent = [each for name in NAMES * 3 for each in (("INCR", name), ("LPOP", name))]
         sent += [("MSET", *[word for name in NAMES for word in (name, "v")]), ("MGET", *NAMES)]
@@ -137,12 +156,11 @@ class TwoGroupsTest(OneGroupTest):
 
 
 class FaultsTest(unittest.TestCase):
-    """The client's node reaches the leader of the second group through a link that can be held."""
+    """The links of the client's node, which leads the first group, can be slowed."""
 
     def setUp(self):
         def route(dialer, node):
-            is_its = (dialer.rack, dialer.token, node.rack) == ("rack0", 0, "rack0")
-            return HeldLink(node.peer) if is_its else None
+            return HeldLink(node.peer) if (dialer.rack, dialer.token) == ("rack0", 0) else None
 
         self.ring = ring = self.enterContext(Ring(nodes=2, base=(), route=route))
         self.near, self.far = (ring.keys_of(node, 4) for node in ring.nodes[:2])
@@ -170,6 +188,23 @@ class FaultsTest(unittest.TestCase):
 
                 until(are_all_seen, "all writes", every=0)
                 link.delay_seconds = 0
+
+    def test_a_write_without_effect_hides_no_earlier_one(self):
+        ring = self.ring
+        ring.call(ring.nodes[0], "CONFIG", "SET", "ring.timeout", "30s")
+        followers = [ring.links[ring.nodes[0], node] for node in ring.nodes[2::2]]
+        other, reader = (self.enterContext(ring.client(node)) for node in ring.nodes[:2])
+        for link in followers:
+            link.delay_seconds = 0.25
+        other.send("SET", self.near[1], 1)
+        time.sleep(0.15)
+        self.client.send("SET", self.near[0], 1)
+        time.sleep(0.02)
+        self.client.send_raw(encode(["SETNX", self.near[1], 2]))
+        other.read_reply()
+        self.client.send("SET", self.far[0], 1)
+        until(lambda: reader.must("GET", self.far[0]), "the last write", every=0)
+        self.assertTrue(select.select([self.client.sock], [], [], 0)[0], "the first is committed")
 
     def test_a_flush_with_a_paused_leader_is_whole(self):
         ring = self.ring

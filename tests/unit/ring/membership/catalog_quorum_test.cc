@@ -47,7 +47,7 @@ struct Simulation {
     std::vector<NodeIndex> peers = all;
     std::erase(peers, index);
     node.exchange = std::make_unique<CatalogExchange>(node.catalog, index, ++started << 40, peers);
-    node.exchange->quorum().set_voters(all);
+    node.exchange->quorum().set_voters({{0}, {1}, {all.begin() + 2, all.end()}});
     for (const NodeIndex peer : peers) node.exchange->greeted(peer, true);
     end_change(node);
   }
@@ -126,7 +126,8 @@ struct Simulation {
   void check_lease(const Node& node) {
     if (now.mono_us >= node.exchange->quorum().lease_us()) return;
     ++leased_steps;
-    if (!acknowledged.empty()) REQUIRE(value_at(node).find(acknowledged.back()) != std::string::npos);
+    if (!acknowledged.empty())
+      REQUIRE(value_at(node).find(acknowledged.back()) != std::string::npos);
   }
 
   void strike() {
