@@ -28,7 +28,8 @@ function bar(node, [first, last], { tone, note, done }) {
       style: `left:${place(first)};width:${place(last - first + 1)}` },
     done !== undefined && h('i', { style: `width:${(100 * done).toFixed(1)}%` }),
     h('span.address', node.address), h('span.part', percent(share_of([[first, last]]))),
-    note && h('span.note', note));
+    note && h('span.note', note),
+    done !== undefined && h('span.note.brief', `${Math.floor(100 * done)}%`));
 }
 
 function owned_bars(node) {

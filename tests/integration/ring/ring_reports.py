@@ -88,7 +88,8 @@ class ProductionRingTest(ReportTest):
         self.assertLessEqual(slow, {"CONFIG", "SLOWLOG"})
         for node in ring.nodes:
             page = Page(node)
-            self.assertEqual(page.all("commands_total"), page.all("commands_total", cmd="config|resetstat"))
+            own = page.all("commands_total", cmd="config|resetstat")
+            self.assertEqual(page.all("commands_total"), own)
             self.assertEqual(page.one("clients_connected"), 1)
             ring.await_true("one client", lambda node=node: figures_of(node).get("clients") == 1)
         self.assertEqual(Page(recorder).one("ring_requests_forwarded_total"), forwarded)
@@ -111,7 +112,7 @@ class ProductionRingTest(ReportTest):
         self.assertLess(count(), before + 3100)
 
     def test_pipelines_through_a_follower_keep_the_client_of_a_slow_command(self):
-        script = "local t = redis.call('TIME') for i = 1, 2e7 do end return redis.call('INCR', KEYS[1])"
+        script = "for i = 1, 2e7 do end return redis.call('INCR', KEYS[1])"
         with self.ring.client(self.third) as client:
             client.must("SLOWLOG", "RESET")
             sender = "%s:%d" % client.sock.getsockname()
@@ -124,7 +125,8 @@ class ProductionRingTest(ReportTest):
         def is_paired():
             rows = data(self.second.admin, "diagnosis")["slow"]
             runs = [row for row in rows if row["name"] == "EVAL"]
-            return [(row["node"], row.get("through"), row["client"]) for row in runs] == [(0, 2, sender)]
+            told = [(row["node"], row.get("through"), row["client"]) for row in runs]
+            return told == [(0, 2, sender)]
 
         self.ring.await_true("the script has its client", is_paired)
 
@@ -142,8 +144,9 @@ class ProductionRingTest(ReportTest):
             self.assertIn("follower %s lag 0" % address(leader), groups)
             self.assertEqual(behind(ring, node, leader), 0)
         events = data(third.admin, "overview")["events"]
-        elected = [each for each in events if each["kind"] == "elected" and each["at_ms"] > killed_ms]
-        self.assertEqual([(each["node"], each["detail"]) for each in elected[-1:]], [(1, "0")])
+        last = [each for each in events if each["kind"] == "elected"][-1]
+        self.assertEqual((last["node"], last["detail"]), (1, "0"))
+        self.assertGreater(last["at_ms"], killed_ms)
         self.page.open(url_of(third.admin, "#/events"))
         self.page.await_text(address(second) + " became the leader of the keys from", ".events")
 
@@ -215,8 +218,8 @@ class ChangingRingTest(ReportTest):
 
             self.page.open(url_of(first.admin))
             self.page.await_text(NO_BACKUP, ".review")
-            with ring.client(second) as client:
-                client.must("SAVE")
+            words = ["redis-cli", "-p", str(second.port), "--rdb", ring.directory + "/all.rdb"]
+            subprocess.run(words, check=True, capture_output=True)
             ring.await_true("it counts", lambda: NO_BACKUP not in self.page.texts(".review")[0])
 
 

@@ -81,7 +81,7 @@ def proxy_to(port, password=b""):
 
 @contextlib.contextmanager
 def haproxy_to(port):
-    """Gives its address, which is of this machine: only its header tells that visitors may not be."""
+    """Gives its address. It is on loopback, so only its header tells that visitors may not be."""
     with socket.create_server(("127.0.0.1", 0)) as door, tempfile.NamedTemporaryFile("w") as file:
         file.write(HAPROXY_SETTINGS % (door.fileno(), PREFIX, port))
         file.flush()
