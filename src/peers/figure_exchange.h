@@ -19,7 +19,7 @@ namespace dyno {
 class RingNode;
 struct LaneFigures;
 
-// What another node lacks of this one's writes: its hints, and the entries of the logs that it leads.
+// What another node lacks: the hints that this one has for it, and entries of the logs it leads.
 [[nodiscard]] HeldWrites held_for(NodeIndex node, const LaneFigures& figures, const View& view);
 
 class FigureExchange {

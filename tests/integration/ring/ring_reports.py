@@ -18,6 +18,7 @@ from changing_ring import ChangingRing, address
 from console import data, url_of
 from held_link import HeldLink
 from metrics import Page
+from tally import heavy
 
 NO_BACKUP = "No backup in the last two days"
 
@@ -135,7 +136,9 @@ class ProductionRingTest(ReportTest):
         with ring.client(leader) as client:
             for i in range(30):
                 client.must("SET", "k", i)
-        time.sleep(0.5)  # The leader's heartbeats tell the followers how far it has come.
+        time.sleep(0.25)  # INFO may be 0.1 s old.
+        for node in second, third:  # They trim their logs once all have applied them.
+            ring.await_true("idle", lambda node=node: ring.figure(node, "ring_log_bytes") == 0)
         killed_ms = time.time() * 1000
         ring.kill(leader)
         ring.await_leader(second, "k")
@@ -143,6 +146,9 @@ class ProductionRingTest(ReportTest):
             groups = ring.call(node, "RING", "STATUS", "GROUPS").decode()
             self.assertIn("follower %s lag 0" % address(leader), groups)
             self.assertEqual(behind(ring, node, leader), 0)
+        with ring.client(second) as client:
+            client.pipeline([("SET", "k", i) for i in range(100)])
+        ring.await_true("the count goes on", lambda: behind(ring, third, leader) == 100)
         events = data(third.admin, "overview")["events"]
         last = [each for each in events if each["kind"] == "elected"][-1]
         self.assertEqual((last["node"], last["detail"]), (1, "0"))
@@ -167,7 +173,18 @@ class ProductionRingTest(ReportTest):
         ring.await_true("it has caught up", lambda: behind(ring, second, dead) == 0)
 
 
-class SlowFollowersTest(ReportTest):
+class LateFollowersTest(ReportTest):
+    @heavy
+    def test_writes_are_counted_beyond_what_the_log_keeps(self):
+        with local_ring.Ring(base=(), options=["--ring-timeout=30s"]) as ring:
+            leader, second, dead = ring.nodes
+            ring.await_leader(leader, "k")
+            ring.kill(dead)
+            with ring.client(leader) as client:
+                client.pipeline([("SET", "k", bytes(100_000))] * 1000, chunk=20)
+            ring.await_true("all count", lambda: behind(ring, second, dead) == 1000)
+            self.assertLess(ring.figure(leader, "ring_log_bytes"), 80_000_000)
+
     def test_the_leaders_latency_has_the_wait_and_names_it(self):
         def route(dialer, node):
             return HeldLink(node.peer) if dialer.rack == "rack0" else None
