@@ -18,6 +18,7 @@ from changing_ring import ChangingRing, address
 from console import data, url_of
 from held_link import HeldLink
 from metrics import Page
+from tally import heavy
 
 NO_BACKUP = "No backup in the last two days"
 
@@ -88,7 +89,8 @@ class ProductionRingTest(ReportTest):
         self.assertLessEqual(slow, {"CONFIG", "SLOWLOG"})
         for node in ring.nodes:
             page = Page(node)
-            self.assertEqual(page.all("commands_total"), page.all("commands_total", cmd="config|resetstat"))
+            own = page.all("commands_total", cmd="config|resetstat")
+            self.assertEqual(page.all("commands_total"), own)
             self.assertEqual(page.one("clients_connected"), 1)
             ring.await_true("one client", lambda node=node: figures_of(node).get("clients") == 1)
         self.assertEqual(Page(recorder).one("ring_requests_forwarded_total"), forwarded)
@@ -111,7 +113,7 @@ class ProductionRingTest(ReportTest):
         self.assertLess(count(), before + 3100)
 
     def test_pipelines_through_a_follower_keep_the_client_of_a_slow_command(self):
-        script = "local t = redis.call('TIME') for i = 1, 2e7 do end return redis.call('INCR', KEYS[1])"
+        script = "for i = 1, 2e7 do end return redis.call('INCR', KEYS[1])"
         with self.ring.client(self.third) as client:
             client.must("SLOWLOG", "RESET")
             sender = "%s:%d" % client.sock.getsockname()
@@ -124,7 +126,8 @@ class ProductionRingTest(ReportTest):
         def is_paired():
             rows = data(self.second.admin, "diagnosis")["slow"]
             runs = [row for row in rows if row["name"] == "EVAL"]
-            return [(row["node"], row.get("through"), row["client"]) for row in runs] == [(0, 2, sender)]
+            told = [(row["node"], row.get("through"), row["client"]) for row in runs]
+            return told == [(0, 2, sender)]
 
         self.ring.await_true("the script has its client", is_paired)
 
@@ -133,7 +136,9 @@ class ProductionRingTest(ReportTest):
         with ring.client(leader) as client:
             for i in range(30):
                 client.must("SET", "k", i)
-        time.sleep(0.5)  # The leader's heartbeats tell the followers how far it has come.
+        time.sleep(0.25)  # INFO may be 0.1 s old.
+        for node in second, third:  # They trim their logs once all have applied them.
+            ring.await_true("idle", lambda node=node: ring.figure(node, "ring_log_bytes") == 0)
         killed_ms = time.time() * 1000
         ring.kill(leader)
         ring.await_leader(second, "k")
@@ -141,9 +146,13 @@ class ProductionRingTest(ReportTest):
             groups = ring.call(node, "RING", "STATUS", "GROUPS").decode()
             self.assertIn("follower %s lag 0" % address(leader), groups)
             self.assertEqual(behind(ring, node, leader), 0)
+        with ring.client(second) as client:
+            client.pipeline([("SET", "k", i) for i in range(100)])
+        ring.await_true("the count goes on", lambda: behind(ring, third, leader) == 100)
         events = data(third.admin, "overview")["events"]
-        elected = [each for each in events if each["kind"] == "elected" and each["at_ms"] > killed_ms]
-        self.assertEqual([(each["node"], each["detail"]) for each in elected[-1:]], [(1, "0")])
+        last = [each for each in events if each["kind"] == "elected"][-1]
+        self.assertEqual((last["node"], last["detail"]), (1, "0"))
+        self.assertGreater(last["at_ms"], killed_ms)
         self.page.open(url_of(third.admin, "#/events"))
         self.page.await_text(address(second) + " became the leader of the keys from", ".events")
 
@@ -164,7 +173,18 @@ class ProductionRingTest(ReportTest):
         ring.await_true("it has caught up", lambda: behind(ring, second, dead) == 0)
 
 
-class SlowFollowersTest(ReportTest):
+class LateFollowersTest(ReportTest):
+    @heavy
+    def test_writes_are_counted_beyond_what_the_log_keeps(self):
+        with local_ring.Ring(base=(), options=["--ring-timeout=30s"]) as ring:
+            leader, second, dead = ring.nodes
+            ring.await_leader(leader, "k")
+            ring.kill(dead)
+            with ring.client(leader) as client:
+                client.pipeline([("SET", "k", bytes(100_000))] * 1000, chunk=20)
+            ring.await_true("all count", lambda: behind(ring, second, dead) == 1000)
+            self.assertLess(ring.figure(leader, "ring_log_bytes"), 80_000_000)
+
     def test_the_leaders_latency_has_the_wait_and_names_it(self):
         def route(dialer, node):
             return HeldLink(node.peer) if dialer.rack == "rack0" else None
@@ -215,8 +235,8 @@ class ChangingRingTest(ReportTest):
 
             self.page.open(url_of(first.admin))
             self.page.await_text(NO_BACKUP, ".review")
-            with ring.client(second) as client:
-                client.must("SAVE")
+            words = ["redis-cli", "-p", str(second.port), "--rdb", ring.directory + "/all.rdb"]
+            subprocess.run(words, check=True, capture_output=True)
             ring.await_true("it counts", lambda: NO_BACKUP not in self.page.texts(".review")[0])
 
 
