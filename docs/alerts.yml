@@ -2,6 +2,9 @@
 #
 # Prometheus alerts for a job that scrapes monitor.listen. The metrics are explained
 # in docs/operating/monitoring.md, and the remedies in docs/operating/troubleshooting.md.
+#
+# The nodes of one ring are those that agree in four labels: job, ring, and the namespace and
+# app_kubernetes_io_instance of the chart's pods. Any of them may be missing.
 groups:
   - name: dyno
     rules:
@@ -15,6 +18,14 @@ groups:
         for: 1m
         labels: {severity: critical}
         annotations: {summary: "{{ $labels.instance }} does not answer."}
+      # Service discovery drops the targets of deleted pods, which leaves DynoDown nothing to see.
+      - alert: DynoRingGone
+        expr: >-
+          group by (job, ring, namespace, app_kubernetes_io_instance) (last_over_time(dyno_node_info[1d]))
+          unless group by (job, ring, namespace, app_kubernetes_io_instance) (dyno_node_info)
+        for: 2m
+        labels: {severity: critical}
+        annotations: {summary: "No node of this ring in the job {{ $labels.job }} answers."}
       - alert: DynoLoadsLong
         expr: dyno_loading == 1
         for: 1h
@@ -23,8 +34,9 @@ groups:
       # Its peers do not hear from a node while it reads its disk.
       - alert: DynoPeerNotNormal
         expr: >-
-          count by (job, dc, rack, token) (dyno_peer_normal == 0)
-          unless on (job, dc, rack, token) (dyno_node_info and on (job, instance) dyno_loading == 1)
+          count by (job, ring, namespace, app_kubernetes_io_instance, dc, rack, token) (dyno_peer_normal == 0)
+          unless on (job, ring, namespace, app_kubernetes_io_instance, dc, rack, token)
+          (dyno_node_info and on (job, instance) dyno_loading == 1)
         for: 5m
         labels: {severity: warning}
         annotations:
@@ -91,20 +103,33 @@ groups:
         for: 5m
         labels: {severity: critical}
         annotations: {summary: "{{ $labels.instance }} nears the memory of its machine or container."}
+      # A single node has backups of its own, so it counts as a ring with the name of its instance.
+      - record: instance:dyno_node_info:ring
+        expr: >-
+          dyno_node_info{rack!=""}
+          or label_replace(dyno_node_info{rack=""}, "ring", "$1", "instance", "(.*)")
+      - record: ring:dyno_backup_restorable_timestamp_seconds:max
+        expr: >-
+          max by (job, ring, namespace, app_kubernetes_io_instance) (
+            dyno_backup_restorable_timestamp_seconds
+            * on (job, instance) group_left (ring) instance:dyno_node_info:ring)
       # The snapshots of one rack are a backup of the ring, and so is one RDB file. Made for daily backups.
       - alert: DynoBackupOld
         expr: >-
-          time() - max by (job) (min by (job, dc, rack) (
-            (dyno_backup_last_timestamp_seconds
-              and (dyno_storage_durable == 1 or dyno_backups_total > 0))
-            * on (job, instance) group_left (dc, rack) dyno_node_info
-          ) or dyno_export_last_timestamp_seconds > 0) > 26 * 3600
-          unless on (job) dyno_backup_restorable_timestamp_seconds
+          time() - max by (job, ring, namespace, app_kubernetes_io_instance) (
+            min by (job, ring, namespace, app_kubernetes_io_instance, dc, rack) (
+              (dyno_backup_last_timestamp_seconds
+                and (dyno_storage_durable == 1 or dyno_backups_total > 0))
+              * on (job, instance) group_left (ring, dc, rack) instance:dyno_node_info:ring)
+            or (dyno_export_last_timestamp_seconds > 0)
+              * on (job, instance) group_left (ring) instance:dyno_node_info:ring
+          ) > 26 * 3600
+          unless ring:dyno_backup_restorable_timestamp_seconds:max
         for: 15m
         labels: {severity: warning}
         annotations: {summary: "The last complete backup is {{ $value | humanizeDuration }} old."}
       - alert: DynoBackupBehind
-        expr: time() - max by (job) (dyno_backup_restorable_timestamp_seconds) > 300
+        expr: time() - ring:dyno_backup_restorable_timestamp_seconds:max > 300
         for: 15m
         labels: {severity: critical}
         annotations: {summary: "The writes of the last {{ $value | humanizeDuration }} cannot be restored."}

@@ -117,12 +117,85 @@ tests:
         eval_time: 20m
         exp_samples: [{labels: '{alertname="DynoBackupOld",job="half"}', value: 1}]
 
+  - name: rings that share a job do not hide each other's backups
+    interval: 1m
+    input_series:
+      - {series: 'dyno_node_info{job="j",instance="a",ring="live",rack="1"}', values: 1x30}
+      - {series: 'dyno_backup_restorable_timestamp_seconds{job="j",instance="a",ring="live"}', values: 0+60x30}
+      - {series: 'dyno_node_info{job="j",instance="b",ring="late",rack="1"}', values: 1x30}
+      - {series: 'dyno_backup_restorable_timestamp_seconds{job="j",instance="b",ring="late"}', values: 0x30}
+      - {series: 'dyno_node_info{job="j",instance="c",ring="fresh",rack="1"}', values: 1x30}
+      - {series: 'dyno_export_last_timestamp_seconds{job="j",instance="c",ring="fresh"}', values: 1x30}
+      - {series: 'dyno_node_info{job="j",instance="d",ring="old",rack="1"}', values: 1x30}
+      - {series: 'dyno_storage_durable{job="j",instance="d",ring="old"}', values: 1x30}
+      - {series: 'dyno_backup_last_timestamp_seconds{job="j",instance="d",ring="old"}', values: -99999x30}
+    promql_expr_test:
+      - expr: count by (alertname, ring) (ALERTS{alertstate="firing"})
+        eval_time: 25m
+        exp_samples:
+          - {labels: '{alertname="DynoBackupBehind",ring="late"}', value: 1}
+          - {labels: '{alertname="DynoBackupOld",ring="old"}', value: 1}
+
+  - name: releases of the chart and single nodes need no label to be told apart
+    interval: 1m
+    input_series:
+      - {series: 'dyno_node_info{instance="a",namespace="x",app_kubernetes_io_instance="shop",rack="1"}', values: 1x30}
+      - series: dyno_backup_restorable_timestamp_seconds{instance="a",namespace="x",app_kubernetes_io_instance="shop"}
+        values: 0+60x30
+      - {series: 'dyno_node_info{instance="b",namespace="y",app_kubernetes_io_instance="shop",rack="1"}', values: 1x30}
+      - series: dyno_backup_restorable_timestamp_seconds{instance="b",namespace="y",app_kubernetes_io_instance="shop"}
+        values: 0x30
+      - {series: 'dyno_node_info{instance="c",namespace="x",app_kubernetes_io_instance="mail",rack="1"}', values: 1x30}
+      - series: dyno_backup_restorable_timestamp_seconds{instance="c",namespace="x",app_kubernetes_io_instance="mail"}
+        values: 0x30
+      - {series: 'dyno_node_info{instance="live"}', values: 1x30}
+      - {series: 'dyno_backup_restorable_timestamp_seconds{instance="live"}', values: 0+60x30}
+      - {series: 'dyno_node_info{instance="late"}', values: 1x30}
+      - {series: 'dyno_backup_restorable_timestamp_seconds{instance="late"}', values: 0x30}
+    promql_expr_test:
+      - expr: count without (alertstate, severity) (ALERTS{alertstate="firing"})
+        eval_time: 25m
+        exp_samples:
+          - {labels: '{alertname="DynoBackupBehind",namespace="y",app_kubernetes_io_instance="shop"}', value: 1}
+          - {labels: '{alertname="DynoBackupBehind",namespace="x",app_kubernetes_io_instance="mail"}', value: 1}
+          - {labels: '{alertname="DynoBackupBehind",ring="late"}', value: 1}
+
+  - name: a node that loads does not excuse the node in its place of another ring
+    interval: 1m
+    input_series:
+      - {series: 'dyno_loading{instance="a",ring="loads"}', values: 1x20}
+      - {series: 'dyno_node_info{instance="a",ring="loads",rack="1"}', values: 1x20}
+      - {series: 'dyno_peer_normal{instance="b",ring="loads",rack="1"}', values: 0x20}
+      - {series: 'dyno_peer_normal{instance="c",ring="lacks",rack="1"}', values: 0x20}
+    promql_expr_test:
+      - expr: count by (alertname, ring) (ALERTS{alertstate="firing"})
+        eval_time: 10m
+        exp_samples: [{labels: '{alertname="DynoPeerNotNormal",ring="lacks"}', value: 1}]
+
+  - name: a ring whose targets have all vanished is reported, and one with new addresses is not
+    interval: 1m
+    input_series:
+      - {series: 'dyno_node_info{job="pods",instance="a",namespace="gone",rack="1"}', values: 1x5 stale}
+      - {series: 'dyno_node_info{job="pods",instance="b",namespace="gone",rack="2"}', values: 1x5 stale}
+      - {series: 'dyno_node_info{job="pods",instance="c",namespace="moved"}', values: 1x5 stale}
+      - {series: 'dyno_node_info{job="pods",instance="d",namespace="moved"}', values: _x7 1x60}
+    promql_expr_test:
+      - expr: count by (alertname, namespace) (ALERTS{alertstate="firing"})
+        eval_time: 9m
+        exp_samples: [{labels: '{alertname="DynoRingGone",namespace="gone"}', value: 1}]
+      - expr: count by (alertname, namespace) (ALERTS{alertstate="firing"})
+        eval_time: 60m
+        exp_samples: [{labels: '{alertname="DynoRingGone",namespace="gone"}', value: 1}]
+
   - name: one node that records is enough, and a directory that fails is told
     interval: 1m
     input_series:
       - {series: 'dyno_backup_restorable_timestamp_seconds{job="live",instance="a"}', values: 0+60x30}
       - {series: 'dyno_backup_restorable_timestamp_seconds{job="live",instance="b"}', values: 0x30}
       - {series: 'dyno_backup_restorable_timestamp_seconds{job="full",instance="a"}', values: 0x30}
+      - {series: 'dyno_node_info{job="live",instance="a",rack="1"}', values: 1x30}
+      - {series: 'dyno_node_info{job="live",instance="b",rack="2"}', values: 1x30}
+      - {series: 'dyno_node_info{job="full",instance="a"}', values: 1x30}
       - {series: 'dyno_backup_is_failing{job="full",instance="a"}', values: 1x30}
     promql_expr_test:
       - expr: count by (alertname, job) (ALERTS{alertstate="firing"})

@@ -109,7 +109,7 @@ class PrometheusTest(unittest.TestCase):
             def alerts():
                 rules = ask("rules")["groups"][0]["rules"]
                 self.assertEqual([rule for rule in rules if rule["health"] == "err"], [])
-                return {rule["name"] for rule in rules if rule["alerts"]}
+                return {rule["name"] for rule in rules if rule.get("alerts")}
 
             ring.await_true("alerts", lambda: alerts() >= {"DynoDown", "DynoPeerNotNormal"})
             self.assertEqual(alerts() & {"DynoBackupOld", "DynoMemoryNearLimit"}, set())
