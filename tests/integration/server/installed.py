@@ -73,6 +73,22 @@ def an_edited_configuration_is_kept(server, bench, folder):
     same(installed.read_text(), "edited")
 
 
+def the_service_waits_for_the_backup_mount_and_survives_it(server, bench, folder):
+    if not shutil.which("systemd-analyze"):
+        raise tally.Skip("needs systemd")
+    unit = (PACKAGING / "systemd/dyno.service.in").read_text()
+    unit = unit.replace("@bindir@", str(Path(server).resolve().parent))
+    (folder / "dyno.service").write_text(unit.replace("@sysconfdir@", "/etc"))
+    mount = "var-backups-dyno.mount"
+    (folder / mount).write_text("[Mount]\nWhat=nas:/dyno\nWhere=/var/backups/dyno\nType=nfs\n")
+    # At this level, it prints the dependencies that systemd has worked out.
+    environment = {**os.environ, "SYSTEMD_LOG_LEVEL": "debug"}
+    words = ["systemd-analyze", "verify", "--man=no", folder / "dyno.service"]
+    said = output(*words, env=environment, stderr=subprocess.DEVNULL)
+    relations = set(re.findall(rf"(\w+): {re.escape(mount)} ", said))
+    same(relations - {"References"}, {"Wants", "After"})
+
+
 def version_and_info_name_the_commit(server, bench, folder):
     said = output(server, "--version")
     found = re.fullmatch(r"dyno-server (\S+) \(commit ([0-9a-f]{8,}(?:-dirty)?|unknown)\)\n", said)
@@ -119,6 +135,7 @@ def main():
             completion_completes,
             configuration_is_valid_with_and_without_its_examples,
             an_edited_configuration_is_kept,
+            the_service_waits_for_the_backup_mount_and_survives_it,
             version_and_info_name_the_commit,
             the_chart_has_the_same_version,
             the_commit_is_known_in_clones_and_archives,
