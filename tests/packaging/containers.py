@@ -41,6 +41,7 @@ mount -t tmpfs run "$root/run"; mkdir "$root/run/ring"
 if [ -d "$volume/../secret" ]; then mount --bind -o ro "$volume/../secret" "$root/run/ring"; fi
 exec chroot --userspec="$user" "$root" env -i -C /var/lib/dyno PATH=/usr/local/bin:/usr/bin "$@"
 """
+POD_IPS = "the pod's addresses"  # Stands for them in an environment, until the pod has some.
 NUMBERS = itertools.count(2)
 
 
@@ -67,7 +68,9 @@ def pods_of(manifests):
         source = variable.get("valueFrom", {})
         if reference := source.get("secretKeyRef"):
             return base64.b64decode(secrets[reference["name"]][reference["key"]]).decode()
-        return pod if "fieldRef" in source else variable["value"]
+        if reference := source.get("fieldRef"):
+            return {"metadata.name": pod, "status.podIPs": POD_IPS}[reference["fieldPath"]]
+        return variable["value"]
 
     pods = {}
     for rack in (m for m in manifests if m["kind"] == "StatefulSet"):
@@ -91,16 +94,18 @@ class Engine(contextlib.ExitStack):
         self.image = image
         self.folder = Path(self.enter_context(tempfile.TemporaryDirectory(prefix="dyno-test-")))
         self.addresses, self.processes, self.entries = {}, {}, {}
+        self.prefix = "10.79.0."
 
     def start(self, name, command, environment, user):
         number = next(NUMBERS)
         space = f"c{number}"
-        self.addresses[name] = f"10.79.0.{number}"
+        self.addresses[name] = address = f"{self.prefix}{number}"
         inside = ["nsenter", f"--net=/run/netns/{space}"]
         output("ip", "netns", "add", space)
         output("ip", "link", "add", space, "type", "veth", "peer", "name", "eth0", "netns", space)
         output("ip", "link", "set", space, "master", "containers", "up")
-        output(*inside, "ip", "address", "add", self.addresses[name] + "/24", "dev", "eth0")
+        subnet = [address + "/64", "nodad"] if ":" in address else [address + "/24"]
+        output(*inside, "ip", "address", "add", *subnet, "dev", "eth0")
         for device in "lo", "eth0":
             output(*inside, "ip", "link", "set", device, "up")
         hosts, volume = self.folder / "hosts", self.folder / name
@@ -111,7 +116,8 @@ class Engine(contextlib.ExitStack):
         os.chown(volume, *map(int, user.split(":")))
         self.entries[name] = [*inside, "unshare", "--mount", "sh", "-c", ENTER, "enter"]
         self.entries[name] += [self.image.root, volume, hosts, user]
-        self.entries[name] += [f"{key}={value}" for key, value in environment.items()]
+        for key, value in environment.items():
+            self.entries[name].append(f"{key}={address if value == POD_IPS else value}")
         with open(self.folder / f"{name}.log", "w") as log:
             process = subprocess.Popen(self.entries[name] + command, stdout=log, stderr=log)
         self.processes[name] = self.enter_context(process)
@@ -120,11 +126,26 @@ class Engine(contextlib.ExitStack):
     def stop(self, name):
         self.processes[name].terminate()
         same(self.processes[name].wait(PATIENCE), 0, self.log(name))
-        output("ip", "link", "delete", "c" + self.addresses[name].rpartition(".")[2])
+        output("ip", "link", "delete", "c" + self.addresses[name].removeprefix(self.prefix))
 
     def remove(self, name):
         self.stop(name)
         del self.processes[name], self.addresses[name]
+
+    def follow(self, pods):
+        """Runs these pods, and no others."""
+        for name in set(self.processes) - set(pods):
+            self.remove(name)
+        for name in set(pods) - set(self.processes):
+            self.start(name, *pods[name])
+        self.await_healthy()
+
+    def leave(self, names):
+        for name in names:
+            with self.client(name) as client:
+                client.must("RING", "LEAVE")
+        for name in names:
+            until(lambda: not self.is_healthy(name), f"{name} has left")
 
     def log(self, name):
         return (self.folder / f"{name}.log").read_text()
@@ -137,8 +158,8 @@ class Engine(contextlib.ExitStack):
         for name in self.processes:
             until(lambda: self.is_healthy(name) or time.sleep(0.2), f"{name} is healthy")
 
-    def client(self, name, password=PASSWORD):
-        client = resp_client.Client(6379, host=self.addresses[name])
+    def client(self, name, password=PASSWORD, port=6379):
+        client = resp_client.Client(port, host=self.addresses[name])
         if password:
             client.must("AUTH", password)
         return client
@@ -260,11 +281,7 @@ def replicas_grow_and_shrink_the_ring(engine):
     def scale(replicas):
         values = f"replicas={replicas},settings.server\\.threads=1,auth.peerSecret=" + "s" * 16
         pods = pods_of(render("--set", values))
-        for name in set(engine.processes) - set(pods):
-            engine.remove(name)
-        for name in set(pods) - set(engine.processes):
-            engine.start(name, *pods[name])
-        engine.await_healthy()
+        engine.follow(pods)
         return pods
 
     def shares():
@@ -279,12 +296,7 @@ def replicas_grow_and_shrink_the_ring(engine):
     until(lambda: shares() == [b"50.0"] * 6, "each pod has half of its rack")
     engine.await_everywhere(b"first")
 
-    going = set(grown) - set(founders)
-    for name in going:
-        with engine.client(name) as client:
-            client.must("RING", "LEAVE")
-    for name in going:
-        until(lambda: not engine.is_healthy(name), f"{name} has left")
+    engine.leave(set(grown) - set(founders))
     scale(1)
     until(lambda: shares() == [b"100.0"] * 3, "the first pods have all keys")
     engine.await_everywhere(b"first")
@@ -294,6 +306,22 @@ def replicas_grow_and_shrink_the_ring(engine):
     scale(2)
     until(lambda: shares() == [b"50.0"] * 6, "each pod has half of its rack again")
     engine.await_everywhere(b"second")
+
+
+def the_chart_works_with_only_ipv6_and_has_a_sentinel_port(engine):
+    engine.prefix = "fd79::"
+    manifests = render("--set", r"replicas=2,racks[0].name=a,racks[1].name=b")
+    pods = pods_of(manifests)
+    engine.follow(pods)
+    first, *_, last = pods
+    (waiter,) = (m["spec"]["template"]["spec"] for m in manifests if m["kind"] == "Deployment")
+    output(*engine.entries[first], *waiter["containers"][0]["readinessProbe"]["exec"]["command"])
+    engine.write(first, "first")
+    engine.await_everywhere(b"first")
+    with engine.client(last, port=26379) as sentinel:
+        require(b"redis_mode:sentinel" in sentinel.must("INFO"), "it is a Sentinel")
+        host, port = sentinel.must("SENTINEL", "GET-MASTER-ADDR-BY-NAME", "mymaster")
+    require(host.decode() in pods and port == b"6379", (host, port))
 
 
 def a_pod_refuses_another_layout(engine):
@@ -309,6 +337,13 @@ def a_pod_refuses_another_layout(engine):
     require("datacenter=east racks=a, but the chart has" in engine.log(name), engine.log(name))
 
 
+def open_ports(manifests):
+    """Those of the clients' service, and those that the network policy opens to everybody."""
+    service = next(m["spec"] for m in manifests if m["kind"] == "Service")
+    policy = next(m["spec"] for m in manifests if m["kind"] == "NetworkPolicy")
+    return tuple([port["port"] for port in of["ports"]] for of in (service, policy["ingress"][1]))
+
+
 def the_chart_checks_its_values(_):
     output("helm", "lint", "--strict", CHART, *WITH_PASSWORD)
     for values, message in (
@@ -316,6 +351,7 @@ def the_chart_checks_its_values(_):
         ("replicas=0", "replicas"),
         ("auth.peerSecret=short", "peerSecret"),
         ("replica=2", "replica"),
+        ("service.ipFamilyPolicy=both", "PreferDualStack"),
         ("racks[0].name=a,racks[1].name=a", "got a twice"),
         (r"settings.ring\.tokens=5", "follows from the value replicas"),
         (r"settings.storage\.path=/data", "cannot be changed"),
@@ -330,8 +366,12 @@ def the_chart_checks_its_values(_):
     same([environment[name] for name in names], ["2000000", "false", "*:6380"])
     apart = manifests[-1]["spec"]["template"]["spec"]["affinity"]["podAntiAffinity"]
     same(list(apart), ["requiredDuringSchedulingIgnoredDuringExecution"])
-    service = next(m for m in manifests if m["kind"] == "Service")
-    same([port["port"] for port in service["spec"]["ports"]], [6379, 6380])
+    same(open_ports(manifests), ([6379, 6380, 26379], [6379, 9121, 6380, 26379]))
+    manifests = render("--set-json", 'settings={"sentinel.listen":[]}')
+    same(open_ports(manifests), ([6379], [6379, 9121]))
+    manifests = render("--set", "service.ipFamilyPolicy=PreferDualStack,service.ipFamilies={IPv6}")
+    service = next(m["spec"] for m in manifests if m["kind"] == "Service")
+    same((service["ipFamilyPolicy"], service["ipFamilies"]), ("PreferDualStack", ["IPv6"]))
     manifests = render("--set", "backup.existingClaim=shared")
     _, environment, _ = next(iter(pods_of(manifests).values()))
     pod = manifests[-1]["spec"]["template"]["spec"]
@@ -342,6 +382,9 @@ def the_chart_checks_its_values(_):
 
 def start_api_server(engine):
     """Returns the environment with which helm uses it. Nothing runs the pods."""
+    programs = "etcd", "kube-apiserver", "kube-controller-manager", "kubectl"
+    if not all(map(shutil.which, programs)):
+        raise tally.Skip("needs " + ", ".join(programs))
     folder = engine.folder
     output("openssl", "genrsa", "-out", folder / "key", "2048")
     (folder / "tokens").write_text("test,test,1,system:masters\n")
@@ -364,13 +407,21 @@ def start_api_server(engine):
     }
     (folder / "config").write_text(json.dumps(config))
     environment = {**os.environ, "KUBECONFIG": str(folder / "config"), "HOME": str(folder)}
-    words = ["kubectl", "get", "namespace", "default"]
-    until(lambda: run(*words, env=environment).returncode == 0 or time.sleep(1), "the API server")
+    environment["HELM_MAX_HISTORY"] = "0"
+
+    def await_answer(*what):
+        words = ["kubectl", "get", *what]
+        until(lambda: run(*words, env=environment).returncode == 0 or time.sleep(1), what)
+
+    await_answer("--raw", "/readyz")
     controllers = "statefulset", "serviceaccount", "disruption", "deployment", "replicaset"
     words = ["kube-controller-manager", f"--kubeconfig={folder}/config", "--leader-elect=false"]
     words += ["--secure-port=0", "--controllers=" + ",".join(controllers)]
     process = engine.enter_context(subprocess.Popen(words, stderr=subprocess.DEVNULL))
     engine.callback(process.kill)
+    await_answer("serviceaccount", "default")  # No pod is admitted without it.
+    restricted = "pod-security.kubernetes.io/enforce=restricted"
+    output("kubectl", "label", "namespace", "default", restricted, env=environment)
     return environment
 
 
@@ -390,6 +441,30 @@ class Cluster:
     def images(self):
         return [pod["spec"]["containers"][0]["image"] for pod in self.pods()]
 
+    def replicas(self):
+        return self.kubectl("get", "statefulsets", "-o=jsonpath={.items[*].spec.replicas}")
+
+    def helm(self, engine, *words):
+        """Runs the pods of its hooks meanwhile. Returns its exit code, and what they have said."""
+        said = ""
+        words = ["helm", *words]
+        with subprocess.Popen(words, env=self.environment, stdout=subprocess.DEVNULL) as helm:
+            engine.callback(helm.kill)
+            while helm.poll() is None:
+                time.sleep(1)
+                for pod in self.pods("dyno-guard"):
+                    if pod["status"]["phase"] == "Pending":
+                        said += self.run_to_its_end(engine, pod)
+        return helm.returncode, said
+
+    def run_to_its_end(self, engine, pod):
+        name, (container,) = pod["metadata"]["name"], pod["spec"]["containers"]
+        engine.start(name, container["command"] + container["args"], {}, engine.image.user)
+        phase = "Failed" if engine.processes.pop(name).wait(PATIENCE) else "Succeeded"
+        patch = json.dumps({"status": {"phase": phase}})
+        self.kubectl("patch", "pod", name, "--subresource=status", "--patch", patch)
+        return engine.log(name)
+
     def make_ready(self, kind="dyno"):
         """Returns how many were not."""
         ready = {"phase": "Running", "conditions": [{"type": "Ready", "status": "True"}]}
@@ -402,13 +477,8 @@ class Cluster:
 
 
 def the_chart_installs_upgrades_and_grows(engine):
-    programs = "etcd", "kube-apiserver", "kube-controller-manager", "kubectl"
-    if not all(map(shutil.which, programs)):
-        raise tally.Skip("needs " + ", ".join(programs))
     environment = start_api_server(engine)
     cluster = Cluster(environment)
-    restricted = "pod-security.kubernetes.io/enforce=restricted"
-    cluster.kubectl("label", "namespace", "default", restricted)
     upgrade = ["helm", "upgrade", "--install", "shop", CHART, *WITH_PASSWORD]
     output(*upgrade, "--set", "image.tag=first", env=environment)
     until(lambda: len(cluster.pods()) == 3, "the pods are admitted")
@@ -440,14 +510,58 @@ def the_chart_installs_upgrades_and_grows(engine):
         until(lambda: not cluster.make_ready("dyno-wait") and helm.poll() is not None, "it ends")
     same(helm.returncode, 0)
     output(*upgrade, "--set", "image.tag=third", env=environment)
-    same(cluster.kubectl("get", "statefulset", "shop-dyno-a", "-o=jsonpath={.spec.replicas}"), "2")
+    same(cluster.replicas(), "2 2 2")
     done = run(*upgrade, "--set", "replicas=1", env=environment)
     require(done.returncode != 0 and "RING LEAVE" in done.stderr, done.stderr)
-    left = json.dumps({"status": {"conditions": [{"type": "Ready", "status": "False"}]}})
-    for rack in "abc":
-        cluster.kubectl("patch", "pod", f"shop-dyno-{rack}-1", "--subresource=status", "-p", left)
-    output(*upgrade, "--set", "replicas=1", env=environment)
     output("helm", "install", "other", CHART, *WITH_PASSWORD, "--set=replicas=2", env=environment)
+
+
+def helm_removes_no_member_of_the_ring(engine):
+    cluster = Cluster(start_api_server(engine))
+    values = ["--set", r"settings.server\.threads=1,auth.peerSecret=" + "s" * 16]
+    founders, grown = (pods_of(render(*values, f"--set=replicas={count}")) for count in (1, 2))
+    upgrade = ["upgrade", "--install", "shop", CHART, *WITH_PASSWORD, *values]
+    # It fails, since the API server never hears that a pod is ready.
+    growth = [*upgrade, "--set=replicas=2", "--atomic", "--timeout=20s"]
+    rollback = ["rollback", "shop", "1"]
+
+    def is_refused(words, message):
+        code, said = cluster.helm(engine, *words)
+        same(cluster.replicas(), "2 2 2", words[0])
+        require(code != 0 and message in said, said)
+
+    same(cluster.helm(engine, *upgrade), (0, ""))
+    engine.follow(founders)
+    first = next(iter(founders))
+    engine.write(first, "first")
+    cluster.helm(engine, *growth)
+    same(cluster.replicas(), "1 1 1", "pods that have not joined may go")
+
+    engine.follow(grown)
+    members = "members of the ring: shop-dyno-"
+    is_refused(growth, members)
+    # The manual's way out of the state in which a refused rollback leaves the release.
+    history = json.loads(output("helm", "history", "shop", "-o=json", env=cluster.environment))
+    with_two = ["rollback", "shop", str(history[-2]["revision"])]
+    same(cluster.helm(engine, *with_two)[0], 0)
+    is_refused([*upgrade, "--set=replicas=1"], members)
+    is_refused(rollback, members)
+
+    for name in grown:
+        engine.stop(name)
+    is_refused(rollback, "no rack's first pod is ready")
+    same(cluster.helm(engine, *with_two)[0], 0, "a rollback of a ring that is down")
+    for name, pod in grown.items():
+        engine.start(name, *pod)
+    engine.await_healthy()
+
+    engine.leave(set(grown) - set(founders))
+    for shrink in [*upgrade, "--set=replicas=1"], rollback:
+        same(cluster.helm(engine, *with_two)[0], 0)
+        same(cluster.helm(engine, *shrink), (0, ""))
+        same(cluster.replicas(), "1 1 1")
+    engine.follow(founders)
+    engine.await_everywhere(b"first")
 
 
 def main():
@@ -462,6 +576,7 @@ def main():
     # Else the bridge takes the address of one of its ports, which come and go.
     output("ip", "link", "add", "containers", "address", "02:00:00:00:00:01", "type", "bridge")
     output("ip", "address", "add", "10.79.0.1/24", "dev", "containers")
+    output("ip", "address", "add", "fd79::1/64", "nodad", "dev", "containers")
     for device in "lo", "containers":
         output("ip", "link", "set", device, "up")
     count = tally.Tally("containers")
@@ -472,8 +587,10 @@ def main():
         the_compose_file_makes_a_ring,
         the_chart_makes_a_ring_whose_pods_change_addresses,
         replicas_grow_and_shrink_the_ring,
+        the_chart_works_with_only_ipv6_and_has_a_sentinel_port,
         a_pod_refuses_another_layout,
         the_chart_installs_upgrades_and_grows,
+        helm_removes_no_member_of_the_ring,
     ):
         if options.only in case.__name__:
             with Engine(Image(options.root, options.description)) as engine:

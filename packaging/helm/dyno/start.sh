@@ -15,6 +15,19 @@ if [ "$(cat $layout)" != "$RING_LAYOUT" ]; then
   exit 2
 fi
 
+# To Dyno, * is only IPv4, and [::] is both families.
+case $POD_IPS in
+*:*)
+  export DYNO_CLIENT_LISTEN="${DYNO_CLIENT_LISTEN:-*:6379}" DYNO_PEER_LISTEN="${DYNO_PEER_LISTEN:-*:8101}"
+  export DYNO_MONITOR_LISTEN="${DYNO_MONITOR_LISTEN:-*:9121}"
+  for name in DYNO_CLIENT_LISTEN DYNO_CLIENT_TLS_LISTEN DYNO_SENTINEL_LISTEN DYNO_PEER_LISTEN DYNO_MONITOR_LISTEN; do
+    addresses=$(printenv $name) || continue
+    # A list that names [::] itself has chosen its families.
+    export "$name=$(echo "$addresses" | sed '/\[::]/!s/\*:/[::]:/g')"
+  done
+  ;;
+esac
+
 host=$POD_NAME.$RING_DOMAIN
 case $POD_NAME in
 *-0) ;;

@@ -34,6 +34,8 @@ replicas: null
 settings:
   # Leave room below the memory limit.
   memory.maxmemory: 1400mb
+  # The service and the network policy follow this and client.tls_listen. []: no such port.
+  sentinel.listen: ["*:26379"]
 
 # ring.shutdown_wait: how long a stopping node waits for a replica that bootstraps from it. Pods get
 # a minute more to stop.
@@ -64,6 +66,9 @@ priorityClassName: ""
 
 service:
   type: ClusterIP
+  # As in a Service, for a cluster with both IPv4 and IPv6. Empty: the cluster's first family.
+  ipFamilyPolicy: ""
+  ipFamilies: []
   annotations: {}
 
 # Admits only this ring's pods to the peer port.

@@ -22,6 +22,11 @@ helm.sh/chart: {{ .Chart.Name }}-{{ .Chart.Version }}
 {{ .Values.auth.existingPeerSecret | default (printf "%s-peers" (include "dyno.name" .)) }}
 {{- end }}
 
-{{- define "dyno.tlsPort" -}}
-{{ get (.Values.settings | default dict) "client.tls_listen" | toString | regexFind "[0-9]+]?$" | trimSuffix "]" }}
+{{/* The ports for clients that settings have opened besides 6379, as YAML: name -> port. */}}
+{{- define "dyno.furtherPorts" -}}
+{{- range $name, $setting := dict "client-tls" "client.tls_listen" "sentinel" "sentinel.listen" }}
+{{- with get ($.Values.settings | default dict) $setting | toString | regexFind "[0-9]+]?$" }}
+{{ $name }}: {{ trimSuffix "]" . }}
+{{- end }}
+{{- end }}
 {{- end }}

@@ -15,7 +15,7 @@ spec:
     - ports:
         - port: 6379
         - port: 9121
-        {{- with include "dyno.tlsPort" . }}
+        {{- range include "dyno.furtherPorts" . | fromYaml }}
         - port: {{ . }}
         {{- end }}
 {{- end }}

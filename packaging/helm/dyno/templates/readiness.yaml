@@ -27,20 +27,10 @@ spec:
     metadata:
       labels: {{- toYaml $labels | nindent 8 }}
     spec:
-      automountServiceAccountToken: false
-      enableServiceLinks: false
-      terminationGracePeriodSeconds: 1
-      securityContext: {{- toYaml .Values.podSecurityContext | nindent 8 }}
-      {{- with .Values.image.pullSecrets }}
-      imagePullSecrets: {{- toYaml . | nindent 8 }}
-      {{- end }}
-      {{- with .Values.tolerations }}
-      tolerations: {{- toYaml . | nindent 8 }}
-      {{- end }}
+      {{- include "dyno.toolPod" . | nindent 6 }}
       containers:
         - name: wait
-          image: {{ printf "%s:%v" .Values.image.repository (.Values.image.tag | default .Chart.AppVersion) | quote }}
-          imagePullPolicy: {{ .Values.image.pullPolicy }}
+          {{- include "dyno.toolContainer" . | nindent 10 }}
           command: [sleep, infinity]
           readinessProbe:
             exec:
@@ -50,11 +40,3 @@ spec:
                 - for pod in {{ join " " $hosts }}; do dyno-ready "$pod.{{ include "dyno.domain" . }}"; done
             periodSeconds: 5
             timeoutSeconds: 30
-          resources:
-            requests: {cpu: 10m, memory: 16Mi}
-            limits: {memory: 32Mi}
-          securityContext:
-            allowPrivilegeEscalation: false
-            readOnlyRootFilesystem: true
-            capabilities:
-              drop: [ALL]

@@ -9,6 +9,12 @@ metadata:
   {{- end }}
 spec:
   type: {{ .Values.service.type }}
+  {{- with .Values.service.ipFamilyPolicy }}
+  ipFamilyPolicy: {{ quote . }}
+  {{- end }}
+  {{- with .Values.service.ipFamilies }}
+  ipFamilies: {{ toJson . }}
+  {{- end }}
   {{- if eq .Values.service.type "ClusterIP" }}
   # CLIENT TRACKING with REDIRECT needs both connections of a client at one node.
   sessionAffinity: ClientIP
@@ -16,8 +22,8 @@ spec:
   selector: {{- include "dyno.selector" . | nindent 4 }}
   ports:
     - {name: client, port: 6379, targetPort: client}
-    {{- with include "dyno.tlsPort" . }}
-    - {name: client-tls, port: {{ . }}}
+    {{- range $name, $port := include "dyno.furtherPorts" . | fromYaml }}
+    - {name: {{ $name }}, port: {{ $port }}}
     {{- end }}
 ---
 # Gives each pod its name in DNS, also before it is ready: its peers dial it while it bootstraps.

@@ -78,6 +78,9 @@ spec:
             - name: POD_NAME
               valueFrom:
                 fieldRef: {fieldPath: metadata.name}
+            - name: POD_IPS
+              valueFrom:
+                fieldRef: {fieldPath: status.podIPs}
             - name: RING_DOMAIN
               value: {{ include "dyno.domain" . | quote }}
             - name: RING_LAYOUT
