@@ -44,7 +44,7 @@ class BucketChains {
 
   // Oldest first.
   [[nodiscard]] std::string list(std::vector<std::string>* names);
-  // Makes the folder. Damage or another key is no error: it sets `damage`, and cuts the index short.
+  // Makes the folder. Damage or another key is no error: it sets `damage`, and ends the index.
   [[nodiscard]] std::string outline(const std::filesystem::path& folder, Outline kind,
                                     std::string* damage);
   // Replaces the local file by at least so many of its bytes, as far as the bucket has them.
