@@ -50,8 +50,9 @@ void Forwarder::send(Now now, Operation& op, NodeIndex node) {
   }
   body.extensions = extensions;
   write_message(MessageKind::kForward, op.id, body, &outbox_.to_nodes[node]);
-  ++counts_.forwarded;
-  if (op.forward.tried.size() > 1) ++counts_.failed_over;
+  counts_.forwarded += op.request.client_requests;
+  ++counts_.batches;
+  if (op.forward.tried.size() > 1) counts_.failed_over += op.request.client_requests;
 }
 
 void Forwarder::send_withdrawal(const Operation& op) {
@@ -62,6 +63,7 @@ void Forwarder::send_withdrawal(const Operation& op) {
 
 NextStep Forwarder::handle_reply(Operation& op, NodeIndex from, const ForwardReply& reply) const {
   ForwardState& state = op.forward;
+  std::erase(state.abandoned, from);
   const auto pending = std::ranges::find(state.pending, from);
   if (pending == state.pending.end()) return NextStep::kWait;
   state.pending.erase(pending);

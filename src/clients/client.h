@@ -19,6 +19,7 @@
 #include <utility>
 #include <vector>
 
+#include "engine/execution/command.h"
 #include "engine/execution/session.h"
 #include "engine/replica/delta/stamp.h"
 #include "protocol/byte_buffer.h"
@@ -29,6 +30,7 @@
 #include "src/clients/channels.h"
 #include "src/clients/led_command.h"
 #include "src/clients/pending_replies.h"
+#include "src/clients/resends.h"
 #include "src/clients/used_streams.h"
 #include "src/clients/user_load.h"
 #include "src/os/event_loop.h"
@@ -36,9 +38,9 @@
 
 namespace dyno {
 
+struct CatalogTurn;
 struct GatheredParts;
 class ClientHome;
-struct CommandSpec;
 struct Tracker;
 
 // How CLIENT UNBLOCK ends a command: as if its time were up, or with kUnblocked.
@@ -129,6 +131,9 @@ enum class CloseReason : uint8_t {
   kMissedMessage,
 };
 
+// What a connection is used for, as far as its requests tell: see note_purpose().
+enum class Purpose : uint8_t { kUnknown, kSentinel, kAny };
+
 // A text that CLIENT LIST can show: printable ASCII without spaces.
 [[nodiscard]] bool is_one_word(std::string_view text);
 // The error for a client name that is not one word.
@@ -192,9 +197,18 @@ class Client : public LoopMember, public Session {
   [[nodiscard]] bool is_done() const {
     return has_sent_all && !scheduled && !is_owed_replies() && out.empty();
   }
+  // All that it has sent has its reply in `out`, or before.
+  [[nodiscard]] bool is_answered() const {
+    return in.empty() && pending.empty() && waiter == nullptr;
+  }
   // There is output that the socket did not take.
   [[nodiscard]] bool wants_room() const {
     return tls == nullptr ? !out.empty() : tls->wants_room(!out.empty());
+  }
+  // Whether statistics and the slow log take the command for load. Of the process' own connections,
+  // only the writes of an import are.
+  [[nodiscard]] bool is_load(const CommandSpec& spec) const {
+    return !is_internal || (spec.flags & (kWrite | kControlsMulti)) != 0;
   }
   // The client connected long ago, but has not completed the TLS handshake.
   [[nodiscard]] bool is_late(int64_t now_ms) const;
@@ -239,10 +253,14 @@ class Client : public LoopMember, public Session {
   bool monitor = false;
   bool is_internal = false;          // Another thread of this process, which has all permissions.
   bool is_at_sentinel_port = false;  // It gets at no data: see sentinel_port.h.
+  Purpose purpose = Purpose::kUnknown;
+  bool has_asked_info = false;  // So it may remember the node's role.
+  Resends resends;
   // An import or export: it is neither redirected nor closed for a limit, and scans a whole rack.
   bool is_transfer = false;
   bool wants_only_functions = false;  // From its SYNC.
   bool is_redis_replica = false;      // It has introduced itself as one.
+  bool knows_psync2 = false;  // As Redis and Valkey do, but not the tools that follow shards.
   // Replies wait until the disk has reached this position (storage/write_log.h); 0: they do not
   // wait.
   uint64_t held_until = 0;
@@ -257,10 +275,15 @@ class Client : public LoopMember, public Session {
   size_t parked_until = 0;     // Continues when at most this many replies are pending.
   bool waits_on_ring = false;  // Parked until a blocking command, or WAIT, is served.
   bool pops_on_ring = false;   // It is the former, which may have taken an element already.
-  std::optional<Unblocking> unblocking;     // How CLIENT UNBLOCK wants that command to end.
-  std::optional<CatchUp> catch_up;          // For its next request, which was parked meanwhile.
-  std::shared_ptr<GatheredParts> gathered;  // Likewise: see src/routing/scatter/ring_searches.h.
+  std::optional<Unblocking> unblocking;  // How CLIENT UNBLOCK wants that command to end.
+  bool has_scanned = false;
+  std::optional<CatchUp> catch_up;            // For its next request, which was parked meanwhile.
+  std::shared_ptr<GatheredParts> gathered;    // Likewise: see src/routing/scatter/ring_searches.h.
+  std::shared_ptr<CatalogTurn> catalog_turn;  // Likewise, as is the next: see catalog_gate.h.
+  std::string catalog_error;
   LedCommand led;
+  mutable UntimedCommand
+      untimed;  // That command, once it has run. Set by the observer of commands.
   std::optional<Level> read_level;
   std::optional<Level> write_level;
   UsedStreams used_streams;

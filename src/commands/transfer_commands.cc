@@ -64,6 +64,7 @@ void replconf(Context& c) {
     if (is_word(option, "version"))
       parts_of<TransferFamily>(c).redis_replicas.note_version(c.session.id, value);
     client_of(c).is_redis_replica |= is_word(option, "listening-port");
+    client_of(c).knows_psync2 |= is_word(option, "capa") && is_word(value, "psync2");
     if (is_word(option, "rdb-filter-only") && is_word(value, "functions")) {
       client_of(c).wants_only_functions = true;
     } else if (!is_word(option, "capa") && !is_word(option, "rdb-only") &&
@@ -96,11 +97,13 @@ void psync_command(Context& c) {
   // A source in FAILOVER gives up when it is refused.
   if (c.args.size() > 3) return c.error("ERR Dyno takes no part in FAILOVER: use REPLICAOF NO ONE");
   if (client.is_transfer) return c.error("ERR the connection is used for a transfer already");
+  // Tools follow each master of a cluster. A server can follow only one, and so gets all keys.
+  const bool is_of_shard = parts.config.ring.redirects() && !client.knows_psync2;
   // The two could feed each other for ever.
-  const std::string error =
-      !parts.config.import.source.empty()
-          ? "the node is importing"
-          : parts.redis_replicas.begin(client.id, client.facts.address, c.args[1], *offset);
+  const std::string error = !parts.config.import.source.empty()
+                                ? "the node is importing"
+                                : parts.redis_replicas.begin(client.id, client.facts.address,
+                                                             c.args[1], *offset, is_of_shard);
   if (!error.empty()) return c.error("NOMASTERLINK " + error);
   client.is_transfer = client.no_evict = true;
   // It goes on sending, and no reply may get between the commands that it is sent.
@@ -187,10 +190,10 @@ const CommandSpec kRows[] = {
     {"SLAVEOF", 3, kPower | kStale, {}, kGroup, "1.0.0", "O(1); NO ONE is O(N) in the keys",
      kFollows, "<host port | NO ONE>", replicaof},
     {"REPLCONF", -1, kPower | kLoading | kStale, {}, kGroup, "3.0.0", "O(1)",
-     "Takes the options of SYNC and PSYNC, and a follower's offset.", "[option value ...]",
+     "Takes the options of SYNC and PSYNC, and a Redis replica's offset.", "[option value ...]",
      replconf},
     {"PSYNC", -3, kPower | kNoMulti, {}, kGroup, "2.8.0", "O(N) with N the size of the data",
-     "Sends a follower the data of the node or ring, and then every write.", "id offset",
+     "Sends a Redis replica the data of the node or ring, and then every write.", "id offset",
      psync_command},
     {"SYNC", 1, kPower | kNoMulti, {}, kGroup, "1.0.0", "O(N) with N the size of the data",
      "Sends the data of the node or ring as an RDB file, and closes the connection.", "",
@@ -203,9 +206,9 @@ const CommandSpec kRows[] = {
     {"TRANSFER|DUMP", 3, kReadonly, {2, 2, 1}, CommandGroup::kGeneric, "7.2.0",
      "O(N) with N the number of elements", "Returns the expiry time of a key with its DUMP.", "key",
      transfer_dump},
-    {"TRANSFER|FEED", -4, kPower | kNoMulti | kStale, {}, kGroup, "7.2.0",
+    {"TRANSFER|FEED", -4, kPower | kNoMulti | kStale | kNoSlowlog, {}, kGroup, "7.2.0",
      "O(N) with N the size of the changes",
-     "Fetches the keys and writes of one node, for a backup or a follower.",
+     "Fetches the keys and writes of one node, for a backup or a Redis replica.",
      "node verb [argument ...]", transfer_feed},
     {"TRANSFER|RELEASE", 3, kWrite, {2, 2, 1}, CommandGroup::kGeneric, "7.2.0",
      "O(N) with N the number of fields",

@@ -70,14 +70,20 @@ void ClientSockets::flush(Client& client) {
   int64_t in_before = client.net_in;
   int64_t out_before = client.net_out;
   if (client.is_gone) client.out.clear();
+  if (client.resends.is_on()) [[unlikely]]
+    client.resends.guard_first_reply(&client.out, client.is_answered());
   const bool open = client.is_gone || client.send(kSentBytesMax);
+  if (client.resends.is_on() && client.out.empty() && client.is_answered()) [[unlikely]]
+    client.resends.end_turn();
   NetworkStats& stats = parts_.stats;
   if (client.net_out != out_before) {
     client.last_use_ms = parts_.now_ms;
     NetworkStats::add(stats.writes, 1);
   }
-  NetworkStats::add(stats.input_bytes, in_before);
-  NetworkStats::add(stats.output_bytes, client.net_out - out_before);
+  if (!client.is_internal) [[likely]] {
+    NetworkStats::add(stats.input_bytes, in_before);
+    NetworkStats::add(stats.output_bytes, client.net_out - out_before);
+  }
   client.net_in = 0;
   client.share.note_sent(client.net_out - out_before);
   client.share.report();
@@ -168,6 +174,7 @@ void ClientSockets::close(Client& client, CloseReason reason) {
   leave_loop(client);
   parts_.queue.forget(client);
   parts_.durable.forget(client);
+  if (client.is_internal) parts_.stats.internal_clients.fetch_sub(1, std::memory_order_relaxed);
   parts_.clients.retire(client);
   parts_.stats.clients.fetch_sub(1, std::memory_order_relaxed);
 }
