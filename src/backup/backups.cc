@@ -140,22 +140,22 @@ bool Backups::open_target() {
   std::string error;
   if (!names_bucket(target_.path)) {
     directory_ = target_.path;
-    const std::vector<std::filesystem::path> folders = Chain::folders_in(directory_, &error);
+    std::string ignored;
+    const std::vector<std::filesystem::path> folders = Chain::folders_in(directory_, &ignored);
     for (auto at = folders.rbegin(); at != folders.rend() && status().last_second == 0; ++at) {
       if (const std::optional<Chain> chain = Chain::read(*at)) note_second(chain->last_second());
     }
   } else if (const std::optional<S3Access> access = S3Access::of(target_, "backup.s3_", &error)) {
     staging_ = std::make_unique<Staging>(context_, *access, [this] { return goes_on(); });
+    error = staging_->claim();
     directory_ = staging_->directory();
-  } else {
-    if (status().error != error) {
-      context_.log.write(LogLevel::kWarning, "the backup has failed", {{"reason", error}});
-    }
-    set(Role::kFailing, error);
-    return false;
+    if (!error.empty()) staging_.reset();
   }
-  set(Role::kStandby, "");
-  return true;
+  if (!error.empty() && error != status().error) {
+    context_.log.write(LogLevel::kWarning, "the backup has failed", {{"reason", error}});
+  }
+  set(error.empty() ? Role::kStandby : Role::kFailing, error);
+  return error.empty();
 }
 
 void Backups::serve() {

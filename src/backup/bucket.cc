@@ -127,7 +127,7 @@ std::string Bucket::send_once(const Request& request, Answer* answer) {
   ::curl_easy_reset(curl);
   ::curl_slist_free_all(headers);
 
-  answer->may_pass = true;
+  answer->may_pass = result != CURLE_OPERATION_TIMEDOUT || repeats_timeouts_;
   if (result == CURLE_ABORTED_BY_CALLBACK) return "it was interrupted";
   if (result == CURLE_WRITE_ERROR) return "the answer is too long";
   if (result != CURLE_OK) return reason[0] != '\0' ? reason : ::curl_easy_strerror(result);

@@ -40,6 +40,9 @@ class Bucket {
   // Requests that have failed so far. The store may still carry out such a one.
   [[nodiscard]] int64_t failures() const { return failures_; }
 
+  // From now on, a request that times out is not tried again: the caller is to report it soon.
+  void give_up_at_timeouts() { repeats_timeouts_ = false; }
+
   // Those whose names begin so, sorted by name.
   [[nodiscard]] std::string list(const std::string& head, std::vector<Object>* objects);
   // What the names have before their first slash, sorted.
@@ -84,6 +87,7 @@ class Bucket {
   GoesOn goes_on_;
   const std::unique_ptr<void, void (*)(void*)> curl_;  // It keeps the connection.
   int64_t failures_ = 0;
+  bool repeats_timeouts_ = true;
 };
 
 }  // namespace dyno

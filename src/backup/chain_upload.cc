@@ -29,7 +29,9 @@ ChainUpload::ChainUpload(const Config::Backup& settings, const Log& log, const S
     : settings_(settings),
       log_(log),
       line_(std::move(line)),
-      chains_(access, [this] { return !is_stopping_.load(); }) {}
+      chains_(access, [this] { return !is_stopping_.load(); }) {
+  chains_.bucket().give_up_at_timeouts();
+}
 
 ChainUpload::~ChainUpload() {
   is_stopping_.store(true);

@@ -1,32 +1,58 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "src/backup/staging.h"
 
+#include <fcntl.h>
+#include <sys/file.h>
+#include <unistd.h>
+
 #include <algorithm>
+#include <cerrno>
 #include <chrono>
 #include <utility>
 
 #include "engine/base/system_clock.h"
+#include "engine/disk/store/folder.h"
 #include "src/backup/retention.h"
 #include "src/os/named_thread.h"
 
 namespace dyno {
 
 Staging::Staging(const TransferContext& context, const S3Access& access, Bucket::GoesOn goes_on)
-    : context_(context),
-      directory_(std::filesystem::path(context.config.storage.path.get()) / "backup-staging"),
-      chains_(access, std::move(goes_on)) {
-  std::error_code ignored;
-  std::filesystem::remove_all(directory_, ignored);
-  // Whoever uses it reports a failure.
-  std::filesystem::create_directories(directory_, ignored);
+    : context_(context), chains_(access, std::move(goes_on)) {
+  chains_.bucket().give_up_at_timeouts();
 }
 
 Staging::~Staging() {
   is_stopping_.store(true);
   uploads_.clear();
   if (remover_.joinable()) remover_.join();
+  if (lock_fd_ < 0) return;
+  clear();
+  ::close(lock_fd_);
+}
+
+std::string Staging::claim() {
+  const std::filesystem::path storage = context_.config.storage.path.get();
+  for (int number = 0;; ++number) {
+    directory_ = storage / "backup-staging" / std::to_string(number);
+    std::error_code failure;
+    std::filesystem::create_directories(directory_, failure);
+    const int fd = failure ? -1 : ::open(directory_.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    if (fd >= 0 && ::flock(fd, LOCK_EX | LOCK_NB) == 0) {
+      lock_fd_ = fd;
+      return clear(), "";
+    }
+    if (!failure) failure.assign(errno, std::generic_category());
+    if (fd >= 0) ::close(fd);
+    if (failure != std::errc::operation_would_block) {
+      return "cannot write in " + directory_.string() + ": " + failure.message();
+    }
+  }
+}
+
+void Staging::clear() const {
   std::error_code ignored;
-  std::filesystem::remove_all(directory_, ignored);
+  for (const auto& path : files_in(directory_).files) std::filesystem::remove_all(path, ignored);
 }
 
 std::set<std::filesystem::path> Staging::in_use() const {
@@ -68,9 +94,6 @@ std::string Staging::prepare() {
   // The newest may have no index yet.
   constexpr size_t kCandidates = 2;
   if (is_prepared_) return "";
-  std::error_code failure;
-  std::filesystem::create_directories(directory_, failure);
-  if (failure) return "cannot write in " + directory_.string() + ": " + failure.message();
   remove_unused();
   std::vector<std::string> names;
   std::string error = chains_.list(&names);

@@ -4,7 +4,7 @@
 // written or uploaded, and the outlines (bucket_chains.h) of those that they build on. So recording
 // goes on while the store is away, and an incremental backup can build on another node's chain.
 //
-// The folder lasts only as long as this object, and what has not been uploaded by then is lost.
+// It is emptied when this object ends, and what has not been uploaded by then is lost.
 // Used by one thread.
 #pragma once
 
@@ -29,6 +29,9 @@ class Staging {
   Staging(const TransferContext& context, const S3Access& access, Bucket::GoesOn goes_on);
   ~Staging();
 
+  // Comes first. Caches may share a storage.path, so it takes the first folder that no other process
+  // has locked. Returns the error.
+  [[nodiscard]] std::string claim();
   [[nodiscard]] const std::filesystem::path& directory() const { return directory_; }
 
   // Comes before chains are begun, and fetches the outlines of the newest one. It does nothing from
@@ -58,9 +61,11 @@ class Staging {
   // The names of the chains in the lines of all uploads.
   [[nodiscard]] std::set<std::filesystem::path> in_use() const;
   void remove_unused() const;
+  void clear() const;
 
   const TransferContext& context_;
-  const std::filesystem::path directory_;
+  std::filesystem::path directory_;
+  int lock_fd_ = -1;
   BucketChains chains_;
   std::vector<std::unique_ptr<ChainUpload>> uploads_;
   std::filesystem::path current_;  // The last chain that has been the current one.

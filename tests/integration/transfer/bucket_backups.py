@@ -121,8 +121,9 @@ class BucketTest(unittest.TestCase):
             node.must("SET", "k", 1)
             await_backup(node)
             first = self.chains("index")[0]
+            staged = node.path("backup-staging/0/" + first)
             await_true(node.log, lambda: not self.store.keys(first))
-            await_true("it frees the disk", lambda: not glob.glob(node.path("*/" + first)))
+            await_true("it frees the disk", lambda: not os.path.exists(staged))
             node.must("CONFIG", "SET", "backup.interval", 1000)
             second, expected = await_backup(node), all_data(node)
             self.assertEqual(node.stop(), 0)
@@ -139,7 +140,7 @@ class MockTest(BucketTest):
             self.assertEqual(configure(node, self.settings()), b"OK")
             first, at_first = await_backup(node), all_data(node)
             self.assertEqual(self.store.completed, 1)
-            (base,) = glob.glob(node.path("backup-staging/*/*.rdb"))
+            (base,) = glob.glob(node.path("backup-staging/0/*/*.rdb"))
             self.assertLess(os.stat(base).st_blocks * 512, 1 << 20)
             for name in "backup.path", "backup.s3_encryption_key_file":
                 self.assertIn(b"protected config", node.call("CONFIG", "SET", name, ""))
@@ -147,7 +148,7 @@ class MockTest(BucketTest):
             node.must("SET", "other", "a plain text")
             at_last = all_data(node)
             self.assertEqual(node.stop(), 0)
-            self.assertFalse(os.path.exists(node.path("backup-staging")))
+            self.assertEqual(os.listdir(node.path("backup-staging/0")), [])
             self.require_restored(first, at_first)
             self.require_restored("latest", at_last)
             self.assertRegex(run_program("--list-backups", URL, *self.flags()).stdout, "25 keys at")
@@ -265,7 +266,7 @@ class MockTest(BucketTest):
             self.assertIn("has no backups",
                           run_program("--list-backups", URL, *self.flags()).stderr)
 
-    def test_one_command_switches_a_ring_on(self):
+    def test_one_command_switches_on_a_ring_that_shares_a_directory(self):
         with Ring(base=RING) as ring:
             nodes = [RingNode(node) for node in ring.nodes]
             self.assertEqual(configure(nodes[1], self.settings()), b"OK")
@@ -273,6 +274,7 @@ class MockTest(BucketTest):
             for node in nodes:
                 await_backup(node)
             self.require_restored("latest", all_data(nodes[0]))
+            self.assertEqual(len(glob.glob(ring.directory + "/data/backup-staging/*")), 3)
 
     def test_a_node_that_joins_takes_the_settings(self):
         options = ["--backup-path=" + self.folder, "--backup-keep=14d"]
