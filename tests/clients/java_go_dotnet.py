@@ -47,6 +47,7 @@ class DividedRacksTest(unittest.TestCase):
             with master:
                 self.assertEqual(learned["redis_mode"], "standalone")
                 self.assertEqual(master.must("ROLE")[0], b"master")
+            self.assertEqual(resp_client.info(sentinel)["sentinel_masters"], "1")
             sentinel.must("GET", "k")
             self.assertEqual(resp_client.info(sentinel)["redis_mode"], "standalone")
 
