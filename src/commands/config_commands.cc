@@ -39,20 +39,36 @@ void config_get(Context& c) {
   }
 }
 
+bool is_protected_setting(const Config& config, std::string_view name) {
+  if (name == "backup.path" || name.starts_with("backup.s3_")) return config.backup.is_protected;
+  return name == "rdb.filename" || name == "storage.path";
+}
+
 void config_set(Context& c) {
   if (c.args.size() % 2 != 0) return c.error(errors::kSyntax);
   std::vector<ConfigTable::Pair> pairs;
   for (size_t i = 2; i < c.args.size(); i += 2) pairs.emplace_back(c.args[i], c.args[i + 1]);
   const auto& parts = parts_of<ConfigFamily>(c);
   for (const auto& [name, value] : pairs) {
-    const std::string_view setting = parts.config_table.name_in_file(name);
-    if ((setting == "rdb.filename" || setting == "storage.path") &&
+    if (is_protected_setting(parts.config, parts.config_table.name_in_file(name)) &&
         !has_access(c, parts.config.client.enable_protected_configs)) {
       return c.error("ERR CONFIG SET failed (possibly related to argument '" + name +
                      "') - can't set protected config");
     }
   }
   set_config(c, parts.config_table, parts.log, pairs);
+}
+
+void config_unset(Context& c) {
+  const auto& parts = parts_of<ConfigFamily>(c);
+  if (const std::optional<std::string> error = parts.config_table.unset(c.args.subspan(2))) {
+    return c.error("ERR " + *error);
+  }
+  for (const std::string_view name : c.args.subspan(2)) {
+    parts.log.write(LogLevel::kNotice, "configuration unset",
+                    {{"client", client_of(c).facts.address}, {"name", std::string(name)}});
+  }
+  c.reply.ok();
 }
 
 void search_config_get(Context& c) {
@@ -124,6 +140,9 @@ const CommandSpec kRows[] = {
     {"CONFIG|SET", -4, kPower, {}, kGroup, "2.0.0",
      "O(N) with N the number of settings given", "Changes settings, all of them or none.",
      "<parameter value [parameter value ...]>", config_set},
+    {"CONFIG|UNSET", -3, kPower, {}, kGroup, "7.2.0", "O(N) with N the number of settings given",
+     "Lets each node of a ring follow its own configuration again.",
+     "parameter [parameter ...]", config_unset},
     {"CONFIG|RESETSTAT", 2, kPower, {}, kGroup, "2.0.0", "O(1)", "Sets the counters of INFO to 0.",
      "", config_resetstat},
     {"CONFIG|REWRITE", 2, kPower, {}, kGroup, "2.8.0", "O(N) with N the size of the file",

@@ -12,6 +12,7 @@ dyno_server_sources += files(
   'ring_start.cc',
   'role_prompts.cc',
   'sentinel.cc',
+  'shared_settings.cc',
   'shared_state.cc',
   'user_file_edits.cc',
 )

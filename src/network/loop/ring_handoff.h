@@ -7,12 +7,14 @@
 
 #include <cstdint>
 #include <functional>
+#include <memory>
 #include <string>
 #include <string_view>
 #include <utility>
 
 #include "src/clients/client_home.h"
 #include "src/network/loop/forwarded_commands.h"
+#include "src/network/loop/led_command_times.h"
 #include "src/network/loop/network_context.h"
 #include "src/network/loop/request_batch.h"
 #include "src/routing/ring_gate.h"
@@ -21,7 +23,7 @@ namespace dyno {
 
 class RingHandoff {
  public:
-  using Then = std::function<void(std::string trouble)>;
+  using Then = std::function<void(std::string error)>;
   struct Parts {
     const NetworkContext& context;
     RingGate& gate;
@@ -29,9 +31,10 @@ class RingHandoff {
     // See RingGate::is_followed().
     std::function<bool(const Client&, std::string_view key)> is_followed;
     // See CatalogKeeper::await().
-    std::function<void(Then)> await_catalog;
+    std::function<void(std::shared_ptr<CatalogTurn>, Then)> await_catalog;
   };
-  explicit RingHandoff(Parts parts) : parts_(std::move(parts)), forwarded_(parts_.context) {}
+  explicit RingHandoff(Parts parts)
+      : parts_(std::move(parts)), forwarded_(parts_.context), led_times_(parts_.context) {}
 
   // The request is the first in its client's input, from which it is removed if it is kTaken.
   [[nodiscard]] Take take(const ParsedRequest& request, Args args);
@@ -42,12 +45,14 @@ class RingHandoff {
     if (!client.due_compactions.empty()) [[unlikely]]
       parts_.gate.compact_for(client);
     const bool is_held = client.led.is_on && parts_.gate.hold_reply(client);
+    if (client.untimed.spec != nullptr) led_times_.take(client, is_held);
     if (std::exchange(client.has_changed_catalog, false) && !client.close_after_reply) {
       await_catalog(client);
     } else if (!is_held && !client.pending.empty()) {
       client.pending.add_ready(client.out.view().substr(client.reply_begun));
       client.out.truncate(client.reply_begun);
     }
+    client.catalog_turn.reset();
   }
 
  private:
@@ -55,6 +60,7 @@ class RingHandoff {
 
   const Parts parts_;
   ForwardedCommands forwarded_;
+  LedCommandTimes led_times_;
 };
 
 }  // namespace dyno
