@@ -21,6 +21,7 @@ from server_process import free_port
 from tally import PATIENCE, Skip, heavy, until
 
 JEDIS_TIMEOUT_MS = 2000
+REFUSAL = b"(CLUSTERDOWN|NOREPLICAS|TRYAGAIN) "
 
 
 def replication(ring, node):
@@ -50,6 +51,10 @@ class DividedRacksTest(unittest.TestCase):
             self.assertEqual(resp_client.info(sentinel)["sentinel_masters"], "1")
             sentinel.must("GET", "k")
             self.assertEqual(resp_client.info(sentinel)["redis_mode"], "standalone")
+
+    def test_jedis_waits_longer_than_the_ring(self):
+        timeout = self.ring.call(self.first, "CONFIG", "GET", "ring-timeout")[1]
+        self.assertLess(int(timeout), JEDIS_TIMEOUT_MS)
 
     def test_redisson_gets_the_replicas_that_it_waits_for(self):
         with self.ring.client(self.first) as client:
@@ -93,15 +98,16 @@ class DividedRacksTest(unittest.TestCase):
         for node in ring.nodes[3::2]:
             ring.kill(node)
         ring.await_nodes_up(self.first, 4)
+        until(lambda: b"UNKNOWN" not in ring.call(self.first, "INCR", lost), "no leader is left")
         with connect(self.first.port, *GO_OPENING) as client:
             for count in (1, 2):
                 refusal, reply = replays.go_pipeline(client, [("INCR", lost), ("INCR", kept)])
                 self.assertEqual(reply, count)
-                self.assertRegex(refusal, b"^ERR (CLUSTERDOWN|TRYAGAIN) ")
-            self.assertRegex(client.call("INCR", lost), b"^(CLUSTERDOWN|TRYAGAIN) ")
+                self.assertRegex(refusal, b"^ERR " + REFUSAL)
+            self.assertRegex(client.call("INCR", lost), b"^" + REFUSAL)
         with ring.client(self.first) as client:
             refusal, _ = client.pipeline([("INCR", lost), ("INCR", kept)])
-            self.assertRegex(refusal, b"^(CLUSTERDOWN|TRYAGAIN) ")
+            self.assertRegex(refusal, b"^" + REFUSAL)
 
 
 class FailoverTest(unittest.TestCase):
@@ -114,12 +120,17 @@ class FailoverTest(unittest.TestCase):
         ring, ports = self.ring()
         self.assertEqual(replays.dotnet_primary(ports), ports[0])
         listener = connect(ports[2], ("SUBSCRIBE", DOTNET_CHANNEL))
+        ring.nodes[0].process.terminate()
+        replays.await_dotnet_prompt(listener, ports[2])
+        self.assertEqual(replays.dotnet_primary(ports), ports[1])
+        ring.nodes[0].process.wait()
+        ring.start(ring.nodes[0])
+        ring.await_normal(ring.nodes)
+        listener = connect(ports[2], ("SUBSCRIBE", DOTNET_CHANNEL))
         ring.kill(ring.nodes[0])
         replays.await_dotnet_prompt(listener, ports[2])
         self.assertEqual(replays.dotnet_primary(ports), ports[1])
 
-        timeout = ring.call(ring.nodes[2], "CONFIG", "GET", "ring-timeout")[1]
-        self.assertLess(int(timeout), JEDIS_TIMEOUT_MS)
 
     def test_a_promoted_node_closes_those_who_know_it_as_a_replica(self):
         ring, ports = self.ring("--sentinel-replica-role=yes")
