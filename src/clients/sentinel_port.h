@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // What sets the clients of sentinel.listen apart. They may not have signed in, so they get at
-// nothing but the addresses of the nodes. Clients of other ports may take the node for a Sentinel too.
+// nothing but the addresses of the nodes. Other clients may take the node for a Sentinel too.
 #pragma once
 
 #include <algorithm>

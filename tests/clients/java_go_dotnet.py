@@ -131,7 +131,6 @@ class FailoverTest(unittest.TestCase):
         replays.await_dotnet_prompt(listener, ports[2])
         self.assertEqual(replays.dotnet_primary(ports), ports[1])
 
-
     def test_a_promoted_node_closes_those_who_know_it_as_a_replica(self):
         ring, ports = self.ring("--sentinel-replica-role=yes")
         until(lambda: replication(ring, ring.nodes[1])["role"] == "slave", "it is a replica")
