@@ -48,9 +48,9 @@ class Suggestions(unittest.TestCase):
                     self.assertEqual(client.must("FT.SUGGET", "s", prefix, *options), found[:5])
 
     def test_a_completion_has_the_time_of_a_search(self):
-        items = (item for n in range(50_000) for item in ("w%d" % n, 1.0, ""))
+        fill = "for n = 0, 49999 do redis.call('FT.SUGADD', KEYS[1], 'w' .. n, 1) end"
         with Dyno("--search-timeout", "1") as node, node.client() as client:
-            client.must("RESTORE", "s", 0, module_payload("trietype0", 1, 50_000, *items))
+            client.must("EVAL", fill, 1, "s")
             for words in ("w",), ("x", "FUZZY"):
                 reply = client.call("FT.SUGGET", "s", *words, "MAX", 50_000)
                 self.assertEqual(reply, b"ERR Timeout limit was reached")
