@@ -3,9 +3,9 @@
 // The data on disk as the rest of the process sees it: opened before the node serves, updated with
 // every change of the data, and read back after a restart.
 //
-// Exists only if storage.mode is durable. A node without a ring then keeps stamps like a node of a
-// ring, since the log on disk consists of the same deltas. It knows all writes, so it can soon drop
-// the tombstones.
+// Exists only if storage.mode is durable. The disk gets the same deltas as a replica would, so even
+// a single node then keeps timestamps and tombstones. No other node can bring it an older write, so
+// it soon drops the tombstones.
 #pragma once
 
 #include <algorithm>

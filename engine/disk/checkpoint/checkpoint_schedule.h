@@ -53,8 +53,9 @@ class CheckpointSchedule {
   static constexpr uint64_t kLogTimesMax = 8;
   static constexpr uint64_t kFewEntriesShare = 16;
 
-  // A key that is overwritten takes no further memory. The log then grows until the checkpoint
-  // adds only an eighth to what is written, or a restart would take too long.
+  // 1: a checkpoint is due. A key that is overwritten takes no further memory, so the log has a
+  // limit too. It may grow to eight times the backlog's memory, so that a checkpoint writes little
+  // in comparison, but not beyond eight times storage.buffer, so that a restart stays short.
   [[nodiscard]] double load(const Backlog& backlog) const {
     const uint64_t log_bytes_max = std::clamp<uint64_t>(
         kLogTimesMax * backlog.memory_bytes, buffer_bytes_, kLogTimesMax * buffer_bytes_);

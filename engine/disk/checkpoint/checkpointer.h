@@ -22,8 +22,9 @@
 // record of a key with its changes in the buffers.
 //
 // A restart reads the checkpoint's number, and replays the log from there into a buffer
-// (log_replay.h). So no change is applied twice, and what survives a crash is always a prefix of
-// the batches. log/log_reader.h tells the torn end that a crash leaves from damage.
+// (log_replay.h). From earlier segments it takes only Raft entries. So no change is applied twice,
+// and what survives a crash is always a prefix of the batches. A crash may leave a torn end, which
+// log/log_reader.h distinguishes from damage.
 //
 // The Raft entries of all groups are in the same write-ahead log, and in no checkpoint. A segment
 // stays while it has an entry that is not erased, or that entry is written again at the beginning

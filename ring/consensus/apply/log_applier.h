@@ -2,6 +2,9 @@
 //
 // Keeps a member's keys in step with its log. It merges committed entries, in order. When an entry
 // of the member's own has left the log, it has the keys of that entry replaced (dirty_keys.h).
+//
+// An *own* entry is one that this node has written as the leader. Its keys have those writes
+// already. It is *rejected* when a later leader's log replaces it.
 #pragma once
 
 #include <algorithm>

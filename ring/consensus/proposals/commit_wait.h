@@ -29,8 +29,8 @@ class CommitWait {
     kUnknown,  // They may have had one.
   };
 
-  // Forgets all claims. The commands are about to run with these leader states.
-  // `request_id`: see RequestId::number.
+  // Forgets what earlier commands had to wait for. The next ones are about to run with these leader
+  // states. `request_id`: see RequestId::number.
   void begin(const SharedLeaderStates& leader_states, uint64_t request_id = 0) {
     request_id_ = request_id;
     if (leader_states_ != leader_states) leader_states_ = leader_states;

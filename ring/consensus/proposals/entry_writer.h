@@ -19,8 +19,8 @@ namespace dyno {
 
 class EntryWriter {
  public:
-  // The following commands write into the logs that this commit wait has leader states of, and it
-  // learns what they write. Null: into no log.
+  // The following commands write into the groups that CommitWait::begin() has named, and the commit
+  // wait learns which entries they write. Null: they write into no log.
   void use(CommitWait* commit_wait) {
     if (images_ != nullptr || (commit_wait != nullptr && commit_wait->images() != nullptr))
         [[unlikely]]
@@ -43,7 +43,8 @@ class EntryWriter {
   // takes then has its reply.
   void add_reply(Token token, uint64_t request_id, std::string_view reply);
   [[nodiscard]] bool empty() const { return count_ == 0; }
-  // The command has ended, and still has its slots. See LeaderState::write() for `store`.
+  // The command has ended, and still has its slots. This only adds its frames to the open entries:
+  // Raft commits them later. See LeaderState::write() for `store`.
   void commit(const std::function<void()>& store);
 
  private:

@@ -95,8 +95,9 @@ class LeaderState {
   // Of the writes that were sent to earlier leaders. REQUIRES: it has served.
   [[nodiscard]] const ReplyTable& reply_table() const { return *reply_table_; }
 
-  // Returns the index of the entry. `store` puts the same writes on disk, which must neither
-  // have them without their entry, nor count that as applied without them.
+  // Returns the index of the entry. `store` queues the same writes for the keys on disk. It is
+  // called under this object's lock, so that the disk never has those writes without their entry,
+  // and never calls the entry applied while it lacks them.
   uint64_t write(const Written& written, const std::function<void()>& store);
   // The open entry takes no more.
   void close_entry();

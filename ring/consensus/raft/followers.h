@@ -74,8 +74,8 @@ class Followers {
 
   // The last index that a majority has stored, if this member has stored up to `own`.
   [[nodiscard]] uint64_t stored_by_majority(uint64_t own) const;
-  // The last up to `stored`, which is that, that all with a read lease have too. Revokes the leases
-  // of those that lag.
+  // Lowers `stored`, the result of stored_by_majority(), to the last index that every follower with
+  // a read lease has too. Revokes the leases of those that lag.
   [[nodiscard]] uint64_t stored_by_readers(Now now, uint64_t stored);
   // The most that a witness has stored; 0 if there is none. If no other member is left, and so none
   // can depose this one: all.

@@ -44,7 +44,8 @@ class RaftDisk {
   [[nodiscard]] virtual bool has(LogPosition position) = 0;
   // Changes when the disk takes writes again, after it may have dropped some.
   [[nodiscard]] virtual uint64_t recoveries() = 0;
-  // A later process that gets the same text finds all that has() confirms now.
+  // A text that is stored with the log. If it is the same after a restart, nothing is lost that
+  // has() has confirmed. At `everysec`, for example, a reboot changes it.
   [[nodiscard]] virtual std::string survival() = 0;
 };
 
@@ -86,8 +87,8 @@ class LogRecords {
   // `disk` is null on a node that keeps nothing.
   LogRecords(GroupId group, const RaftLog& log, RaftDisk* disk);
 
-  // Makes the log what the disk has, and returns the entries that do not belong to it. Takes all
-  // promises out of `kept->state` that the disk may not have kept.
+  // Makes the log what the disk has, and returns the entries that do not belong to it. If the disk
+  // may have lost a vote or an entry, `kept->state` then says that the member has forgotten.
   [[nodiscard]] std::vector<SharedEntry> restore(KeptLog* kept, RaftLog* log);
   // Writes the state and the new entries, and erases those that are no longer needed. Call it
   // before the log is trimmed. The entries from `needed` on stay in any case. While the member

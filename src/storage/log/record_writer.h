@@ -1,7 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Writes a replica to a store: from queued frames, or from memory. It adds the records that must go
-// with the data: flushes, the clock, the identity and what is known.
+// Turns the queue of a WriteLog into batches for the store (engine/disk/store/rocks_store.h). After
+// a failure of the disk, it writes whole slots from memory instead. It adds the records that must
+// go with the data: the flushes, the clock, the disk format (format_identity.h), and the timestamp
+// up to which the data is complete (known_records.h).
 //
 // For the thread that writes the disk. Functions that return a string return the reason for a
 // failure, empty on success.

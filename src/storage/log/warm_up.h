@@ -3,7 +3,7 @@
 // Reads the data back from disk after a restart, slot by slot, while the node serves: slots that
 // commands ask for come first, then the hottest (slot_heat.h). A command waits until its slot is
 // read, with its client parked; no network thread reads the disk. Commands over the whole data set,
-// and scripts, wait for the end.
+// and scripts, wait for the end. That is for a single node: one of a ring serves only afterwards.
 //
 // A slot is the right unit: its records are adjacent on disk, and with ten million keys it is read
 // in about a millisecond. One that a hash tag has made large takes turns with those that are asked

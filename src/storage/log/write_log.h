@@ -2,15 +2,17 @@
 //
 // The queue of writes to disk. Any thread appends the frames that it wrote; one thread hands all
 // that has gathered to the write-ahead log (engine/disk/checkpoint/checkpointer.h), and publishes
-// how far the disk has got. Its parts are in writing/.
+// how far the disk has got. Despite its name, it is no log of its own.
 //
 //   queue      frames (delta.h), and between them changes (record.h) for what the node forgets
 //   position   bytes of frames appended so far; a reply waits for its write's position, or for
 //              the marks of the slots that it has read
+//   mark       of a slot: the position of its last write. LeaderState has marks of its own, which
+//              are indexes of Raft entries.
 //   safe       position up to which storage.fsync's promise holds: at `always` synced to disk, at
-//              `no` handed to the system. At `everysec` replies do not wait, but writers do when
-//              the disk is late: when the oldest unwritten frame has waited for a second.
-//              With storage.await_write, replies wait at `everysec` as they do at `no`.
+//              `everysec` and `no` handed to the system. Replies wait for it, except at `everysec`
+//              with storage.await_write off. Writers then wait only when the disk is late: when the
+//              oldest unwritten frame has waited for a second.
 //
 // A write to the disk costs as much as dozens of commands. So a network thread whose replies wait
 // wakes the writing thread only at the end of its turn, or when it has appended much (Turns).
@@ -18,9 +20,9 @@
 // When the disk fails, commands that write are refused with the reason, and reads continue. What it
 // has missed is kept, and written in order when it recovers, which is tried twice a second: so a
 // recovery that is interrupted leaves whole commands, too. The ring and expiry go on changing the
-// data. Of what is too much to keep, and of what the disk may have lost, only the slots are
-// remembered, and then written again from memory. A failed sync is never simply repeated: the
-// store makes a checkpoint, and begins a new log.
+// data. If that is too much to keep, or the disk may have lost earlier writes, only the numbers of
+// the slots are remembered. Those slots are then written again from memory. A failed sync is never
+// simply repeated: the store makes a checkpoint, and begins a new log.
 #pragma once
 
 #include <algorithm>
