@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Commands that iterate over the keyspace: SCAN, KEYS, RANDOMKEY, and those on whole databases. SCAN
-// locks one slot at a time, and a slot with very many keys piece by piece, so that it does not hold
-// up other commands. KEYS and DBSIZE show one instant: they lock all slots, and KEYS releases each
-// when it has read it, first those that somebody waits for.
+// Commands that iterate over the keyspace: SCAN, KEYS, RANDOMKEY, and those on whole databases.
+// SCAN locks one slot at a time, and a slot with very many keys piece by piece, so that it does not
+// hold up other commands. KEYS and DBSIZE show one instant: they lock all slots, and KEYS releases
+// each when it has read it, first those that somebody waits for.
 //
 //   cursor := slot:14 position:32        the position in the slot's table; 0 begins and ends
 //

@@ -46,8 +46,8 @@ class Catalog {
 
   // A stamp above all that are known, and not before this time.
   [[nodiscard]] uint64_t draw(int64_t unix_ms);
-  // Until the next call, stamps are drawn as at this time. So a node that was paused during its turn
-  // (catalog_quorum.h) does not outrank the turns that have followed.
+  // Until the next call, stamps are drawn as at this time. So a node that was paused during its
+  // turn (catalog_quorum.h) does not outrank the turns that have followed.
   void stop_clock(std::optional<int64_t> unix_ms) { stopped_ms_ = unix_ms; }
   // Without a value, the name is removed. REQUIRES: the name is not empty.
   void put(CatalogKind kind, std::string_view name, std::optional<std::string_view> value,

@@ -3,13 +3,14 @@
 // Puts the changes of the catalog in one order, and bounds how long a node may go on without one.
 // It is a part of CatalogExchange, and sends a CatalogVote with each of its messages.
 //
-// The *turn* is Maekawa's mutual exclusion. A node changes the catalog only while all peers that are
-// up, and a majority of the *voters*, grant it the turn, and it has all their entries. Each node
-// grants one request at a time, the oldest first. A requester that still lacks grants gives the
-// others back if an older request waits for them.
+// The *turn* is Maekawa's mutual exclusion. A node changes the catalog only while all peers that
+// are up, and a majority of the *voters*, grant it the turn, and it has all their entries. Each
+// node grants one request at a time, the oldest first. A requester that still lacks grants gives
+// the others back if an older request waits for them.
 //
 // No clock is trusted for that. A change is *safe* once a majority has confirmed it under the very
-// grants with which the turn began. Each later turn needs one of those nodes, and so has the change.
+// grants with which the turn began. Each later turn needs one of those nodes, and so has the
+// change.
 //
 // A node has a *lease* on its copy for kLeaseUs after it has sent a message that a majority has
 // answered with all their entries. So a safe change holds everywhere once each node has confirmed

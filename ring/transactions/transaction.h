@@ -117,8 +117,8 @@ class Transaction : public std::enable_shared_from_this<Transaction> {
   void extend(std::vector<RequestKey> keys, Then then);
   // Locks all keys of these nodes.
   void extend_to_nodes(const std::vector<Owner>& nodes, bool writes, Then then);
-  // The same for the leaders of all groups. What its steps then read of all their keys is committed,
-  // and of one instant. REQUIRES: is_atomic().
+  // The same for the leaders of all groups. What its steps then read of all their keys is
+  // committed, and of one instant. REQUIRES: is_atomic().
   void extend_to_leaders(const std::vector<Owner>& leaders, bool writes, Then then);
   struct Step {
     NodeIndex node = kNoNode;

@@ -29,8 +29,8 @@ class Staging {
   Staging(const TransferContext& context, const S3Access& access, Bucket::GoesOn goes_on);
   ~Staging();
 
-  // Comes first. Caches may share a storage.path, so it takes the first folder that no other process
-  // has locked. Returns the error.
+  // Comes first. Caches may share a storage.path, so it takes the first folder that no other
+  // process has locked. Returns the error.
   [[nodiscard]] std::string claim();
   [[nodiscard]] const std::filesystem::path& directory() const { return directory_; }
 

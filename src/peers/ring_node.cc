@@ -217,7 +217,10 @@ RingNode::RingNode(RingContext context, RingMembership membership, int lanes)
   desk_.publish(steward_->member_facts(), {});
   context_.follow(topology, self());
   client_news_ = std::make_unique<ClientNews>(*this);
-  if (!identity_.keeps_catalog) return;
+  if (identity_.keeps_catalog) keep_catalog();
+}
+
+void RingNode::keep_catalog() {
   const auto send = [this](NodeIndex node, std::string message) {
     LaneDriver& lane = lane_of(0);
     lane.run_here([&lane, node, message = std::move(message)] { (void)lane.offer(node, message); });

@@ -174,6 +174,7 @@ class RingNode final : public RingListener, public NewsHost {
   void note_changes(const SharedView& changed);
   void note_epoch(const Topology& before, const Topology& now);
   void find_probes(const Topology& topology);
+  void keep_catalog();
   void note_superseded(const Superseded& note);
   void draw_cluster_map(const View& view);
   void look_at_levels();

@@ -5,9 +5,9 @@
 // one group. Any other write waits in its client's *queue* until all earlier requests are answered,
 // and the client's further commands follow it there.
 //
-// A *run* is a sequence of commands for the same owners. A queue of few runs is sent run by run. One
-// that goes back and forth between owners is applied as a transaction, which needs three round trips
-// however long it is. A thread has one such transaction at a time, for the queues of all its
+// A *run* is a sequence of commands for the same owners. A queue of few runs is sent run by run.
+// One that goes back and forth between owners is applied as a transaction, which needs three round
+// trips however long it is. A thread has one such transaction at a time, for the queues of all its
 // clients, so that those do not wait for each other's locks. If it is refused, its queues go run by
 // run after all, and so each command gets the reply that it would have had alone.
 //

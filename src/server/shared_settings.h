@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Keeps the shared settings and the consistency levels in the catalog. The later decision wins,
-// whether that is a command or an edit of a node's configuration. So the catalog remembers what each
-// node was given: what it is given differently at its next start, an operator has changed.
+// whether that is a command or an edit of a node's configuration. So the catalog remembers what
+// each node was given: what it is given differently at its next start, an operator has changed.
 //
 //   kind            name                 value
 //   setting         its name in a file   as CONFIG GET gives it. A tombstone: it is unset

@@ -107,7 +107,8 @@ std::string judge_lists(const History& history, const Lists& lists) {
     if (!wrong.empty()) return transaction_name(number) + wrong;
     if (each.outcome != Ended::kDone) continue;
     std::optional<size_t> earlier = each.follows;
-    while (earlier && history[*earlier].outcome != Ended::kDone) earlier = history[*earlier].follows;
+    while (earlier && history[*earlier].outcome != Ended::kDone)
+      earlier = history[*earlier].follows;
     if (earlier) graph[*earlier].push_back(number);
     for (const auto& [key, seen] : each.reads) {
       const std::vector<size_t>& list = list_at(lists, key);

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // KEYS and FLUSHDB through the production routing, in a database of their own, beside MSETs of new
-// keys. Each reply to KEYS must be that of one instant: it has every MSET whole or not at all, those
-// that no flush can have followed, and none that a flush has followed.
+// keys. Each reply to KEYS must be that of one instant: it has every MSET whole or not at all,
+// those that no flush can have followed, and none that a flush has followed.
 #pragma once
 
 #include <cstdint>

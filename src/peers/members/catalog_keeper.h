@@ -2,7 +2,8 @@
 //
 // Drives the catalog of a node with ring.scope = "ring" (ring/membership/catalog_exchange.h): puts
 // into effect what arrives, stores it, gives its clients the turn one after another, and tells when
-// other nodes have a change. All that happens on a thread of its own, since it may compile libraries and wait for the disk.
+// other nodes have a change. All that happens on a thread of its own, since it may compile
+// libraries and wait for the disk.
 //
 //   a record on disk := entries:list     as in a kCatalog
 //

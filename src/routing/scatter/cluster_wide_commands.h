@@ -11,9 +11,9 @@
 // run at its leader. Otherwise they are a transaction that locks all leaders, unless keys are
 // moving, the settings allow no locks, or for a flush, leaders hold the same keys.
 //
-// Any other read at a quorum level asks one rack, but first waits until that has *caught up*: it has
-// applied all that the nodes of the data center had written when the command came. A scan does so
-// when it begins, since it promises nothing about keys that are written later. It fails if some
+// Any other read at a quorum level asks one rack, but first waits until that has *caught up*: it
+// has applied all that the nodes of the data center had written when the command came. A scan does
+// so when it begins, since it promises nothing about keys that are written later. It fails if some
 // keys have no quorum. A read at DC_PRIMARY catches up too. Neither does if this node runs all
 // requests.
 //

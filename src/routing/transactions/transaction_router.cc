@@ -104,6 +104,13 @@ InFlightRequests::Then noting_script_errors(InFlightRequests::Then then) {
   };
 }
 
+bool must_wait_for_writes(const RoutePlanner& planner, Client& client, const RoutedRequest& request,
+                          std::span<const Token> tokens) {
+  if (request.only_reads || client.pending.open_write() == nullptr) return false;
+  return tokens.empty() || !planner.runs_here(tokens, true, request.level) ||
+         !planner.follows_here(client, tokens.front());
+}
+
 }  // namespace
 
 std::optional<int> TransactionRouter::selected_db(const QueuedCommand& select) const {
@@ -314,11 +321,7 @@ Take TransactionRouter::take_exec(Client& client, Args exec) {
   }
   std::vector<Token> tokens;
   for (const RequestKey& key : request.keys) tokens.push_back(key.token);
-  if (!request.only_reads && client.pending.open_write() != nullptr) {
-    const bool follows = !tokens.empty() && planner_.runs_here(tokens, true, request.level) &&
-                         planner_.follows_here(client, tokens.front());
-    if (!follows) return park(client);
-  }
+  if (must_wait_for_writes(planner_, client, request, tokens)) return park(client);
   if (uses_locks()) {
     const Route route{request.write, request.level};
     const auto leaves = [&](const QueuedCommand& each) { return may_leave_owner(client, each); };
