@@ -25,10 +25,10 @@ struct EntryPiece {
   uint64_t term = 0;
   uint64_t stamp = 0;
   uint32_t seal = 0;
-  uint64_t offset = 0;  // The bytes of `frames` and `records` in the earlier pieces.
+  uint64_t offset = 0;  // The bytes of `frames`, `records` and `replies` in the earlier pieces.
   bool is_last = true;
   std::string_view frames;
-  std::string_view replies = {};  // In the last piece.
+  std::string_view replies = {};  // All in the last piece, if they fit into a message.
   std::string_view records = {};
   uint64_t frame_bytes = 0;  // Of all its pieces.
 

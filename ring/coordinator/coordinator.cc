@@ -370,7 +370,7 @@ void Coordinator::ran(Now now, uint64_t run, Ran result) {
                        : op.conclude(Outcome::kNotApplied, replicas_.refusal_for(op.tokens)));
   }
   if (result.commit_wait.leader_states() != nullptr) op.commit_wait.add(result.commit_wait);
-  WriteRetries::note_reply(op);
+  WriteRetries::note_reply(op, result.may_log_long_reply);
   if (is_led && result.was_served) op.commit_wait.note_served(op.tokens);
   if (is_led && !has_waited) {
     op.commit_wait.note_read(result.uses_any_key ? std::span<const Token>() : op.tokens,

@@ -69,6 +69,7 @@ class Coordinator {
     bool uses_any_key = false;    // It may have read keys that it has not named.
     bool was_served = false;      // It has waited, and another command has given it an element.
     Quiet quiet = {};
+    bool may_log_long_reply = false;  // All nodes can read one.
   };
 
   Coordinator(const Topology& topology, NodeIndex self, uint16_t lane,

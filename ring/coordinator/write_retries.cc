@@ -125,10 +125,11 @@ NextStep WriteRetries::recall(Operation& op, const PopReplies& pops) const {
                                                            : kUnknownOutcomeError);
 }
 
-void WriteRetries::note_reply(const Operation& op) {
+void WriteRetries::note_reply(const Operation& op, bool may_log_long_reply) {
   const uint64_t request_id = op.request.request_id.number;
-  if (request_id == 0 || !op.commit_wait.has_written() || op.reply.size() > kLoggedReplyBytesMax)
-    return;
+  if (request_id == 0 || !op.commit_wait.has_written()) return;
+  const bool may_be_long = may_log_long_reply && op.request.can_be_recalled();
+  if (op.reply.size() > kLoggedReplyBytesMax && !may_be_long) return;
   LeaderState* leader_state = op.commit_wait.leader_states()->of(op.tokens.front());
   if (leader_state->is_leading())
     (void)leader_state->write({.request_id = request_id, .reply = op.reply}, [] {});

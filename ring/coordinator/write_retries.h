@@ -40,7 +40,7 @@ class WriteRetries {
   // taken nothing and never will, or kUnknownOutcomeError. It is refused if it is too soon to tell.
   NextStep recall(Operation& op, const PopReplies& pops) const;
   // It has run, and has its reply and its commit wait.
-  static void note_reply(const Operation& op);
+  static void note_reply(const Operation& op, bool may_log_long_reply);
 
  private:
   // The place of the one group that the write can change, or Groups::kNone.

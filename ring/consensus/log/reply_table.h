@@ -20,7 +20,7 @@
 
 namespace dyno {
 
-// Longer replies are not kept.
+// A longer reply is kept only if a pop would lose its element with it.
 inline constexpr size_t kLoggedReplyBytesMax = size_t{16} << 10;
 // Appends to LogEntry::replies. Without a reply, the write has begun.
 void append_logged_reply(uint64_t request_id, std::string_view reply, std::string* replies);
@@ -60,13 +60,16 @@ class RecentReplies {
  private:
   struct Chunk {
     uint64_t last = 0;
-    std::string bytes;
+    std::string bytes = {};
+    bool is_long = false;  // One entry, with a reply of over kLoggedReplyBytesMax.
   };
 
   uint64_t after_ = 0;
   uint64_t doubted_ = 0;
   uint64_t last_ = 0;
   std::deque<Chunk> chunks_;
+  size_t short_bytes_ = 0;
+  size_t long_bytes_ = 0;
 };
 
 }  // namespace dyno

@@ -42,7 +42,6 @@ bool EntryWriter::add(Token token, Stamp stamp, std::string_view frame) {
 
 void EntryWriter::add_reply(Token token, uint64_t request_id, std::string_view reply) {
   if (commit_wait_ == nullptr) return;
-  if (reply.size() > kLoggedReplyBytesMax) reply = {};
   append_logged_reply(request_id, reply,
                       &replies_.emplace_back(commit_wait_->leader_states()->of(token), "").second);
 }

@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "protocol/check.h"
+#include "protocol/peer_message.h"
 #include "ring/core/planted_fault.h"
 
 namespace dyno {
@@ -108,16 +109,29 @@ void Followers::add_pieces(Follower& follower, Append* message) const {
   DYNO_CHECK(follower.next > log_.base());
   for (uint64_t bytes = 0; bytes < kMessageBytes && follower.next <= log_.last();) {
     const LogEntry& entry = *log_.at(follower.next);
-    const uint64_t of_frames = std::min<uint64_t>(follower.offset, entry.frames.size());
     EntryPiece piece{entry.term, entry.stamp, entry.seal, follower.offset};
-    piece.frames = std::string_view(entry.frames).substr(of_frames, kMessageBytes);
-    piece.records = std::string_view(entry.records)
-                        .substr(follower.offset - of_frames, kMessageBytes - piece.frames.size());
-    const uint64_t end = follower.offset + piece.frames.size() + piece.records.size();
-    piece.is_last = end == entry.frames.size() + entry.records.size();
+    uint64_t sent = follower.offset;
+    uint64_t room = kMessageBytes;
+    const auto take = [&](std::string_view part) {
+      const uint64_t first = std::min<uint64_t>(sent, part.size());
+      const std::string_view taken = part.substr(first, room);
+      sent -= first;
+      room -= taken.size();
+      return taken;
+    };
+    piece.frames = take(entry.frames);
+    piece.records = take(entry.records);
+    // A follower of version 2 takes the replies only from the last piece.
+    const bool splits_replies = entry.replies.size() > kMessageBytesMax - 4 * kMessageBytes;
+    if (splits_replies) piece.replies = take(entry.replies);
+    uint64_t end = follower.offset + kMessageBytes - room;
+    if (!splits_replies && end == entry.frames.size() + entry.records.size()) {
+      piece.replies = entry.replies;
+      end += entry.replies.size();
+    }
+    piece.is_last = end == entry.frames.size() + entry.records.size() + entry.replies.size();
     piece.frame_bytes = entry.frames.size();
-    if (piece.is_last) piece.replies = entry.replies;
-    const uint64_t size = kPieceHeadBytes + end - follower.offset + piece.replies.size();
+    const uint64_t size = kPieceHeadBytes + end - follower.offset;
     message->pieces.push_back(piece);
     follower.offset = piece.is_last ? 0 : end;
     follower.next += piece.is_last ? 1 : 0;

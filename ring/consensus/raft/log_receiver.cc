@@ -58,14 +58,15 @@ bool LogReceiver::add_pieces(const Append& message, uint64_t* commit, Changes* c
       if (piece.offset == 0) {
         partial_ = std::make_shared<LogEntry>(LogEntry{piece.term, index, piece.stamp, piece.seal});
       }
-      const bool fits = partial_ != nullptr && partial_->index == index &&
-                        partial_->term == piece.term &&
-                        partial_->frames.size() + partial_->records.size() == piece.offset;
+      const bool fits =
+          partial_ != nullptr && partial_->index == index && partial_->term == piece.term &&
+          partial_->frames.size() + partial_->records.size() + partial_->replies.size() ==
+              piece.offset;
       if (!fits) return false;
       append_frames(piece, &partial_->frames);
       partial_->records += piece.records;
+      partial_->replies += piece.replies;
       if (piece.is_last) {
-        partial_->replies = piece.replies;
         truncate(index - 1, commit, changes);
         DYNO_CHECK(log_.last() == index - 1);
         log_.append(std::exchange(partial_, nullptr));

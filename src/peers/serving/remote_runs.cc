@@ -10,7 +10,9 @@
 #include "engine/memory/memory.h"
 #include "engine/replica/key_prefetch.h"
 #include "protocol/check.h"
+#include "protocol/peer_version.h"
 #include "protocol/resp_request.h"
+#include "ring/consensus/log/reply_table.h"
 #include "src/acl/acl.h"
 #include "src/clients/key_slots.h"
 #include "src/clients/long_commands.h"
@@ -53,6 +55,10 @@ bool may_use_any_key(const CommandTable& commands, Args args) {
   return spec != nullptr && spec->has_arity(args) &&
          ((spec->flags & (kRunsScript | kLocksItself)) != 0 ||
           (spec->locks_all != nullptr && spec->locks_all(args)));
+}
+
+bool may_log_reply(const Replica& replica, std::string_view reply) {
+  return reply.size() <= kLoggedReplyBytesMax || replica.version_refusal(kPeerVersion3, {}).empty();
 }
 
 }  // namespace
@@ -418,9 +424,11 @@ bool RemoteRuns::conclude(Job& job, Attempt attempt, std::unique_ptr<Client>& se
           order->conclude(order_place(), job.run, made.replies, &made.commit_wait, &made.frames);
     }
     append_due_compactions(made.due_compactions, &made.replies);
-    lane_.ran(ring_now(), job.run.run,
-              {std::move(made.replies), std::move(made.frames), made.is_logged ? log_->end() : 0,
-               std::move(made.commit_wait), made.uses_any_key, /*was_served=*/false, quiet});
+    const bool may_log = may_log_reply(node_.replica, made.replies);
+    lane_.ran(
+        ring_now(), job.run.run,
+        {std::move(made.replies), std::move(made.frames), made.is_logged ? log_->end() : 0,
+         std::move(made.commit_wait), made.uses_any_key, /*was_served=*/false, quiet, may_log});
     return true;
   }
   if (made.lock_epoch == ReadPermit::kRefused) {
@@ -515,8 +523,9 @@ void RemoteRuns::prepare(Client& session, const SessionFacts& facts, const Outbo
       facts.part_of.empty() ? nullptr : node_.context.executor.commands().find_name(facts.part_of);
   session.note_reply = nullptr;
   if (run.request_id != 0) {
-    session.note_reply = [request_id = run.request_id](Token token, std::string_view reply) {
-      WrittenFrames::add_reply(token, request_id, reply);
+    session.note_reply = [&replica = node_.replica, request_id = run.request_id](
+                             Token token, std::string_view reply) {
+      WrittenFrames::add_reply(token, request_id, may_log_reply(replica, reply) ? reply : "");
     };
   }
   session.wake = [this, id = run.run](const std::shared_ptr<Waiter>& waiter) {

@@ -11,7 +11,7 @@ from resp_client import info
 from ring_leaders import led_ring
 from tally import heavy, until
 
-LARGE = b"x" * 50_000  # More than the log keeps of a reply.
+LARGE = b"x" * 50_000  # More than the log keeps of other replies.
 STREAM = "XREADGROUP", "GROUP", "g", "c", "BLOCK", 0, "STREAMS", "stream", ">"
 
 
@@ -115,6 +115,20 @@ class LostPops(unittest.TestCase):
         self.assertRegex(worker.read_reply(), b"^UNKNOWN")
         self.ring.release()
         until(lambda: self.producer.must("LRANGE", "jobs", 0, -1) == [b"job"], "it is back", 10)
+
+    def test_large_jobs_reach_their_workers_although_the_leader_dies(self):
+        self.set_default_timeout()
+        jobs = [LARGE, 2 * LARGE, b"y" * (17 << 20)]  # The last is more than a message holds.
+        workers = self.start_workers(2 * [("BLPOP", "jobs", 0)] + [("BLPOP", "huge", 0)])
+        self.ring.hold([self.third], [self.leader, self.second])
+        self.producer.must("RPUSH", "jobs", *jobs[:2])
+        self.producer.must("RPUSH", "huge", jobs[2])
+        self.ring.kill(self.leader)
+        self.ring.links[self.third, self.leader].sever()
+        self.ring.release()
+        got = sorted(worker.read_reply()[1] for worker in workers)
+        self.assertTrue(got == jobs, list(map(len, got)))
+        self.assertEqual(workers[0].must("EXISTS", "jobs", "huge"), 0)
 
     @heavy
     def test_the_next_leader_tells_a_node_that_was_cut_off(self):
