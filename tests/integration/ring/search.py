@@ -439,7 +439,7 @@ class Failures(unittest.TestCase):
             for node in ring.nodes[0], ring.nodes[2]:
                 check_unless_refused(ring, node, model, 10)
 
-    def test_searches_at_a_leader_go_on_while_it_hands_over(self):
+    def test_a_search_outlasts_the_leadership_of_its_node(self):
         with Ring(base=[]) as ring:
             await_ready(ring)
             leader = ring.nodes[0]
@@ -455,8 +455,10 @@ class Failures(unittest.TestCase):
 
                 with Writers([ring.client(leader)], search):
                     await_true("it searches", lambda: answers)
-                    client.must("RING", "DRAIN")
-                    ring.await_leader(ring.nodes[1], "k")
+                    ring.pause(leader)
+                    words = ring.nodes[1], "SET", "other", 1
+                    ring.await_true("another leads", lambda: ring.call(*words) == b"OK")
+                    ring.resume(leader)
                 self.assertEqual(set(answers), {2000})
 
     def test_a_flush_that_fails_keeps_the_indexes(self):
