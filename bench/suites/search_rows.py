@@ -170,7 +170,7 @@ class SearchRows:
             }
             for kind, requests in kinds.items():
                 rounds = [[shared_us(s, requests) for s in sides.values()] for _ in range(ROUNDS)]
-                alone, *others = map(min, zip(*rounds))
+                alone, *others = (float(min(runs)) for runs in zip(*rounds))
                 for side, us in zip(list(sides)[1:], others):
                     self.report(f"search ring, {kind}", [alone, us], 1.5, ("one node", side))
 

@@ -49,8 +49,8 @@ class VectorField : public memory::Counted {
   bool link() { return index_ && index_->link(); }
 
   // At least `count` candidates for the nearest that pass the filter, if it is set, with their
-  // exact distances. Nothing if only a scan will do: there is no whole graph, or the walk is long or
-  // finds too few.
+  // exact distances. Nothing if only a scan will do: there is no whole graph, or the walk is long
+  // or finds too few.
   [[nodiscard]] std::optional<std::vector<Neighbour>> walk(std::span<const char> vector,
                                                            size_t count, size_t breadth,
                                                            const Filter& filter) const;
