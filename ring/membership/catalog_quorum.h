@@ -3,13 +3,14 @@
 // Puts the changes of the catalog in one order, and bounds how long a node may go on without one.
 // It is a part of CatalogExchange, and sends a CatalogVote with each of its messages.
 //
-// The *turn* is Maekawa's mutual exclusion. A node changes the catalog only while all peers that are
-// up, and a majority of the *voters*, grant it the turn, and it has all their entries. Each node
-// grants one request at a time, the oldest first. A requester that still lacks grants gives the
-// others back if an older request waits for them.
+// The *turn* is Maekawa's mutual exclusion. A node changes the catalog only while all peers that
+// are up, and a majority of the *voters*, grant it the turn, and it has all their entries. Each
+// node grants one request at a time, the oldest first. A requester that still lacks grants gives
+// the others back if an older request waits for them.
 //
 // No clock is trusted for that. A change is *safe* once a majority has confirmed it under the very
-// grants with which the turn began. Each later turn needs one of those nodes, and so has the change.
+// grants with which the turn began. Each later turn needs one of those nodes, and so has the
+// change.
 //
 // A node has a *lease* on its copy for kLeaseUs after it has sent a message that a majority has
 // answered with all their entries. So a safe change holds everywhere once each node has confirmed
@@ -17,9 +18,9 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <optional>
-#include <utility>
 #include <vector>
 
 #include "protocol/catalog_messages.h"
@@ -44,8 +45,11 @@ class CatalogQuorum {
   CatalogQuorum(NodeIndex self, uint64_t process) : self_(self), last_number_(process) {}
 
   void set_peers(const std::vector<NodeIndex>& peers);
-  // This node may be among them. None: no majority is needed.
-  void set_voters(std::vector<NodeIndex> voters) { voters_ = std::move(voters); }
+  // Each rack has the same weight, which its nodes share. This node may be among them. None: no
+  // majority is needed.
+  void set_voters(const std::vector<std::vector<NodeIndex>>& racks);
+  [[nodiscard]] bool has_voters() const { return !voters_.empty(); }
+  [[nodiscard]] bool is_majority(const std::function<bool(NodeIndex)>& counts) const;
   // The peer is up, and has the ring's catalog.
   void set_needed(NodeIndex node, bool is_needed) { nodes_.at(node).is_needed = is_needed; }
   // Another process has taken its place.
@@ -85,7 +89,6 @@ class CatalogQuorum {
     uint64_t confirmed = 0;          // Under that grant.
   };
 
-  [[nodiscard]] bool is_majority(const auto& counts) const;
   void renumber_request();
   void grant(Now now);
   void renew_lease(Now now);
@@ -93,7 +96,7 @@ class CatalogQuorum {
   const NodeIndex self_;
   uint64_t last_number_;
   std::map<NodeIndex, Node> nodes_ = {{self_, {}}};
-  std::vector<NodeIndex> voters_;
+  std::map<NodeIndex, int64_t> voters_;  // With their weights.
   bool has_turn_ = false;
   // What this node grants.
   NodeIndex holder_ = kNoNode;
