@@ -2,9 +2,11 @@
 #include "src/restore_program.h"
 
 #include <algorithm>
+#include <chrono>
 #include <cstdio>
 #include <optional>
 #include <string>
+#include <thread>
 
 #include "engine/base/system_clock.h"
 #include "protocol/glob.h"
@@ -15,6 +17,7 @@
 #include "src/peers/serving/request_text.h"
 #include "src/transfer/export/rdb_writer.h"
 #include "src/transfer/formats/index_records.h"
+#include "src/transfer/formats/node_requests.h"
 #include "src/transfer/formats/rdb_convert.h"
 #include "src/transfer/import/importer.h"
 
@@ -74,10 +77,13 @@ class RestoreProgram {
   [[nodiscard]] std::string run() { return source_.for_people(restore()); }
 
  private:
+  static constexpr int64_t kPatienceMs = 120'000;
   static constexpr char kNothing[] = "\nNothing was restored.";
 
   [[nodiscard]] std::string restore() {
-    std::string error = source_.open(arguments_.target);
+    const bool uses_node = arguments_.file.empty();
+    std::string error = uses_node && arguments_.time == "before-flush" ? await_backups() : "";
+    if (error.empty()) error = source_.open(arguments_.target);
     if (!error.empty()) return error + kNothing;
     const std::optional<RestorePoint> point = source_.listing().find(arguments_.time, &error);
     const auto with_times = [&] {
@@ -86,7 +92,6 @@ class RestoreProgram {
     if (!point) return with_times();
     // What the other databases lack was deleted on purpose.
     if (arguments_.only_absent) only_db_ = point->flushed_db();
-    const bool uses_node = arguments_.file.empty();
     // Reading may take long, so the node is looked at before, too.
     if (uses_node && !(error = connect()).empty()) return error + kNothing;
     if (!(error = read(*point)).empty()) return with_times();
@@ -104,8 +109,26 @@ class RestoreProgram {
     return "";
   }
 
+  // While the target's backups lag, their last flush may be an earlier one.
+  [[nodiscard]] std::string await_backups() const {
+    constexpr int64_t kLagMaxUs = 20'000 * kMicrosPerMs;
+    ServerLink node(program_goes_on, kPatienceMs);
+    arguments_.client.connect(node);
+    const int64_t end_us = monotonic_us() + kLagMaxUs;
+    for (std::optional<int64_t> began_us; monotonic_us() < end_us;) {
+      const auto info = node.must({"INFO", "server", "persistence"});
+      if (!info) return arguments_.client.address() + ": " + node.error();
+      if (!began_us) began_us = info_number(*info, "server_time_usec");
+      const std::optional<int64_t> second = info_number(*info, "backup_restorable_time");
+      if (!second || *second >= began_us.value_or(0) / (1000 * kMicrosPerMs)) return "";
+      std::this_thread::sleep_for(std::chrono::milliseconds(100));
+    }
+    return "the backups of " + arguments_.client.address() +
+           " are behind, and may lack its last flush. Wait until they have caught up, or give "
+           "--time a second from --list-backups";
+  }
+
   [[nodiscard]] std::string connect() {
-    constexpr int64_t kPatienceMs = 120'000;
     node_.emplace([] { return true; }, kPatienceMs);
     importer_.emplace(*node_, commands_,
                       Importer::Options{.keeps_existing = arguments_.only_absent}, omissions_,

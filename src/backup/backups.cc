@@ -140,6 +140,11 @@ bool Backups::open_target() {
   std::string error;
   if (!names_bucket(target_.path)) {
     directory_ = target_.path;
+    if (!target_.encryption_key_file.empty()) {
+      context_.log.write(LogLevel::kWarning,
+                         "backups in a directory are not encrypted: "
+                         "backup.s3_encryption_key_file is for buckets");
+    }
     std::string ignored;
     const std::vector<std::filesystem::path> folders = Chain::folders_in(directory_, &ignored);
     for (auto at = folders.rbegin(); at != folders.rend() && status().last_second == 0; ++at) {

@@ -111,7 +111,8 @@ std::string ChainUpload::send_round() {
   std::string error =
       read_file_range(index, index_sent, std::max(index_size, index_sent) - index_sent, &lines);
   lines.resize(lines.rfind('\n') + 1);
-  if (!error.empty() || lines.empty()) return error;
+  const bool has_new_tip = index_sent != 0 && tip && tip->mark.size != tip_size_;
+  if (!error.empty() || (lines.empty() && !has_new_tip)) return error;
   // After a failure too: the store may have come back empty.
   if (rounds_++ % kRoundsPerCheck == 0 || !this->error().empty()) error = check_line();
 

@@ -44,23 +44,52 @@ bool is_protected_setting(const Config& config, std::string_view name) {
   return name == "rdb.filename" || name == "storage.path";
 }
 
+// The reason why the client may not change the setting; empty if it may.
+std::string protection_of(Context& c, std::string_view name) {
+  const auto& parts = parts_of<ConfigFamily>(c);
+  if (!is_protected_setting(parts.config, parts.config_table.name_in_file(name)) ||
+      has_access(c, parts.config.client.enable_protected_configs)) {
+    return "";
+  }
+  return "(possibly related to argument '" + std::string(name) + "') - can't set protected config";
+}
+
+// Other nodes must not get the bucket without its encryption key.
+std::string unshared_backup_setting(const ConfigTable& table,
+                                    std::span<const ConfigTable::Pair> pairs) {
+  const auto shares_path = [&](const ConfigTable::Pair& pair) {
+    return table.name_in_file(pair.first) == "backup.path" && table.is_shared(pair.first);
+  };
+  if (std::ranges::none_of(pairs, shares_path)) return "";
+  for (const auto& [name, value] : pairs) {
+    if (table.name_in_file(name).starts_with("backup.") && !table.is_shared(name)) return name;
+  }
+  return "";
+}
+
 void config_set(Context& c) {
   if (c.args.size() % 2 != 0) return c.error(errors::kSyntax);
   std::vector<ConfigTable::Pair> pairs;
   for (size_t i = 2; i < c.args.size(); i += 2) pairs.emplace_back(c.args[i], c.args[i + 1]);
   const auto& parts = parts_of<ConfigFamily>(c);
   for (const auto& [name, value] : pairs) {
-    if (is_protected_setting(parts.config, parts.config_table.name_in_file(name)) &&
-        !has_access(c, parts.config.client.enable_protected_configs)) {
-      return c.error("ERR CONFIG SET failed (possibly related to argument '" + name +
-                     "') - can't set protected config");
-    }
+    if (const std::string why = protection_of(c, name); !why.empty())
+      return c.error("ERR CONFIG SET failed " + why);
+  }
+  if (const std::string name = unshared_backup_setting(parts.config_table, pairs); !name.empty()) {
+    return c.error("ERR CONFIG SET failed (possibly related to argument '" + name +
+                   "') - this node's own configuration has it, so other nodes would not get it. "
+                   "Leave it out if all nodes have it, or else use another node");
   }
   set_config(c, parts.config_table, parts.log, pairs);
 }
 
 void config_unset(Context& c) {
   const auto& parts = parts_of<ConfigFamily>(c);
+  for (const std::string_view name : c.args.subspan(2)) {
+    if (const std::string why = protection_of(c, name); !why.empty())
+      return c.error("ERR CONFIG UNSET failed " + why);
+  }
   if (const std::optional<std::string> error = parts.config_table.unset(c.args.subspan(2))) {
     return c.error("ERR " + *error);
   }

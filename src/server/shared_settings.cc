@@ -71,6 +71,8 @@ void SharedSettings::apply(const Catalog& catalog, const std::string& name) cons
     if (!value) return level->unset(catalog.changed_ms(CatalogKind::kLevel, name));
     if (level->merge(parse_uint64(*value).value_or(UINT64_MAX))) return;
   }
+  const bool is_own = table_.is_given(name) || table_.is_given("backup.path");
+  if (name.starts_with("backup.") && is_own) return;
   const ConfigTable::Pair pair{name, value.value_or("")};
   const std::string_view unset = name;
   const std::optional<std::string> error = !table_.is_shared(name) ? "this version does not have it"

@@ -21,7 +21,7 @@ ALLOWANCE = float(os.environ.get("DYNO_TEST_ALLOWANCE", "1"))
 # and nothing is lost by waiting when all is well.
 PATIENCE = 60 * ALLOWANCE
 # A case that takes longer is named in the output.
-SLOW_SECONDS = 8
+SLOW_SECONDS = float(os.environ.get("DYNO_TEST_SLOW_SECONDS", 8))
 # Set by scripts/test when it has no arguments, which must end within 25 minutes on two cores.
 IS_QUICK = os.environ.get("DYNO_TEST_QUICK") == "1"
 

@@ -24,7 +24,7 @@ void LedCommandTimes::take(Client& client, bool is_held) {
   sent.observer = this;
   sent.began = CommandStats::clock();
   command.cycles = sent.began - command.cycles;
-  sent.held.reserve(kUsualPipeline);
+  if (!sent.held.empty()) sent.held.reserve(kUsualPipeline);
   sent.held.push_back(command);
 }
 

@@ -36,6 +36,27 @@ int64_t end_of_timeout_us(int64_t from_us, int64_t timeout_ms) {
                                                       : kNever;
 }
 
+// What the nodes have answered for a WAITAOF that asks for replicas.
+struct RackSyncs {
+  [[nodiscard]] bool are_synced(const std::vector<NodeIndex>& nodes) const {
+    return std::ranges::all_of(nodes, [this](NodeIndex node) { return contains(synced, node); });
+  }
+  [[nodiscard]] int64_t replicas() const {
+    const auto is_synced = [this](const auto& rack) { return are_synced(rack); };
+    return std::max<int64_t>(std::ranges::count_if(by_rack, is_synced) - 1, 0);
+  }
+  [[nodiscard]] std::string reply() const {
+    const std::string own = has_all_writers && are_synced(local) ? "1" : "0";
+    return "*2\r\n:" + own + "\r\n:" + std::to_string(replicas()) + "\r\n";
+  }
+
+  std::vector<NodeIndex> local;  // They make the local count.
+  bool has_all_writers = true;
+  std::vector<std::vector<NodeIndex>> by_rack;
+  std::vector<NodeIndex> synced;
+  size_t unanswered = 0;
+};
+
 }  // namespace
 
 Take ReplicaWaits::take_wait(Client& client, Args args) {
@@ -120,24 +141,22 @@ Take ReplicaWaits::take_wait_for_disks(Client& client, Args args) {
   return Take::kTaken;
 }
 
-void ReplicaWaits::sync_racks(const Client& client, const ReplyPlace& place, RackSet racks,
+void ReplicaWaits::sync_racks(const Client& client, const ForReplicas& goal, RackSet racks,
                               int64_t end_us) {
-  // The first ones make the local count.
+  const auto syncs = std::make_shared<RackSyncs>();
   std::vector<NodeIndex> nodes{ring_.self()};
-  bool has_all_writers = true;
   for (const ClientWriter& writer : client.writers) {
     if (writer.is_synced) continue;
     if (writers_.is_linked(writer)) {
       nodes.push_back(writer.node);
     } else {
-      has_all_writers &= writers_.is_everywhere(writer);
+      syncs->has_all_writers &= writers_.is_everywhere(writer);
     }
   }
-  const std::vector<NodeIndex> local = nodes;
-  std::vector<std::vector<NodeIndex>> by_rack;
+  syncs->local = nodes;
   for (const RackNumber rack : planner_.near_racks()) {
     if (!racks.contains(rack)) continue;
-    for (const NodeIndex node : by_rack.emplace_back(planner_.topology().rack(rack).nodes)) {
+    for (const NodeIndex node : syncs->by_rack.emplace_back(planner_.topology().rack(rack).nodes)) {
       if (!contains(nodes, node)) nodes.push_back(node);
     }
   }
@@ -147,24 +166,21 @@ void ReplicaWaits::sync_racks(const Client& client, const ReplyPlace& place, Rac
       end_us == kNever ? 0 : std::max(end_us - now_us, kLateReplyUs) / kMicrosPerMs;
   const std::string timeout = std::to_string(left_ms);
   const std::string_view words[] = {"WAITAOF", "1", "0", timeout};
-  std::vector<RoutedRequest> requests;
-  for (const NodeIndex node : nodes) requests.push_back(request_for_writer(node, client, words));
-  const uint64_t id = client.id;
-  const Alarms::Id alarm =
-      alarms_.set(end_of_timeout_us(now_us + kLateReplyUs, left_ms),
-                  [this, id, place] { replies_.settle(id, place, std::string(kUnsynced)); });
-  in_flight_.ask_all(id, std::move(requests), [=, this](const auto& replies) {
-    if (!alarms_.cancel(alarm)) return;
-    const auto are_synced = [&](const std::vector<NodeIndex>& some) {
-      return std::ranges::all_of(some, [&](NodeIndex node) {
-        return replies[static_cast<size_t>(std::ranges::find(nodes, node) - nodes.begin())] ==
-               kSynced;
-      });
-    };
-    const int64_t count = std::max<int64_t>(std::ranges::count_if(by_rack, are_synced) - 1, 0);
-    const std::string own = has_all_writers && are_synced(local) ? "1" : "0";
-    replies_.settle(id, place, "*2\r\n:" + own + "\r\n:" + std::to_string(count) + "\r\n");
-  });
+  const auto answer = [this, id = client.id, place = goal.place, syncs] {
+    replies_.settle(id, place, syncs->reply());
+  };
+  const Alarms::Id alarm = alarms_.set(end_of_timeout_us(now_us + kLateReplyUs, left_ms), answer);
+  syncs->unanswered = nodes.size();
+  for (const NodeIndex node : nodes) {
+    in_flight_.ask(client.id, request_for_writer(node, client, words),
+                   [=, this, replicas = goal.replicas](const std::string& reply) {
+                     if (reply == kSynced) syncs->synced.push_back(node);
+                     const bool are_enough =
+                         syncs->are_synced(syncs->local) && syncs->replicas() >= replicas;
+                     if ((--syncs->unanswered == 0 || are_enough) && alarms_.cancel(alarm))
+                       answer();
+                   });
+  }
 }
 
 void ReplicaWaits::await_writes(const Client& client, NodeSpan writers,
@@ -300,7 +316,7 @@ bool ReplicaWaits::answer_count(const Wait& wait, const ForReplicas& goal, int64
     client->has_unlogged_writes = false;
   }
   if (goal.needs_disks && client != nullptr) {
-    sync_racks(*client, goal.place, counted, wait.end_us);
+    sync_racks(*client, goal, counted, wait.end_us);
   } else {
     replies_.settle(wait.client, goal.place, ":" + std::to_string(replicas) + "\r\n");
   }

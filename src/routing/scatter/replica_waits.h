@@ -87,7 +87,7 @@ class ReplicaWaits {
 
   void begin_count(Client& client, Wait wait);
   // The rest of WAITAOF, once these racks have the writes.
-  void sync_racks(const Client& client, const ReplyPlace& place, RackSet racks, int64_t end_us);
+  void sync_racks(const Client& client, const ForReplicas& goal, RackSet racks, int64_t end_us);
   // `wait` has the end, the goal, and the writers but this node.
   void begin_wait(const Client& client, Wait wait);
   void look_at(uint64_t id, int64_t now_us);

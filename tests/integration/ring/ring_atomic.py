@@ -382,7 +382,7 @@ class Undone(unittest.TestCase):
 
             with ring.client(entry) as client:
                 client.send("EVAL", script, 0)
-                until(lambda: ring.call(leader, "DBSIZE") == 3, "it has written")
+                until(lambda: b"keys=3," in ring.call(leader, "INFO", "keyspace"), "it has written")
                 walks = [pool.submit(scan), pool.submit(ring.call, leader, "KEYS", "*")]
                 drawn = [pool.submit(ring.call, leader, "RANDOMKEY") for _ in range(3)]
                 time.sleep(0.3)

@@ -224,6 +224,18 @@ class WaitTest(unittest.TestCase):
                 ring.await_normal(ring.nodes)
                 self.assertEqual(client.must("WAITAOF", 1, 0, 0), [1, 0])
 
+    def test_waitaof_counts_the_others_while_a_follower_hangs(self):
+        with DiskRing(base=["--storage-mode=durable"]) as ring:
+            leader, _, follower = ring.nodes
+            ring.await_leader(leader, "k")
+            with ring.client(leader) as client:
+                client.must("SET", "k", 1)
+                self.assertEqual(client.must("WAITAOF", 1, 2, 0), [1, 2])
+                ring.pause(follower)
+                reply = client.call("WAITAOF", 1, 1, 500 * ALLOWANCE)
+                ring.resume(follower)
+                self.assertEqual(reply, [1, 1])
+
     def test_waitaof_asks_a_writer_again_only_after_another_write(self):
         """It answered 0 for as long as any node was away that had ever written for the client."""
         with DiskRing(racks=1, nodes=2, options=["--storage-mode=durable"]) as ring:

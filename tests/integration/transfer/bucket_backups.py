@@ -275,6 +275,28 @@ class MockTest(BucketTest):
                 await_backup(node)
             self.require_restored("latest", all_data(nodes[0]))
             self.assertEqual(len(glob.glob(ring.directory + "/data/backup-staging/*")), 3)
+            for name in "backup.path", "backup.s3_encryption_key_file":
+                self.assertIn(b"protected config", nodes[0].call("CONFIG", "UNSET", name))
+
+    def test_the_bucket_is_not_shared_without_its_key(self):
+        self.encrypt()
+        own = "--backup-s3-encryption-key-file=" + self.options["encryption-key-file"]
+        with Ring(base=RING, options=[own]) as ring:
+            node = RingNode(ring.nodes[0])
+            self.assertIn(b"other nodes would not get it", configure(node, self.settings()))
+            self.assertEqual(node.must("CONFIG", "GET", "backup.path")[1], b"")
+
+    def test_the_last_flush_is_undone_although_the_bucket_lags(self):
+        with Dyno(*(each for each in self.settings() if "interval" not in each)) as node:
+            node.must("MSET", "k", "ancient", "gone", 1)
+            await_backup(node)
+            node.must("FLUSHALL")
+            node.must("SET", "k", "current")
+            await_backup(node)
+            node.must("FLUSHALL")
+            done = restore(URL, "before-flush", node, "--absent", *self.flags())
+            self.assertEqual(done.returncode, 0, done.stderr)
+            self.assertEqual(node.must("MGET", "k", "gone"), [b"current", None])
 
     def test_a_node_that_joins_takes_the_settings(self):
         options = ["--backup-path=" + self.folder, "--backup-keep=14d"]
