@@ -126,8 +126,9 @@ class LostPops(unittest.TestCase):
         self.ring.kill(self.leader)
         self.ring.links[self.third, self.leader].sever()
         self.ring.release()
-        got = sorted(worker.read_reply()[1] for worker in workers)
-        self.assertTrue(got == jobs, list(map(len, got)))
+        replies = [worker.read_reply() for worker in workers]
+        self.assertEqual([each for each in replies if not isinstance(each, list)], [])
+        self.assertTrue(sorted(job for _, job in replies) == jobs)
         self.assertEqual(workers[0].must("EXISTS", "jobs", "huge"), 0)
 
     @heavy

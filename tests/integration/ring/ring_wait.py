@@ -232,7 +232,7 @@ class WaitTest(unittest.TestCase):
                 client.must("SET", "k", 1)
                 self.assertEqual(client.must("WAITAOF", 1, 2, 0), [1, 2])
                 ring.pause(follower)
-                reply = client.call("WAITAOF", 1, 1, 500 * ALLOWANCE)
+                reply = client.call("WAITAOF", 1, 1, int(500 * ALLOWANCE))
                 ring.resume(follower)
                 self.assertEqual(reply, [1, 1])
 
