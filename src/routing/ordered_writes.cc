@@ -100,6 +100,8 @@ bool OrderedWrites::is_ready(uint64_t client, const Queue& queue) const {
 
 size_t OrderedWrites::shareable(const Queue& queue, Pushes* pushes) const {
   std::span<const RequestKey> rest = queue.request.keys;
+  // A push that its own client would take back goes in a run, which serves blocked clients at once.
+  std::map<Token, size_t> own_pushes;
   size_t reads = 0;
   for (size_t i = 0; i < queue.commands.size(); ++i) {
     const Command& command = queue.commands[i];
@@ -115,9 +117,13 @@ size_t OrderedWrites::shareable(const Queue& queue, Pushes* pushes) const {
         return false;
       return pushed->second != command.spec || command.keys > 1;
     };
-    if (!pushes->empty() && std::ranges::any_of(keys, may_take_back)) return i;
+    const auto taken = pushes->empty() ? keys.end() : std::ranges::find_if(keys, may_take_back);
+    if (taken != keys.end()) return own_pushes.try_emplace(taken->token, i).first->second;
     if (!may_wake_clients(*command.spec)) continue;
-    for (const RequestKey& key : keys) (*pushes)[key.token] = command.spec;
+    for (const RequestKey& key : keys) {
+      (*pushes)[key.token] = command.spec;
+      if (command.companions != 0) own_pushes.try_emplace(key.token, i);
+    }
   }
   return queue.commands.size();
 }

@@ -246,8 +246,10 @@ bool RoutedNode::is_busy() const {
   return locks_.has_any() || std::ranges::any_of(threads_, &Thread::owes_replies);
 }
 
-uint64_t RoutedNode::connect(uint16_t lane, Hear hear) {
-  return threads_[lane]->connect(std::move(hear));
+uint64_t RoutedNode::connect(uint16_t lane, Hear hear, int db) {
+  const uint64_t id = threads_[lane]->connect(std::move(hear));
+  threads_[lane]->find_client(id)->db = db;
+  return id;
 }
 
 void RoutedNode::receive(uint16_t lane, uint64_t connection, std::string_view requests) {

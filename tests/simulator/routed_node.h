@@ -41,7 +41,7 @@ class RoutedNode final : private RingState {
   [[nodiscard]] bool is_busy() const;
 
   // Returns the id of a new connection.
-  [[nodiscard]] uint64_t connect(uint16_t lane, Hear hear);
+  [[nodiscard]] uint64_t connect(uint16_t lane, Hear hear, int db = 0);
   void receive(uint16_t lane, uint64_t connection, std::string_view requests);
 
   // As LaneDriver::turn() does, around the lane's own work.

@@ -29,11 +29,8 @@ void WholeCommands::send(NodeIndex node, const std::vector<std::string>& words,
                          std::function<void(const std::string&)> then) {
   const auto lane = static_cast<uint16_t>(random_.below(std::ssize(world_.processes_[node].lanes)));
   RoutedNode& routed = clients_.at(node);
-  const uint64_t connection = routed.connect(
-      lane, [then = std::move(then), is_selected = false](std::string_view reply) mutable {
-        if (std::exchange(is_selected, true)) then(std::string(reply));
-      });
-  routed.receive(lane, connection, command_of({"SELECT", "2"}) + command_of(words));
+  const auto hear = [then = std::move(then)](std::string_view reply) { then(std::string(reply)); };
+  routed.receive(lane, routed.connect(lane, hear, /*db=*/2), command_of(words));
 }
 
 void WholeCommands::end(Call& call, const std::string& reply) const {
