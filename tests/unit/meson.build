@@ -378,6 +378,7 @@ loop_parts = static_library(
   files(
     '../../src/clients/client_registry.cc',
     '../../src/clients/long_commands.cc',
+    '../../src/clients/resends.cc',
     '../../src/clients/tracking.cc',
     '../../src/os/event_loop.cc',
     '../../src/os/process_memory.cc',
