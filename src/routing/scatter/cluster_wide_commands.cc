@@ -506,6 +506,14 @@ void ClusterWideCommands::flush_in_order(const Client& client, const Wide& wide,
     return std::ranges::any_of(planner_.topology().node(node).sharers,
                                [&](NodeIndex sharer) { return contains(nodes, sharer); });
   });
+  const bool locks = planner_.rule_of(client, true).has_leader() && needs_locks();
+  // A leader would flush keys that another one orders, and so cut a transaction in two.
+  if (locks && overlaps) {
+    if (repeats(wide, {}, {std::string(kMovedError)})) return;
+    return settle(wide,
+                  "-TRYAGAIN cannot flush while racks with different tokens both have leaders. "
+                  "Bring back the nodes that are down, or use CLIENT CONSISTENCY WRITE dc_one\r\n");
+  }
   const auto flushed = [=, this, id = client.id](const std::vector<std::string>& replies) {
     if (repeats(wide, {}, replies)) return;
     const std::string reply = merged_reply(Merging::kAllOk, replies);
@@ -521,7 +529,6 @@ void ClusterWideCommands::flush_in_order(const Client& client, const Wide& wide,
   for (NodeIndex node : nodes) {
     flushes.push_back(planner_.request_for_keys_of(node, client, wide.words(), true));
   }
-  const bool locks = planner_.rule_of(client, true).has_leader() && !overlaps && needs_locks();
   waits_.await_writes(client, planner_.near_nodes(), racks, patience_ms,
                       [=, this, request = locked_request(client, wide)](bool) {
                         locks ? run_locked(wide, request, flushed)
