@@ -155,6 +155,22 @@ class TwoGroupsTest(OneGroupTest):
     NODES = 2
 
 
+class UnevenRacksTest(unittest.TestCase):
+    def test_a_flush_is_refused_while_leaders_hold_the_same_keys(self):
+        with Ring(base=[], nodes=lambda _, rack: 1 if rack else 2) as ring:
+            first, down = ring.nodes[:2]
+            ring.await_leader(first, ring.keys_of(first, 1)[0])
+            ring.kill(down)
+            with ring.client(first) as client:
+                words = [word for name in NAMES for word in (name, 1)]
+                until(lambda: client.call("MSET", *words) == b"OK", "all keys have a leader")
+                self.assertIn(b"both have leaders", client.call("FLUSHALL"))
+                self.assertEqual(client.must("DBSIZE"), len(NAMES))
+                client.must("CLIENT", "CONSISTENCY", "WRITE", "dc_one")
+                client.must("FLUSHALL")
+                self.assertEqual(client.must("DBSIZE"), 0)
+
+
 class FaultsTest(unittest.TestCase):
     """The links of the client's node, which leads the first group, can be slowed."""
 
@@ -205,20 +221,6 @@ class FaultsTest(unittest.TestCase):
         self.client.send("SET", self.far[0], 1)
         until(lambda: reader.must("GET", self.far[0]), "the last write", every=0)
         self.assertTrue(select.select([self.client.sock], [], [], 0)[0], "the first is committed")
-
-    def test_a_flush_is_refused_while_leaders_hold_the_same_keys(self):
-        with Ring(base=[], nodes=lambda _, rack: 1 if rack else 2) as ring:
-            first, down = ring.nodes[:2]
-            ring.await_leader(first, ring.keys_of(first, 1)[0])
-            ring.kill(down)
-            with ring.client(first) as client:
-                words = [word for name in NAMES for word in (name, 1)]
-                until(lambda: client.call("MSET", *words) == b"OK", "all keys have a leader")
-                self.assertIn(b"both have leaders", client.call("FLUSHALL"))
-                self.assertEqual(client.must("DBSIZE"), len(NAMES))
-                client.must("CLIENT", "CONSISTENCY", "WRITE", "dc_one")
-                client.must("FLUSHALL")
-                self.assertEqual(client.must("DBSIZE"), 0)
 
     def test_a_flush_with_a_paused_leader_is_whole(self):
         ring = self.ring
