@@ -159,6 +159,7 @@ std::string LockedSteps::run_keyless(const CommandSpec& spec, const StepWords& w
 }
 
 LockedSteps::Nodes LockedSteps::find_nodes() const {
+  constexpr int kProbesMax = 1 << 20;  // Enough to hit a single slot.
   const Topology& topology = context_.planner.topology();
   std::set<NodeIndex> runners;
   for (const NodeIndex node : context_.planner.near_nodes()) {
@@ -170,7 +171,13 @@ LockedSteps::Nodes LockedSteps::find_nodes() const {
   nodes.are_moving = transaction_.is_atomic() && topology.phase() != ChangePhase::kStable;
   if (runners.contains(kNoNode)) return nodes;
   for (const NodeIndex node : runners) {
-    const std::string& probe = context_.ring.probe_of(node);
+    // A leader may hold keys that another one leads. A step that named one would go there.
+    std::string probe = context_.ring.probe_of(node);
+    for (int i = 0; i < kProbesMax &&
+                    context_.host.runner_of(context_.planner.token_of(probe), level_) != node;
+         ++i) {
+      probe = "probe" + std::to_string(i);
+    }
     nodes.owners.push_back({node, {0, probe, context_.planner.token_of(probe)}});
     nodes.overlap |= std::ranges::any_of(topology.node(node).sharers, [&](NodeIndex other) {
       return runners.contains(other) &&
