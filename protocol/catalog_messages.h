@@ -32,15 +32,18 @@ struct CatalogVote {
   int64_t sent_us = 0;   // On the sender's monotonic clock.
   int64_t heard_us = 0;  // The latest `sent_us` of the receiver that the sender has got.
   bool wants_answer = false;
-  uint64_t request = 0;  // The sender asks for the turn under this number; 0: it does not.
+  uint64_t request = 0;  // The sender asks for the turn under this ballot; 0: it does not.
   uint64_t age = 0;
+  uint64_t promised = 0;         // The highest ballot that the sender has granted.
   uint64_t granted = 0;          // It grants this request of the receiver,
   uint64_t grant = 0;            // under this number,
-  bool is_contested = false;     // though an older one is waiting.
+  bool is_contested = false;     // though an older one is waiting, or its ballot is too low.
   std::vector<uint16_t> silent;  // The nodes that it has not heard for longer than a lease.
 
   void visit(auto& codec) {
-    codec(sent_us, heard_us, wants_answer, request, age, granted, grant, is_contested, silent);
+    codec(sent_us, heard_us, wants_answer, request, age, promised, granted, grant, is_contested);
+    codec(silent);
+    codec.require(promised < CatalogEntry::kStampMax);
   }
 };
 

@@ -17,6 +17,13 @@ constexpr int64_t kDownRequesterUs = 600 * kMicrosPerMs;
 constexpr int64_t kSilentRequesterUs = 10'000 * kMicrosPerMs;
 constexpr int64_t kAskAgainUs = 250 * kMicrosPerMs;
 
+// ballot := unix_ms:48 node:16
+constexpr int kNodeBits = 16;
+
+uint64_t first_ballot_at(Now now) {
+  return static_cast<uint64_t>(std::max<int64_t>(now.unix_ms, 1)) << kNodeBits;
+}
+
 }  // namespace
 
 void CatalogQuorum::set_voters(const std::vector<std::vector<NodeIndex>>& racks) {
@@ -54,6 +61,7 @@ void CatalogQuorum::heard(Now now, const Sender& sender, const std::optional<Cat
   node.vote = vote.value_or(
       CatalogVote{.heard_us = now.mono_us, .granted = nodes_.at(self_).vote.request, .grant = 1});
   node.is_due |= node.vote.wants_answer;
+  highest_ballot_ = std::max(highest_ballot_, node.vote.promised);
   if (sender.is_merged && node.vote.heard_us != 0 && node.vote.heard_us <= now.mono_us) {
     node.vouched_us = std::max(node.vouched_us, node.vote.heard_us);
   }
@@ -62,7 +70,7 @@ void CatalogQuorum::heard(Now now, const Sender& sender, const std::optional<Cat
   if (has_turn_) {
     if (grant != 0 && grant == node.grant) node.confirmed = sender.confirmed;
   } else if (grant != 0 && node.vote.is_contested) {
-    renumber_request();
+    renumber_request(now);
   } else if (sender.is_merged || grant != node.grant) {
     node.grant = sender.is_merged ? grant : 0;
   }
@@ -71,12 +79,17 @@ void CatalogQuorum::heard(Now now, const Sender& sender, const std::optional<Cat
 void CatalogQuorum::request_turn(Now now) {
   DYNO_CHECK(nodes_.at(self_).vote.request == 0);
   nodes_.at(self_).vote.age = static_cast<uint64_t>(now.unix_ms);
-  renumber_request();
+  renumber_request(now);
 }
 
-void CatalogQuorum::renumber_request() {
+void CatalogQuorum::renumber_request(Now now) {
   end_turn();
-  nodes_.at(self_).vote.request = ++last_number_;
+  const uint64_t next = ((std::max(highest_ballot_, promised_) >> kNodeBits) + 1) << kNodeBits;
+  nodes_.at(self_).vote.request = highest_ballot_ = std::max(next, first_ballot_at(now)) | self_;
+}
+
+int64_t CatalogQuorum::ballot_ms() const {
+  return static_cast<int64_t>(nodes_.at(self_).vote.request >> kNodeBits);
 }
 
 void CatalogQuorum::end_turn() {
@@ -99,8 +112,10 @@ void CatalogQuorum::grant(Now now) {
       oldest = index;
     }
   }
-  if (holder_ == self_ && oldest != self_ && !has_turn_ && nodes_.at(self_).vote.request != 0) {
-    renumber_request();
+  const uint64_t own = nodes_.at(self_).vote.request;
+  const bool yields = holder_ == self_ && oldest != self_;
+  if (!has_turn_ && own != 0 && (yields || (oldest == self_ && own < promised_))) {
+    renumber_request(now);
   }
   const bool is_kept = holder_ != kNoNode && asks(holder_, nodes_.at(holder_)) &&
                        nodes_.at(holder_).vote.request == granted_;
@@ -108,8 +123,10 @@ void CatalogQuorum::grant(Now now) {
     holder_ = oldest;
     granted_ = holder_ == kNoNode ? 0 : nodes_.at(holder_).vote.request;
     grant_ = ++last_number_;
+    promised_ = std::max(promised_, granted_);
   }
-  const bool was_contested = std::exchange(is_contested_, holder_ != oldest);
+  const bool was_contested =
+      std::exchange(is_contested_, holder_ != oldest || granted_ < promised_);
   if (holder_ != kNoNode && (!is_kept || is_contested_ != was_contested)) {
     nodes_.at(holder_).is_due = true;
   }
@@ -117,6 +134,7 @@ void CatalogQuorum::grant(Now now) {
 
 void CatalogQuorum::advance(Now now, bool keeps_lease) {
   for (auto& [index, node] : nodes_) node.heard_us = node.heard_us.value_or(now.mono_us);
+  if (promised_ == 0) promised_ = first_ballot_at(now);
   grant(now);
   if (keeps_lease) renew_lease(now);
   if (has_turn_ || holder_ != self_) return;
@@ -149,7 +167,8 @@ CatalogVote CatalogQuorum::vote_for(Now now, NodeIndex to) {
                    .heard_us = receiver.vote.sent_us,
                    .wants_answer = std::exchange(receiver.is_asked, false),
                    .request = own.request,
-                   .age = own.age};
+                   .age = own.age,
+                   .promised = promised_};
   if (holder_ == to) {
     std::tie(vote.granted, vote.grant, vote.is_contested) =
         std::tie(granted_, grant_, is_contested_);

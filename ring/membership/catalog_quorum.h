@@ -10,7 +10,9 @@
 //
 // No clock is trusted for that. A change is *safe* once a majority has confirmed it under the very
 // grants with which the turn began. Each later turn needs one of those nodes, and so has the
-// change.
+// change. A node that was paused may still change its copy in a turn that has ended. So requests
+// have *ballots*, as in Paxos: a node grants only ever higher ones, and changes are stamped with
+// theirs. Ballots follow the clock, since a node that restarts has forgotten what it has granted.
 //
 // A node has a *lease* on its copy for kLeaseUs after it has sent a message that a majority has
 // answered with all their entries. So a safe change holds everywhere once each node has confirmed
@@ -41,7 +43,7 @@ class CatalogQuorum {
     uint64_t confirmed = 0;  // It has this node's up to that edition.
   };
 
-  // Numbers of requests and grants count from `process`, which is random.
+  // Numbers of grants count from `process`, which is random.
   CatalogQuorum(NodeIndex self, uint64_t process) : self_(self), last_number_(process) {}
 
   void set_peers(const std::vector<NodeIndex>& peers);
@@ -65,6 +67,8 @@ class CatalogQuorum {
   // REQUIRES: the last turn has ended.
   void request_turn(Now now);
   [[nodiscard]] bool has_turn() const { return has_turn_; }
+  // The time for the stamps of this turn, in Unix milliseconds.
+  [[nodiscard]] int64_t ballot_ms() const;
   // Also withdraws a request.
   void end_turn();
   // Of a change that was made in this turn.
@@ -89,7 +93,7 @@ class CatalogQuorum {
     uint64_t confirmed = 0;          // Under that grant.
   };
 
-  void renumber_request();
+  void renumber_request(Now now);
   void grant(Now now);
   void renew_lease(Now now);
 
@@ -98,8 +102,10 @@ class CatalogQuorum {
   std::map<NodeIndex, Node> nodes_ = {{self_, {}}};
   std::map<NodeIndex, int64_t> voters_;  // With their weights.
   bool has_turn_ = false;
+  uint64_t highest_ballot_ = 0;  // That this node has used, or heard of.
   // What this node grants.
   NodeIndex holder_ = kNoNode;
+  uint64_t promised_ = 0;
   uint64_t granted_ = 0;
   uint64_t grant_ = 0;
   bool is_contested_ = false;

@@ -184,7 +184,7 @@ void CatalogKeeper::advance_turn(Now now, const View& view) {
     if (now.mono_us >= turn_->lapses_us && std::ranges::none_of(waits_, is_its)) end_turn();
   } else if (turn_ && quorum.has_turn()) {
     *turn_ = {.number = ++turns_, .lapses_us = now.mono_us + kTurnLapsesUs};
-    catalog_.stop_clock(now.unix_ms);
+    catalog_.stop_clock(quorum.ballot_ms());
     // Its end comes after the changes that were made in it, since tasks run in order.
     const auto end = [keeper = std::weak_ptr(self_)](CatalogTurn* turn) {
       const std::unique_ptr<CatalogTurn> owned(turn);

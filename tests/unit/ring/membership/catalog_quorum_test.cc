@@ -79,7 +79,7 @@ struct Simulation {
       node.edition = node.catalog.edition();
       node.exchange->push(before);
     } else if (quorum.has_turn() && !std::exchange(node.has_noticed_turn, true)) {
-      node.catalog.stop_clock(now.unix_ms);
+      node.catalog.stop_clock(quorum.ballot_ms());
     }
     if (!node.change.empty() && quorum.is_safe(node.edition)) {
       node.safe_us = std::min(node.safe_us, now.mono_us);

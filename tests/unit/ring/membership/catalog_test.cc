@@ -222,7 +222,10 @@ TEST_CASE_FIXTURE(World, "a peer without a catalog is named, and gets nothing") 
 TEST_CASE_FIXTURE(World, "broken news change nothing") {
   put(0, "a", "rules");
   const std::string body = nodes[0]->exchange.drain(now).at(1).substr(kMessageHeadBytes);
+  CatalogNews news;
+  REQUIRE(read_body(body, &news));
   for (size_t size = 0; size < body.size(); ++size) {
+    if (size == body.size() - news.extensions.size()) continue;  // Whole news of version 2.
     CHECK_FALSE(nodes[1]->exchange.received(now, 0, body.substr(0, size)));
   }
   CHECK(nodes[1]->catalog.size() == 0);
