@@ -26,7 +26,8 @@ class GraphAdoption {
     nodes_.reserve(saved.size());
     for (SavedNode& each : saved) {
       if (each.levels.empty() || each.levels.size() > Graph::kLevelMax + 1) continue;
-      const auto [at, is_new] = nodes_.try_emplace(each.number, Node{std::move(each), {}});
+      const auto number = each.number;
+      const auto [at, is_new] = nodes_.try_emplace(number, Node{std::move(each), {}});
       if (is_new) by_hash_.emplace(at->second.saved.hash, &at->second);
     }
   }

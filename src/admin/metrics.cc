@@ -24,13 +24,11 @@
 namespace dyno {
 namespace {
 
-using Bucket = MetricFamily::Bucket;
-
 // Bounds are powers of four from 1 us to 1 s, at which buckets of a LatencyHistogram end too.
-std::vector<Bucket> buckets_of(const CommandStats::Sum& sum) {
+std::vector<MetricFamily::Bucket> buckets_of(const CommandStats::Sum& sum) {
   constexpr uint64_t kFirstNs = uint64_t{1} << 10;
   constexpr uint64_t kLastNs = uint64_t{1} << 30;
-  std::vector<Bucket> buckets;
+  std::vector<MetricFamily::Bucket> buckets;
   for (uint64_t ns = kFirstNs; ns <= kLastNs; ns *= 4) buckets.push_back({metric_value(ns, 1e9)});
   buckets.emplace_back();
   size_t at = 0;
@@ -103,7 +101,7 @@ void add_requests(const RequestTimes& times, std::string* page) {
     for (const bool write : {false, true}) {
       const Level level{number};
       const RequestTimes::Histogram& histogram = times.of(write, level);
-      std::vector<Bucket> buckets;
+      std::vector<MetricFamily::Bucket> buckets;
       for (const uint64_t count : histogram.counts) {
         buckets.push_back({metric_value(RequestTimes::bound_us(buckets.size()), 1e6), count});
       }

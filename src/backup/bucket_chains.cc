@@ -171,8 +171,9 @@ std::string BucketChains::remove(const std::string& name) {
   std::string error = bucket_.list(name + "/", &objects);
   // Without its index it is no backup, also if the rest fails.
   const std::string index = head_of_pieces(std::filesystem::path(name) / Chain::kIndexFile);
-  std::ranges::stable_partition(
-      objects, [&](const Bucket::Object& object) { return object.name.starts_with(index); });
+  std::stable_partition(objects.begin(), objects.end(), [&](const Bucket::Object& object) {
+    return object.name.starts_with(index);
+  });
   for (size_t i = 0; i < objects.size() && error.empty(); ++i)
     error = bucket_.remove(objects[i].name);
   return error;

@@ -151,7 +151,7 @@ void OrderedWrites::begin_ready() {
   for (const auto& [client, queue] : queues_) {
     if (is_ready(client, queue)) ready.push_back(client);
   }
-  std::ranges::rotate(ready, std::ranges::lower_bound(ready, first_client_));
+  std::rotate(ready.begin(), std::ranges::lower_bound(ready, first_client_), ready.end());
   std::map<uint64_t, size_t> shared;
   Pushes pushes;
   size_t keys = 0;
