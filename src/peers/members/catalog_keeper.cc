@@ -211,7 +211,7 @@ void CatalogKeeper::advance_turn(Now now, const View& view) {
   });
   if (turn_ && turn_->number == 0 && turn_requests_.empty()) end_turn();
   if (turn_ || turn_requests_.empty() || !exchange_.is_current()) return;
-  turn_.emplace();
+  turn_ = Turn{};
   quorum.request_turn(now);
 }
 
