@@ -278,6 +278,11 @@ bool LuaInterpreter::run(const Request& request, ScriptCommands& commands, Reply
   bytes_max_ = kLuaBytesMax;
   int status = lua_cpcall(lua_, run_protected, this);
   bytes_max_ = SIZE_MAX;
+  // SCRIPT KILL has answered OK, so the script must neither return its result nor begin anew.
+  if (!run_.begin_writing()) {
+    active.is_ending = true;
+    active.why = run_.why_end();
+  }
   run_.end();
   active_ = nullptr;
   bool is_broken_off = active.is_ending && active.why.empty();
