@@ -11,13 +11,27 @@ namespace dyno {
 namespace {
 
 // `reply` is an array of names, or an error.
+std::string array_of_names(const StepWords& names) {
+  std::string array = "*" + std::to_string(names.size()) + "\r\n";
+  for (const std::string_view name : names) array += name;
+  return array;
+}
+
 std::string own_names(LockedSteps& steps, NodeIndex node, const std::string& reply) {
   std::optional<StepWords> names = elements_of_reply(reply);
   if (!names) return reply;
   steps.keep_keys_of(node, &*names);
-  std::string array = "*" + std::to_string(names->size()) + "\r\n";
-  for (const std::string_view name : *names) array += name;
-  return array;
+  return array_of_names(*names);
+}
+
+std::string names_in(const RangeSet& ranges, const Keyspace& keyspace, const std::string& reply) {
+  std::optional<StepWords> names = elements_of_reply(reply);
+  if (!names) return reply;
+  std::erase_if(*names, [&](std::string_view name) {
+    const Token token = keyspace.hash(bulk_of_reply(name).value_or("")).token;
+    return !intersect(ranges, RangeSet{{token, token}});
+  });
+  return array_of_names(*names);
 }
 
 // All nodes go on from the same cursor, so that it stays good when they change.
@@ -80,10 +94,21 @@ std::string run_on_whole_database(LockedSteps& steps, Special special, Args args
   const StepWords words(args.begin(), args.end());
   if (special == Special::kScan) return scan_nodes(steps, nodes, words);
   const bool counts_names = special == Special::kCount && nodes.overlap;
+  // Taken once: a leader may change between the steps, and its keys would then be left out.
+  std::map<NodeIndex, RangeSet> ranges;
+  if (nodes.overlap) ranges = steps.ranges_of_runners();
+  const auto is_locked = [&](const auto& each) {
+    return std::ranges::count(nodes.owners, each.first, &Owner::node) != 0;
+  };
+  if (!std::ranges::all_of(ranges, is_locked)) {
+    return steps.give_up("-TRYAGAIN the leaders have changed\r\n");
+  }
   std::vector<std::string> replies;
   for (const Owner& owner : nodes.owners) {
     std::string reply = steps.run_at(owner, counts_names ? StepWords{"KEYS", "*"} : words, writes);
-    if (nodes.overlap && special != Special::kRandom) reply = own_names(steps, owner.node, reply);
+    if (nodes.overlap && special != Special::kRandom) {
+      reply = names_in(ranges[owner.node], steps.executor().keyspace(), reply);
+    }
     if (counts_names && reply.starts_with('*')) reply = ":" + reply.substr(1, reply.find('\n'));
     replies.push_back(std::move(reply));
   }

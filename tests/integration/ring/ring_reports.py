@@ -29,7 +29,9 @@ def figures_of(node):
 
 
 def behind(ring, observer, node):
-    return int(re.search(rb"behind by (\d+) writes", ring.status_line(observer, node))[1])
+    """None while the node lacks whole slots, which the status counts instead."""
+    found = re.search(rb"behind by (\d+) writes", ring.status_line(observer, node))
+    return found and int(found[1])
 
 
 def setUpModule():
