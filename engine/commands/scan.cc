@@ -24,6 +24,7 @@
 #include "engine/execution/context.h"
 #include "engine/execution/executor.h"
 #include "engine/keyspace/blessed_keys.h"
+#include "engine/keyspace/flush_scope.h"
 #include "engine/keyspace/reclaimer.h"
 #include "engine/keyspace/shown_keys.h"
 #include "engine/keyspace/slot_draw.h"
@@ -492,7 +493,7 @@ void flush(Context& c, int db) {
     if (!c.holds_all) c.effects->begin_command(c.now_ms);
     c.effects->record({.kind = EffectKind::kFlush, .db = physical});
   }
-  const bool is_counted = c.keyspace.defer_flush(db);
+  const bool is_counted = !FlushScope::is_limited() && c.keyspace.defer_flush(db);
   c.executor.note_write_of_all();
   stats().changes.add();
   c.reply.ok();

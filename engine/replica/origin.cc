@@ -8,6 +8,7 @@
 
 #include "engine/execution/live_key.h"
 #include "engine/keyspace/blessed_keys.h"
+#include "engine/keyspace/flush_scope.h"
 #include "engine/replica/key_export.h"
 #include "engine/replica/origin_write.h"
 #include "engine/replica/plain_counter.h"
@@ -622,10 +623,12 @@ void Origin::flush(const Effect& effect) {
   const bool has_further = replica_.keyspace().has_further_databases() ||
                            replica_.executor().database_count() > kFirstDatabaseCount;
   const int db = effect.db >= 0 || has_further ? effect.db : Flush::kFirstDatabases;
-  write_flush({.db = db, .stamp = p.stamp, .ranges = replica_.ranges()}, &frame);
+  write_flush({db, p.stamp, FlushScope::is_limited() ? FlushScope::ranges() : replica_.ranges()},
+              &frame);
   std::vector<NamedKey> later;
   for (uint32_t i = 0; i < kSlotCount; ++i) {
     for (NamedKey& key : counting_keys(replica_, static_cast<SlotIndex>(i), effect.db)) {
+      if (!FlushScope::contains(replica_.keyspace().hash(key.name).token)) continue;
       if (!observe_flushed(key, p.stamp, /*is_before=*/true)) later.push_back(std::move(key));
     }
   }

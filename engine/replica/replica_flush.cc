@@ -10,6 +10,7 @@
 #include <utility>
 #include <vector>
 
+#include "engine/keyspace/flush_scope.h"
 #include "engine/replica/key_export.h"
 #include "engine/replica/key_merge.h"
 #include "engine/replica/key_state.h"
@@ -149,7 +150,17 @@ void Replica::forget_flushed(int db, Stamp stamp) {
     state.spend_counters();
     state.await_collection();
   };
-  raise_floors({.db = db, .stamp = stamp}, forget, [](SlotIndex) {});
+  const Flush flush{db, stamp, FlushScope::ranges()};
+  raise_floors(flush, forget, [](SlotIndex) {});
+  if (!FlushScope::is_limited()) return;
+  keyspace().sweep().defer([this, flush](SlotIndex index) {
+    if (!flush.overlaps(tokens_of(index))) return;
+    const bool is_whole = flush.covers(tokens_of(index));
+    keyspace().flush_slot(keyspace().slot(index), flush.only_database(), [&](const Entry& entry) {
+      return !flush.concerns(entry.db()) ||
+             !(is_whole || flush.contains(keyspace().hash(entry.key()).token));
+    });
+  });
 }
 
 // With one stamp for all tokens, no key has to be hashed to find its own.

@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "engine/keyspace/cold_keys.h"
+#include "engine/keyspace/flush_scope.h"
 #include "engine/replica/delta/frame_cut.h"
 #include "engine/replica/key_export.h"
 #include "engine/replica/key_facts.h"
@@ -205,11 +206,14 @@ void UndoLog::will_flush(int db, int64_t now_ms) {
   if (!std::exchange(has_flush_, true)) all_->add(UndoLogs::kAllKeys, *this);
   for (uint32_t slot = 0; slot < kSlotCount && !has_given_up_; ++slot) {
     for (const NamedKey& key : replicated_keys(replica_, static_cast<SlotIndex>(slot), db)) {
+      if (!FlushScope::contains(replica_.keyspace().hash(key.name).token)) continue;
       if (Image* image = add_state(key.db, key.name, now_ms)) image->is_changed = true;
     }
   }
-  images_.push_back(
-      {.db = db, .is_changed = true, .flushes = std::make_unique<FlushMap>(replica_.flushes())});
+  images_.push_back({.db = db,
+                     .is_changed = true,
+                     .flushes = std::make_unique<FlushMap>(replica_.flushes()),
+                     .flushed_ranges = FlushScope::ranges()});
   for (auto& [key_hash, known] : keys_) {
     if (known.last != nullptr && (db < 0 || known.last->db == db)) known.last = nullptr;
   }

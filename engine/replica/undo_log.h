@@ -7,7 +7,7 @@
 //            or bytes that change (key_edits.h).
 //   state    Of a key that is created, removed or replaced, of a short string, and of a type
 //            without PartOps::retract, it keeps the whole state.
-//   flush    It keeps the states of all keys, and the flushes before.
+//   flush    It keeps the states of all keys that it removes, and the flushes before.
 //
 // So a log takes memory and time for what the transaction changes. A rollback restores the images,
 // the last one first, with their timestamps. Then it merges again what has come from other replicas
@@ -101,6 +101,7 @@ class UndoLog final : public BeforeChange, public std::enable_shared_from_this<U
     std::string frames = {};
     std::unique_ptr<KeyEdits> edits = {};
     std::unique_ptr<FlushMap> flushes = {};
+    std::vector<TokenRange> flushed_ranges = {};
   };
   struct Known {
     Token token = 0;

@@ -61,7 +61,8 @@ bool UndoLog::lower_floors(const Image& flush, Ranges apart) {
   for (uint32_t i = 0; i < kSlotCount; ++i) {
     const auto slot = static_cast<SlotIndex>(i);
     for (const NamedKey& key : counting_keys(replica_, slot, flush.db)) {
-      if (!has_token(apart, keyspace.hash(key.name).token))
+      const Token token = keyspace.hash(key.name).token;
+      if (has_token(flush.flushed_ranges, token) && !has_token(apart, token))
         replica_.forget_key(slot, key.db, key.name);
     }
   }

@@ -2,10 +2,12 @@
 #include "src/search/index_keeper.h"
 
 #include <map>
+#include <memory>
 #include <utility>
 
 #include "protocol/peer_codec.h"
 #include "protocol/quote.h"
+#include "ring/consensus/proposals/held_publications.h"
 #include "src/peers/ring_node.h"
 #include "src/search/index_access.h"
 #include "src/storage/host/memory_budget.h"
@@ -81,6 +83,22 @@ std::string add_declared(const Declared& each, search::Declarations* declaration
     declarations->indexes[each.name] = std::move(definition);
   }
   return error;
+}
+
+using Floors = std::map<CatalogKind, uint64_t>;
+
+// Those that remove all that search has in the catalog now.
+Floors floors_of_all(const Catalog& catalog) {
+  Floors floors;
+  for (const CatalogKind kind : kKindsOfSearch) {
+    const std::vector<CatalogEntry> existing = catalog.existing(kind);
+    if (!existing.empty()) floors[kind] = existing.front().stamp;
+  }
+  return floors;
+}
+
+void raise_floors(Catalog& catalog, const Floors& floors) {
+  for (const auto& [kind, stamp] : floors) catalog.raise_floor(kind, stamp);
 }
 
 }  // namespace
@@ -252,12 +270,7 @@ std::string IndexKeeper::change(const Edit& edit) {
 void IndexKeeper::clear() {
   const std::lock_guard lock(mutex_);
   adopt_anyway({});
-  share([](Catalog& shared) {
-    for (const CatalogKind kind : kKindsOfSearch) {
-      const std::vector<CatalogEntry> existing = shared.existing(kind);
-      if (!existing.empty()) shared.raise_floor(kind, existing.front().stamp);
-    }
-  });
+  share([](Catalog& shared) { raise_floors(shared, floors_of_all(shared)); });
 }
 
 void IndexKeeper::note_flush(const Session& session, const CommandSpec& spec) {
@@ -266,7 +279,15 @@ void IndexKeeper::note_flush(const Session& session, const CommandSpec& spec) {
   const RingNode* ring = parts_.ring;
   // Else it is a part of the ring's flush, which may yet fail: see drop_all().
   const bool is_whole = ring == nullptr || (is_inner && (catalog() || !session.is_forwarded));
-  if (is_whole && (session.db == 0 || spec.name == "FLUSHALL")) clear();
+  if (!is_whole || (session.db != 0 && spec.name != "FLUSHALL")) return;
+  if (catalog() == nullptr || !HeldPublications::is_holding()) return clear();
+  // The transaction may yet be undone.
+  const auto floors = std::make_shared<Floors>();
+  catalog()->change([floors](Catalog& shared) { *floors = floors_of_all(shared); });
+  HeldPublications::send([this, floors] {
+    const std::lock_guard lock(mutex_);
+    share([floors](Catalog& shared) { raise_floors(shared, *floors); });
+  });
 }
 
 void IndexKeeper::drop_all(std::function<void()> then) {

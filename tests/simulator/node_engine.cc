@@ -128,8 +128,7 @@ void NodeEngine::emit(Token token, Stamp stamp, std::string_view frame) {
 }
 
 void NodeEngine::emit_everywhere(Stamp stamp, std::string_view frame) {
-  (log_flush(entries_, topology_.node(self_).held, stamp, frame) ? logged_ : frames_)
-      .add_everywhere(stamp, frame);
+  (log_flush(entries_, held_, stamp, frame) ? logged_ : frames_).add_everywhere(stamp, frame);
 }
 
 std::vector<Frame> NodeEngine::take_written() {

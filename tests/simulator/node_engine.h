@@ -104,6 +104,8 @@ class NodeEngine final : private FrameSink {
                                     .bytes_max = bytes_max,
                                     .total_bytes_max = 100 * bytes_max};
   }
+  // The tokens of which a leader's flush must be in its logs, in the present epoch.
+  void set_held(const RangeSet& held) { held_ = held; }
   [[nodiscard]] PlantedFaults& faults() { return node_.replica.plant(); }
 
  private:
@@ -119,6 +121,7 @@ class NodeEngine final : private FrameSink {
   JoinedFrames logged_;
   const Topology& topology_;
   const NodeIndex self_;
+  RangeSet held_ = topology_.node(self_).held;
   const SlotSet& used_;
   ReplicaNode node_;
   RingStore store_;

@@ -191,8 +191,7 @@ void RoutedClients::stop(NodeIndex node) {
 
 void RoutedClients::begin() {
   next();
-  // While keys move, commands on all keys are no instant.
-  if (!world_.has_operators()) whole_.next();
+  whole_.next();
 }
 
 void RoutedClients::next() {
@@ -212,7 +211,9 @@ void RoutedClients::next() {
 }
 
 std::string RoutedClients::unrest() const {
-  if (whole_.is_waiting()) return "a command on all keys has no reply";
+  if (whole_.is_waiting() && world_.is_member(whole_.waiting_node())) {
+    return "a command on all keys has no reply";
+  }
   for (const auto& connection : connections_) {
     if (connection && !connection->is_idle() && world_.is_member(connection->node())) {
       return "node " + std::to_string(connection->node()) + " owes replies";

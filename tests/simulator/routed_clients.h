@@ -38,6 +38,7 @@ class RoutedClients {
   void begin();
   // Empty once all is answered, no locks are left, and all racks have the same lists.
   [[nodiscard]] std::string unrest() const;
+  [[nodiscard]] bool has_lacked_logs() const { return history_.has_lacked_logs(); }
   void check_end() { history_.check_end(); }
 
  private:

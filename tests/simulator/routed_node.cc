@@ -9,6 +9,7 @@
 
 #include "protocol/check.h"
 #include "src/peers/serving/request_text.h"
+#include "src/peers/store/logged_flush.h"
 #include "src/routing/ring_gate.h"
 #include "tests/simulator/world.h"
 
@@ -340,8 +341,17 @@ void RoutedNode::run(uint16_t lane, Outbox::Run wanted, std::optional<OrderRun> 
     ran.uses_any_key = wanted.command.find("KEYS") != std::string::npos;
     process.engine->set_time(now.unix_ms);
     const ShownTime shown(now);
+    const RangeSet held = topology()->node(node_).held;
+    process.engine->set_held(held);
+    const FlushScope flush_scope =
+        order && order->order().is_whole ? scope_of_flushes(ran.commit_wait, held) : FlushScope({});
+    if (FlushScope::is_limited()) world_.probe<"routed: a leader flushes only what it leads">();
     ran.reply = replies_of(wanted, facts, &ran.commit_wait);
     ran.frames = process.engine->take_written();
+    if (ran.uses_any_key || wanted.command.find("FLUSH") != std::string::npos) {
+      world_.note("", "node " + std::to_string(node_) + " runs a command on all keys, " +
+                          (FlushScope::is_limited() ? "limited: " : "whole: ") + ran.reply);
+    }
     if (wanted.lease != nullptr && ran.reply.empty()) {
       world_.probe<"routed: a follower in the rack hands a read back">();
       process.lanes[lane]->publish(std::move(ran.frames));
@@ -367,6 +377,11 @@ std::string RoutedNode::replies_of(const Outbox::Run& wanted, const SessionFacts
   if (!std::ranges::all_of(facts.watched, holds)) return "*-1\r\n";
   NodeEngine& engine = *world_.processes_[node_].engine;
   Executor& executor = engine.executor();
+  if (facts.switched) {
+    const SharedTopology layout = topology();
+    if (*facts.switched != layout->document().switched) return std::string(kMovedError);
+    executor.keyspace().set_foreign_tokens(without({&kAllTokens, 1}, layout->node(node_).ranges));
+  }
   Session session;
   session.db = facts.db;
   session.owns_locks = true;  // They have been asked already.
@@ -392,6 +407,7 @@ std::string RoutedNode::replies_of(const Outbox::Run& wanted, const SessionFacts
     const Version version = watches_.watch(context, args[2], elections());
     reply.bulk(std::to_string(version.low) + " " + std::to_string(version.high));
   });
+  if (facts.switched) executor.keyspace().set_foreign_tokens({});
   if (session.awaits_lock == ReadPermit::kRefused) return "";
   if (count > 1 && !facts.is_transaction) world_.probe<"routed: run in a group">();
   return std::string(out.view());

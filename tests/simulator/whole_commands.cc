@@ -12,7 +12,7 @@
 namespace dyno::simulator {
 
 void WholeCommands::next() {
-  if (world_.calm_) return;
+  if (world_.calm_ || clients_.has_lacked_logs()) return;
   world_.at(random_.between(1, random_.percent(70) ? 3 * kMs : 400 * kMs), [this] { next(); });
   const auto node = static_cast<NodeIndex>(random_.below(std::ssize(world_.processes_)));
   if (!world_.processes_[node].up || !world_.stays_in_first_dc(node)) return;
@@ -55,6 +55,7 @@ void WholeCommands::write(NodeIndex node) {
 
 void WholeCommands::flush(NodeIndex node) {
   flushes_.push_back({world_.now_us_});
+  world_.note("", "FLUSHDB begins at node " + std::to_string(node));
   send(node, {"FLUSHDB"}, [this](const std::string& reply) {
     reading_node_ = kNoNode;
     world_.note("", "FLUSHDB ends " + reply);
@@ -66,7 +67,7 @@ void WholeCommands::flush(NodeIndex node) {
 void WholeCommands::read(NodeIndex node) {
   send(node, {"KEYS", "*"}, [this, began_us = world_.now_us_](const std::string& reply) {
     reading_node_ = kNoNode;
-    if (!is_error_reply(reply)) judge(began_us, reply);
+    if (!is_error_reply(reply) && !clients_.has_lacked_logs()) judge(began_us, reply);
   });
 }
 
@@ -99,7 +100,9 @@ void WholeCommands::judge(int64_t began_us, const std::string& reply) {
                           world_.exempt<"KEYS not judged: a majority had lost data">())) {
       continue;
     }
-    return world_.fail("KEYS " + wrong + " the MSET of " + write.keys.front(), write.keys.front());
+    wrong = "KEYS " + wrong + " the MSET of";
+    for (const std::string& key : write.keys) wrong += (is_listed(key) ? " +" : " -") + key;
+    return world_.fail(wrong, write.keys.front());
   }
 }
 

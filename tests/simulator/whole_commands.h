@@ -29,6 +29,7 @@ class WholeCommands {
   // Its process ends.
   void stop(NodeIndex node);
   [[nodiscard]] bool is_waiting() const { return reading_node_ != kNoNode; }
+  [[nodiscard]] NodeIndex waiting_node() const { return reading_node_; }
 
  private:
   struct Call {

@@ -307,7 +307,8 @@ void World::note_frame(NodeIndex node, const char* verb, std::string_view frames
     if (!read_frame(take_frame(&frames), &deltas).empty()) return;
     for (const Delta& delta : deltas) {
       std::string text = dyno::describe(delta);
-      note(std::string(delta.key), "node " + std::to_string(node) + " " + verb + ": " + text);
+      note(is_flush(delta) ? "" : std::string(delta.key),
+           "node " + std::to_string(node) + " " + verb + ": " + text);
     }
   }
 }

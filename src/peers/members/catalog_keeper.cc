@@ -133,7 +133,9 @@ void CatalogKeeper::change(std::function<void(Catalog&)> edit) {
     exchange_.push(before);
     if (!turn_) return;
     for (const CatalogEntry& entry : catalog_.changes_since(before).entries) {
-      turn_->changes_users |= CatalogKind{entry.kind} == CatalogKind::kUser;
+      if (CatalogKind{entry.kind} != CatalogKind::kUser) continue;
+      turn_->changes_users = true;
+      turn_->changes_default_user |= entry.name == "default";
     }
   });
 }
@@ -267,6 +269,7 @@ void CatalogKeeper::conclude() {
   has_leases_ = exchange_.quorum().has_voters() && needs_leaders_(*view) &&
                 std::ranges::count_if(ring_.topology()->dcs(), has_owners) == 1;
   const bool keeps_lease = has_leases_ && contents_->guards_users();
+  if (!contents_->guards_users()) open_edition_ = catalog_.edition();
   // The first may request the turn, and the second gives it to a client.
   for (int round = 0; round < 2; ++round) {
     advance_turn(now, *view);
@@ -339,6 +342,12 @@ std::string CatalogKeeper::trouble_of(const Wait& wait) const {
   };
   add(exchange_.outsiders(), "not on the nodes that lack ring.scope = \"ring\":");
   add(exchange_.lagging(wait.edition), "not yet on the nodes that have not answered in time:");
+  const bool has_turn = wait.turn != nullptr && turn_ && turn_->number == wait.turn->number;
+  // A node that knows of no password keeps no lease.
+  if (has_turn && turn_->changes_default_user && has_leases_ && open_edition_ &&
+      contents_->guards_users()) {
+    add(exchange_.absent(*open_edition_ + 1), "the nodes that are away still need no password:");
+  }
   if (text.empty() && !store_failure_.empty()) return "is not on the disk of this node yet";
   return text;
 }

@@ -115,6 +115,7 @@ class CatalogKeeper final : public CatalogAccess {
     std::weak_ptr<CatalogTurn> given = {};
     int64_t lapses_us = kNever;
     bool changes_users = false;
+    bool changes_default_user = false;
   };
 
   void post(std::function<void()> task);
@@ -152,7 +153,8 @@ class CatalogKeeper final : public CatalogAccess {
   std::optional<uint64_t> stored_edition_;
   std::string store_failure_;
   int64_t next_store_us_ = 0;
-  bool has_leases_ = false;  // The nodes of the ring keep them, if they have users.
+  bool has_leases_ = false;               // The nodes of the ring keep them, if they have users.
+  std::optional<uint64_t> open_edition_;  // The last with which this node needed none.
   std::deque<TurnRequest> turn_requests_;
   std::optional<Turn> turn_;
   uint64_t turns_ = 0;

@@ -22,6 +22,7 @@
 #include "src/peers/serving/node_locks.h"
 #include "src/peers/serving/request_text.h"
 #include "src/peers/serving/running_part.h"
+#include "src/peers/store/logged_flush.h"
 #include "src/peers/store/own_keys.h"
 #include "src/peers/store/written_frames.h"
 #include "src/storage/cold/spill.h"
@@ -338,6 +339,11 @@ void RemoteRuns::try_current(bool is_late) {
         memory::used_bytes() > kImagesOfFlushBytes) {
       job.order->keep_no_images();
     }
+    const FlushScope flush_scope =
+        job.order && job.order->order().is_whole
+            ? scope_of_flushes(made.commit_wait,
+                               node_.ring.topology()->node(node_.ring.self()).held)
+            : FlushScope({});
     const RunningPart part(job.order ? &job.order->order().id : nullptr, made.commit_wait);
     const WrittenFrames::AsLeader scope(
         &node_.logs.messages(), job.run.leader_states ? &made.commit_wait : nullptr,

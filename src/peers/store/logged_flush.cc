@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "src/peers/store/logged_flush.h"
 
+#include <utility>
 #include <vector>
 
 #include "engine/replica/delta/flush_map.h"
@@ -8,6 +9,17 @@
 #include "ring/core/range_set.h"
 
 namespace dyno {
+
+FlushScope scope_of_flushes(const CommitWait& commit_wait, std::span<const TokenRange> held) {
+  if (commit_wait.participant() == nullptr || commit_wait.leader_states() == nullptr) {
+    return FlushScope({});
+  }
+  RangeSet led;
+  for (const SharedLeaderState& each : commit_wait.leader_states()->all) {
+    led = united(led, each->group().ranges);
+  }
+  return FlushScope(without(held, led).empty() ? RangeSet() : std::move(led));
+}
 
 bool log_flush(EntryWriter& entries, std::span<const TokenRange> held, Stamp stamp,
                std::string_view frame) {

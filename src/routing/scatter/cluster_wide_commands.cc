@@ -100,7 +100,8 @@ Take ClusterWideCommands::take_wide(Client& client, Special special, Args args) 
     return taken == Take::kHere ? read_here(client) : taken;
   }
   if (reads_at_leaders(client, special)) {
-    if (group_count() == 1 && planner_.is_sole_runner(false, planner_.level_of(client, false))) {
+    if (group_count() == 1 && planner_.topology().phase() == ChangePhase::kStable &&
+        planner_.is_sole_runner(false, planner_.level_of(client, false))) {
       return read_here(client);
     }
     const ReplyPlace place = replies_.add_place(client, false, {});
@@ -138,16 +139,14 @@ size_t ClusterWideCommands::group_count() const {
 }
 
 bool ClusterWideCommands::needs_locks() const {
-  return run_locked_ && config_.ring.allows_locks() && group_count() > 1 &&
-         planner_.topology().phase() == ChangePhase::kStable;
+  return run_locked_ && config_.ring.allows_locks() && group_count() > 1;
 }
 
 bool ClusterWideCommands::reads_at_leaders(const Client& client, Special special) const {
   const LevelRule& rule = planner_.rule_of(client, /*write=*/false);
   if (special != Special::kCount && special != Special::kNames) return false;
   if (!rule.has_leader() || rule.awaits_other_dcs) return false;
-  return needs_locks() ||
-         (group_count() == 1 && planner_.topology().phase() == ChangePhase::kStable);
+  return needs_locks() || group_count() == 1;
 }
 
 void ClusterWideCommands::read_at_leaders(const Client& client, const Wide& wide) {
@@ -179,13 +178,11 @@ RoutedRequest ClusterWideCommands::locked_request(const Client& client, const Wi
 
 void ClusterWideCommands::run_locked(const Wide& wide, RoutedRequest request,
                                      InFlightRequests::AllThen then) {
-  run_locked_(
-      wide.client, wide.words(), std::move(request), [then = std::move(then)](std::string reply) {
-        // The last is for leaders that have come to hold the same keys.
-        const bool may_repeat = reply.starts_with("-TRYAGAIN") || says_away(reply) ||
-                                reply.starts_with("-ERR a script or a transaction cannot flush");
-        then({may_repeat ? std::string(kMovedError) : std::move(reply)});
-      });
+  run_locked_(wide.client, wide.words(), std::move(request),
+              [then = std::move(then)](std::string reply) {
+                const bool may_repeat = reply.starts_with("-TRYAGAIN") || says_away(reply);
+                then({may_repeat ? std::string(kMovedError) : std::move(reply)});
+              });
 }
 
 Take ClusterWideCommands::read_here(Client& client) const {
@@ -500,20 +497,13 @@ void ClusterWideCommands::flush_in_order(const Client& client, const Wide& wide,
     return !std::ranges::all_of(planner_.topology().rack(rack).nodes,
                                 [&](NodeIndex node) { return view->nodes[node].may_write(); });
   });
+  const bool locks = planner_.rule_of(client, true).has_leader() && needs_locks();
   // Where racks are divided differently, a replica also flushes keys of a node that is up. That
   // node's rack cannot acknowledge, but heartbeats take its clock past the flush.
-  const bool overlaps = std::ranges::any_of(nodes, [&](NodeIndex node) {
+  const bool overlaps = !locks && std::ranges::any_of(nodes, [&](NodeIndex node) {
     return std::ranges::any_of(planner_.topology().node(node).sharers,
                                [&](NodeIndex sharer) { return contains(nodes, sharer); });
   });
-  const bool locks = planner_.rule_of(client, true).has_leader() && needs_locks();
-  // A leader would flush keys that another one orders, and so cut a transaction in two.
-  if (locks && overlaps) {
-    if (repeats(wide, {}, {std::string(kMovedError)})) return;
-    return settle(wide,
-                  "-TRYAGAIN cannot flush while racks with different tokens both have leaders. "
-                  "Bring back the nodes that are down, or use CLIENT CONSISTENCY WRITE dc_one\r\n");
-  }
   const auto flushed = [=, this, id = client.id](const std::vector<std::string>& replies) {
     if (repeats(wide, {}, replies)) return;
     const std::string reply = merged_reply(Merging::kAllOk, replies);

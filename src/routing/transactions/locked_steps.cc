@@ -168,7 +168,8 @@ LockedSteps::Nodes LockedSteps::find_nodes() const {
     }
   }
   Nodes nodes{.switched = context_.planner.layout_number()};
-  nodes.are_moving = transaction_.is_atomic() && topology.phase() != ChangePhase::kStable;
+  nodes.are_leaders = transaction_.is_atomic();
+  nodes.are_moving = topology.phase() != ChangePhase::kStable;
   if (runners.contains(kNoNode)) return nodes;
   for (const NodeIndex node : runners) {
     // A leader may hold keys that another one leads. A step that named one would go there.
@@ -200,10 +201,8 @@ LockedSteps::Nodes LockedSteps::lock_nodes(bool writes) {
         failure_ = std::move(error);
         done();
       };
-      // While keys move, the groups change.
-      transaction_.is_atomic() && !nodes_.are_moving
-          ? transaction_.extend_to_leaders(nodes_.owners, writes, then)
-          : transaction_.extend_to_nodes(nodes_.owners, writes, then);
+      transaction_.is_atomic() ? transaction_.extend_to_leaders(nodes_.owners, writes, then)
+                               : transaction_.extend_to_nodes(nodes_.owners, writes, then);
     });
   }
   return failure_.empty() ? nodes_ : Nodes{};
@@ -238,21 +237,6 @@ std::map<NodeIndex, RangeSet> LockedSteps::ranges_of_runners() {
     done();
   });
   return all;
-}
-
-void LockedSteps::keep_keys_of(NodeIndex node, std::vector<std::string_view>* names) {
-  constexpr size_t kPerErrand = 10'000;
-  std::vector<std::string_view> kept;
-  for (size_t begin = 0; begin < names->size(); begin += kPerErrand) {
-    await([&](const StepWorkers::Done& done) {
-      for (size_t i = begin; i < std::min(begin + kPerErrand, names->size()); ++i) {
-        const Token token = context_.planner.token_of(bulk_of_reply((*names)[i]).value_or(""));
-        if (context_.host.runner_of(token, level_) == node) kept.push_back((*names)[i]);
-      }
-      done();
-    });
-  }
-  *names = std::move(kept);
 }
 
 }  // namespace dyno

@@ -74,15 +74,14 @@ class LockedSteps {
   struct Nodes {
     std::vector<Owner> owners = {};
     bool overlap = false;
-    bool are_moving = false;                // Only of an atomic transaction.
+    bool are_leaders = false;
+    bool are_moving = false;
     std::optional<uint32_t> switched = {};  // See SessionFacts.
   };
   [[nodiscard]] Nodes lock_nodes(bool writes);
   [[nodiscard]] std::string run_at(const Owner& owner, const StepWords& words, bool writes);
   // All tokens, by the node that runs their writes.
   [[nodiscard]] std::map<NodeIndex, RangeSet> ranges_of_runners();
-  // Drops the names, given as bulk strings, of keys whose writes another node runs.
-  void keep_keys_of(NodeIndex node, std::vector<std::string_view>* names);
 
  private:
   [[nodiscard]] const CommandSpec& spec_of(const StepWords& words) const;

@@ -126,6 +126,19 @@ class MajorityTest(unittest.TestCase):
             self.assertEqual(ring.call(last, "ACL", "SETUSER", "user"), b"OK")
             ring.await_true("it serves", lambda: ring.call(last, "SET", "key", 1) == b"OK")
 
+    def test_a_first_password_names_the_nodes_that_have_missed_it(self):
+        with ClosedRing(conf="", options=()) as ring:
+            ring.await_true("all are ready", lambda: all(map(ring.is_ready, ring.nodes)))
+            first, _, away = ring.nodes
+            ring.kill(away)
+            ring.await_nodes_up(first, 2)
+            self.assertEqual(
+                ring.call(first, "CONFIG", "SET", "requirepass", "sesame"),
+                b"CLUSTERDOWN the change was made, but the nodes that are away still need no "
+                b"password: 127.0.0.1:%d" % away.peer,
+            )
+            self.assertIn(b"NOAUTH", ring.call(ring.nodes[1], "GET", "key"))
+
     def test_a_ring_of_one_node_makes_one_change_after_another(self):
         with Ring(racks=1, base=()) as ring, ring.client(ring.nodes[0]) as client:
             changes = [("CONFIG", "SET", "maxmemory-samples", count) for count in range(1, 9)]

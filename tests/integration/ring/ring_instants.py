@@ -5,6 +5,7 @@ visible in their order. Redis is the control."""
 
 import concurrent.futures
 import contextlib
+import functools
 import itertools
 import select
 import threading
@@ -12,15 +13,18 @@ import time
 import unittest
 
 import local_ring
+from changing_ring import ChangingRing
 from held_link import HeldLink
 from local_ring import Ring
 from resp_client import Error, blocked_clients, encode
+from ring_atomic import SPIN, transaction
 from server_process import ServerProcess
 from tally import until
 
 ROUNDS = 150
 NAMES = ["name%d" % i for i in range(8)]
 PATIENT = "--ring-timeout=30s"
+SLOW = "--ring-timeout=8s"
 
 
 @contextlib.contextmanager
@@ -155,20 +159,79 @@ class TwoGroupsTest(OneGroupTest):
     NODES = 2
 
 
-class UnevenRacksTest(unittest.TestCase):
-    def test_a_flush_is_refused_while_leaders_hold_the_same_keys(self):
-        with Ring(base=[], nodes=lambda _, rack: 1 if rack else 2) as ring:
-            first, down = ring.nodes[:2]
-            ring.await_leader(first, ring.keys_of(first, 1)[0])
-            ring.kill(down)
-            with ring.client(first) as client:
-                words = [word for name in NAMES for word in (name, 1)]
-                until(lambda: client.call("MSET", *words) == b"OK", "all keys have a leader")
-                self.assertIn(b"both have leaders", client.call("FLUSHALL"))
-                self.assertEqual(client.must("DBSIZE"), len(NAMES))
-                client.must("CLIENT", "CONSISTENCY", "WRITE", "dc_one")
-                client.must("FLUSHALL")
-                self.assertEqual(client.must("DBSIZE"), 0)
+class SharedKeys:
+    """The first node of `self.ring` and `self.other_leader` lead, and one holds keys of both."""
+
+    def setUp(self):
+        self.client = self.enterContext(self.ring.client(self.ring.nodes[0]))
+        self.client.must("FLUSHDB")
+        self.keys = [key for node in self.ring.nodes[:2] for key in self.ring.keys_of(node, 4)]
+        self.client.pipeline([("INCR", key) for key in self.keys])
+
+    def check_copies(self, value):
+        for node in self.ring.nodes[2:]:
+            with self.ring.client(node) as client:
+                client.must("CLIENT", "CONSISTENCY", "READ", "dc_one")
+                until(lambda c=client: c.call("MGET", *self.keys) == [value] * 8, "all agree")
+
+    def test_a_flush_leaves_no_half_of_an_mset(self):
+        pairs = [word for key in self.keys for word in (key, 1)]
+        connect = functools.partial(self.ring.client, self.ring.nodes[-1])
+        with meanwhile(connect, lambda client, _: client.must("MSET", *pairs)):
+            for _ in range(ROUNDS // 3):
+                self.client.must("FLUSHDB")
+                self.assertIn(self.client.must("DBSIZE"), (0, 8))
+        self.client.must("FLUSHDB")
+        self.check_copies(None)
+        self.assertEqual(self.client.pipeline([("INCR", key) for key in self.keys]), [1] * 8)
+        self.check_copies(b"1")
+
+    def test_a_flush_is_undone_with_its_script_and_keeps_the_indexes(self):
+        ring, entry = self.ring, self.ring.nodes[-1]
+        self.client.must("FT.CREATE", "index", "SCHEMA", "field", "TAG")
+        leaders = ring.nodes[0], self.other_leader
+        before = [ring.stored_keys(node) for node in leaders]
+        with ring.client(entry) as client:
+            client.send("EVAL", SPIN + "redis.call('FLUSHDB') spin(100)", 8, *self.keys)
+            for node, count in zip(leaders, before):
+                until(lambda n=node, c=count: ring.stored_keys(n) < c, "it has flushed")
+            ring.kill(entry)
+        until(lambda: self.client.call("MGET", *self.keys) == [b"1"] * 8, "it is undone")
+        ring.start(entry)
+        ring.await_true("it is ready", lambda: ring.is_ready(entry))
+        self.assertEqual(self.client.pipeline([("INCR", key) for key in self.keys]), [2] * 8)
+        self.check_copies(b"2")
+        self.assertEqual(self.client.must("FT._LIST"), [b"index"])
+        self.assertEqual(transaction(self.client, ("FLUSHDB",)), [b"OK"])
+        until(lambda: ring.call(entry, "FT._LIST") == [], "a flush that commits drops it")
+
+
+class UnevenRacksTest(SharedKeys, unittest.TestCase):
+    @classmethod
+    def setUpClass(cls):
+        ring = ChangingRing([SLOW], base=(), nodes=lambda _, rack: 1 if rack else 2)
+        cls.ring = cls.enterClassContext(ring)
+        ring.await_true("all are ready", lambda: all(map(ring.is_ready, ring.nodes)))
+        ring.set_state(ring.nodes[1], "standby")
+        cls.other_leader = ring.nodes[2]
+        ring.await_leader(cls.other_leader, ring.keys_of(ring.nodes[1], 1)[0])
+
+
+class MovingKeysTest(SharedKeys, unittest.TestCase):
+    @classmethod
+    def setUpClass(cls):
+        ring = ChangingRing([SLOW, "--ring-move-rate=1kb"], base=(), nodes=2)
+        cls.ring = cls.enterClassContext(ring)
+        ring.await_true("all are ready", lambda: all(map(ring.is_ready, ring.nodes)))
+        cls.other_leader = ring.nodes[1]
+        with ring.client(ring.nodes[0]) as client:
+            client.must("SELECT", 1)
+            client.must("MSET", *[word for i in range(1000) for word in (i, "x" * 1000)])
+        ring.text(cls.other_leader, "LEAVE")
+        ring.await_task("copying keys")
+
+    def tearDown(self):
+        self.assertIn("copying keys", self.ring.text(self.ring.nodes[0], "TASKS"))
 
 
 class FaultsTest(unittest.TestCase):

@@ -76,7 +76,9 @@ class Subscribers(unittest.TestCase):
         self.publish(self.leader, "lost")
         self.check_closed(listeners)
         self.check_closed([self.listen(self.third, "SUBSCRIBE", "news")])
-        self.assertEqual(sentinel.call("PING"), [b"pong", b""])
+        # It may have named another master, between missing the one peer and the other.
+        sentinel.send("PING")
+        until(lambda: sentinel.read() == [b"pong", b""], "it answers", every=0)
         self.ring.release()
 
     def test_a_leader_that_fails_with_unsent_events_closes_the_subscribers(self):
