@@ -63,7 +63,8 @@ Measured = dict[Case, Figures]
 def start_setup(
     arguments: argparse.Namespace, root: str, setup: Setup, flags: list[str]
 ) -> Iterator[Contestant]:
-    flags = flags + (["--storage-mode=durable"] if setup.is_durable else [])
+    if setup.is_durable:  # As the peer is set up.
+        flags = ["--storage-mode=durable", "--storage-fsync=everysec", *flags]
     with tempfile.TemporaryDirectory() as folder:
         if setup.nodes:
             servers = start_ring(arguments, root, nodes=setup.nodes, flags=flags)

@@ -130,7 +130,7 @@ def measure(servers: Contestant, ports: list[int], case: Case, size: int) -> Res
 
 def measure_ring(arguments: argparse.Namespace, mode: str, case: Case, size: int) -> Result:
     flags = ["--server-threads=1", "--memory-maxmemory=" + arguments.maxmemory]
-    flags += ["--storage-mode=durable"] if mode == "durable" else []
+    flags += ["--storage-mode=durable", "--storage-fsync=everysec"] if mode == "durable" else []
     with start_ring(arguments, ROOT, flags=flags) as ring:
         leader = primary_of(ring)
         ports = [leader] + [port for port in ring.ports if port != leader]

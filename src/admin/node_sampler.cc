@@ -43,6 +43,7 @@ constexpr SampledField kSampledFields[] = {
     {"storage_is_damaged", "disk_is_damaged"},
     {"storage_is_stuck", "disk_is_stuck"},
     {"storage_writes_delayed", "disk_delays_writes"},
+    {"storage_sync_usec", "disk_sync_us"},
     {"storage_cold_keys", "cold_keys"},
     {"storage_values_read", "disk_reads", true},
     {"async_loading", "is_reading_disk"},

@@ -36,6 +36,7 @@ void add_storage(Storage& storage, const WriteLog::Figures& log, Section& s) {
   s.add("storage_appended_bytes", log.appended_bytes);
   s.add("storage_batches", log.batches);
   s.add("storage_syncs", log.syncs);
+  s.add("storage_sync_usec", storage.sync_us());
   s.add("storage_failures", log.failures);
   const Scrubber::Figures scrubbed = storage.scrubber().figures();
   s.add("storage_scrubs", scrubbed.scrubs);

@@ -385,12 +385,14 @@ void add_storage_rows(std::vector<ConfigRow>& rows, Config& config) {
        {.name = "storage.fsync",
         .alias = "appendfsync",
         .shape = one_of(kFsyncNames),
-        .fallback = "everysec",
+        .fallback = "always",
         .change = ConfigChange::kLive,
         .number = bind(storage.fsync),
-        .doc = "What an acknowledged write survives. always: a power loss; the reply waits for a "
-               "sync, which clients share. everysec: a power loss, except for the last second. no: "
-               "a crash of the process."},
+        .doc =
+            "What an acknowledged write survives. always: a power loss; the reply waits for a "
+            "sync, which clients share. everysec: a power loss, except for the last second. no: "
+            "a crash of the process. With a redis.conf, or with the flags --appendonly or --save, "
+            "the default is Redis' everysec."},
        {.name = "storage.await_write",
         .shape = flag(),
         .fallback = "yes",

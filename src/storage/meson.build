@@ -9,6 +9,7 @@ dyno_storage_sources = files(
   'storage_damage.cc',
   'storage_ring.cc',
   'swapped_databases.cc',
+  'sync_probe.cc',
 )
 subdir('host')
 subdir('log')

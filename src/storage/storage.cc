@@ -20,6 +20,7 @@
 #include "src/storage/host/store_options.h"
 #include "src/storage/log/record_names.h"
 #include "src/storage/swapped_databases.h"
+#include "src/storage/sync_probe.h"
 
 namespace dyno {
 namespace {
@@ -172,6 +173,7 @@ std::string Storage::open(int64_t started_ms) {
   if (why.empty()) why = read_clock_and_flushes();
   if (why.empty() && is_alone()) why = read_heat();
   if (!why.empty()) return "storage: " + options.path + ": " + why;
+  probe_syncs();
   FormatIdentity::Texts identities{
       identity_of(context_.config, kFormatWithStreams),
       identity_of(context_.config, kFormatWithDatabases), [this](uint32_t types, bool has_further) {
@@ -192,6 +194,23 @@ std::string Storage::open(int64_t started_ms) {
   if (why.empty()) why = open_ring_records();
   if (why.empty()) why = keep_functions(store_, *log_);
   return why.empty() ? why : "storage: " + options.path + ": " + why;
+}
+
+void Storage::probe_syncs() {
+  const Config::Storage& settings = context_.config.storage;
+  if (settings.fsync.load() != StorageFsync::kAlways) return;
+  // The log reports a disk that fails.
+  sync_us_ = measure_sync_us(settings.path.get()).value_or(0);
+  if (sync_us_ < kSlowDiskSyncUs) return;
+  context_.log.write(LogLevel::kWarning,
+                     "the disk syncs slowly, and each write waits for that: use pipelines, more "
+                     "clients or a faster disk, or set storage.fsync = everysec",
+                     {{"sync_ms", std::to_string(sync_us_ / kMicrosPerMs)},
+                      {"writes_per_second_of_one_client", std::to_string(1'000'000 / sync_us_)}});
+}
+
+int64_t Storage::sync_us() const {
+  return context_.config.storage.fsync.load() == StorageFsync::kAlways ? sync_us_ : 0;
 }
 
 void Storage::log_unreachable_keys() {

@@ -114,6 +114,8 @@ class Storage {
   [[nodiscard]] const WarmUp& warm_up() const { return *warm_up_; }
   [[nodiscard]] const Scrubber& scrubber() const { return *scrubber_; }
   [[nodiscard]] WriteLog::Figures log_figures() const { return log_->figures(); }
+  // As measured at the start; 0 unless replies have waited for syncs then, and do now.
+  [[nodiscard]] int64_t sync_us() const;
   [[nodiscard]] RocksStore::Figures store_figures() const { return store_.figures(); }
   [[nodiscard]] uint64_t refused_records() const { return store_.refused_records(); }
 
@@ -195,6 +197,7 @@ class Storage {
   void follow_maxmemory();
   void shorten_log();
   void log_unreachable_keys();
+  void probe_syncs();
   [[nodiscard]] bool has_much_to_reclaim(bool is_idle);
   [[nodiscard]] bool files_dwarf_data() const;
   void compact();
@@ -221,6 +224,7 @@ class Storage {
   std::unique_ptr<Scrubber> scrubber_;
   std::unique_ptr<Snapshots> snapshots_;
   SlotHeat heat_;
+  int64_t sync_us_ = 0;
   Kept kept_;
   StoredLogs stored_logs_;
   std::unique_ptr<RestoreDetector> restores_;

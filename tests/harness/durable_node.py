@@ -32,7 +32,8 @@ class Node:
 
     def __init__(self, fsync="always", options=(), path=None, mode="durable"):
         self.mode = mode
-        self.options = ["--storage-fsync", fsync, "--server-threads", "2"] + list(options)
+        self.options = [] if fsync == "default" else ["--storage-fsync", fsync]
+        self.options += ["--server-threads", "2", *options]
         if fsync == "everysec":  # Tests choose it to have replies that do not wait for the disk.
             self.options.insert(0, "--storage-await-write=no")
         self.root = tempfile.mkdtemp(prefix="dyno-durable-")

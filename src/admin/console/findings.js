@@ -80,8 +80,8 @@ function commit_brake(ring, node) {
 }
 
 function node_brakes(ring, node) {
-  const { cores, cores_max, threads, disk_delays_writes, disk_reads, executed, evictions } =
-    node.figures;
+  const { cores, cores_max, threads, executed, evictions } = node.figures;
+  const { disk_delays_writes, disk_sync_us, disk_reads } = node.figures;
   const usable = Math.min(cores_max, threads);
   const care = text => ({ tone: 'care', node, text });
   return [
@@ -89,6 +89,8 @@ function node_brakes(ring, node) {
     cores > 0.85 * usable &&
       care(`keeps ${digits(cores, 2)} of its ${counted(usable, 'processor')} busy.`),
     disk_delays_writes > 0 && care('slows its writes, since compaction does not keep up.'),
+    disk_sync_us >= 5000 && care(`takes ${micros(disk_sync_us)} to sync its disk, so a client ` +
+      `that waits for each reply makes at most ${rate(1e6 / disk_sync_us)} writes a second.`),
     disk_reads > 10 + 0.1 * executed && care(`reads ${rate(disk_reads)} values a second from ` +
       'disk: what is in use does not fit in memory.'),
     evictions > 10 + 0.1 * executed && care(`evicts ${rate(evictions)} keys a second.`),

@@ -229,6 +229,11 @@ Translation RedisTranslator::end_source(const Config& config, const ConfigPlaces
   Translation out;
   listen_.apply(config.client, redis_dir(config, places), out);
   adds_to_save_rules_ = false;
+  const bool persists_as_redis =
+      !file_.empty() || names_append_only_ || (save_place_ && !places.contains("storage.mode"));
+  if (persists_as_redis && !places.contains("storage.fsync")) {
+    out.set(file_.empty() ? "as in Redis" : file_, "storage.fsync", "everysec");
+  }
   return out;
 }
 

@@ -75,7 +75,7 @@ def debians_file_starts_a_daemon(folder):
 def appendonly_survives_a_kill(folder):
     port = free_port()
     words = ["redis-server", "--save", "", "--appendonly", "yes", "--loglevel warning"]
-    words += ["--appendfsync", "everysec", "--port", port, "--bind", "127.0.0.1", "127.0.0.2"]
+    words += ["--port", port, "--bind", "127.0.0.1", "127.0.0.2"]
     process = start(folder, port, *words)
     with resp_client.Client(port, "127.0.0.2") as client:
         for _ in range(300):
@@ -85,6 +85,7 @@ def appendonly_survives_a_kill(folder):
     start(folder, port, *words)
     same(call(port, "GET", "kept"), b"300")
     same(call(port, "CONFIG", "GET", "appendonly")[1], b"yes")
+    same(call(port, "CONFIG", "GET", "appendfsync")[1], b"everysec")
 
 
 def a_file_without_save_keeps_its_data_as_in_redis(folder):
@@ -134,10 +135,13 @@ def users_includes_and_a_rewrite(folder):
     password = ['two "words"']
     with resp_client.Client(port) as client:
         client.must("CONFIG", "SET", "maxmemory", "2gb", "maxclients", 60, "requirepass", *password)
+        same(client.must("CONFIG", "GET", "appendfsync")[1], b"everysec")
+        client.must("CONFIG", "SET", "appendfsync", "always")
         client.must("CONFIG", "REWRITE")
     folder.stop(process)
     require(folder.read("redis.conf").startswith(mine + "# Generated"), folder.read("redis.conf"))
     start(folder, port, "redis.conf")
+    same(call(port, "CONFIG", "GET", "appendfsync", password=password)[1], b"always")
     for name, value in ("maxmemory", 2 << 30), ("maxclients", 60), ("timeout", 7):
         same(int(call(port, "CONFIG", "GET", name, password=password)[1]), value, name)
 

@@ -46,9 +46,10 @@ def cases(long):
     yield "space of a flush", durable_data.space_of_a_flush_comes_back_after_a_restart
     for fsync, count in kills.items():
         yield "kills at " + fsync, durable_crash.crash_cycles, fsync, count, 11
-    for fsync in "always", "everysec", "no":
+    for fsync, loses in ("default", False), ("everysec", True), ("no", True):
         cycles = 50 if long else 3
-        yield "power lost at " + fsync, durable_crash.power_cycles, fsync, cycles, fsync != "always"
+        yield "power lost at " + fsync, durable_crash.power_cycles, fsync, cycles, loses
+    yield "slow syncs are told", durable_crash.slow_syncs_are_told
     yield "power lost: the control", durable_crash.replies_before_the_sync_are_found
     if long:
         # Files and compactions all the time.

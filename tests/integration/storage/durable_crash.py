@@ -7,13 +7,14 @@ taken effect.
 """
 
 import random
+import re
 import threading
 import time
 
 import resp_client
 from durable_node import Node
-from slow_disk import lose_power, volatile_logs
-from tally import require
+from slow_disk import lose_power, slow_syncs, volatile_logs
+from tally import require, same
 
 GONE = (OSError, resp_client.Closed)
 GROUP = 12  # Keys of one MSET or MULTI.
@@ -168,6 +169,15 @@ def power_cycles(fsync, cycles, loses):
 
     with volatile_logs(sync_ms=2):
         crash_cycles(fsync, cycles, 13, end=end, loses=loses)
+
+
+def slow_syncs_are_told():
+    with slow_syncs(20), Node(fsync="default") as node, node.client() as client:
+        rate = re.search(r"disk syncs slowly.*writes_per_second_of_one_client\W+(\d+)", node.log())
+        require(rate and int(rate[1]) <= 50, node.log())
+        require(int(resp_client.info(client, "persistence")["storage_sync_usec"]) >= 20_000, "INFO")
+        client.must("CONFIG", "SET", "appendfsync", "everysec")
+        same(resp_client.info(client, "persistence")["storage_sync_usec"], "0")
 
 
 def replies_before_the_sync_are_found():
