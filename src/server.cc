@@ -262,6 +262,7 @@ int Server::run(Daemon& daemon) {
   if (!error) error = open_disks();
   if (!error) error = index_keeper_->start();
   if (!error) error = open_catalog();
+  if (!error && disks_.storage() != nullptr) disks_.storage()->probe_syncs();
   if (!error && !may_open_peer_port()) return kExitBadConfig;
   if (!error) error = listener_.listen(config_.client.listen.get());
   if (!error) error = open_tls();

@@ -280,8 +280,10 @@ void IndexKeeper::note_flush(const Session& session, const CommandSpec& spec) {
   // Else it is a part of the ring's flush, which may yet fail: see drop_all().
   const bool is_whole = ring == nullptr || (is_inner && (catalog() || !session.is_forwarded));
   if (!is_whole || (session.db != 0 && spec.name != "FLUSHALL")) return;
-  if (catalog() == nullptr || !HeldPublications::is_holding()) return clear();
-  // The transaction may yet be undone.
+  // A transaction that also changes the catalog builds on the flush, and is not undone there.
+  const bool has_turn = static_cast<const Client&>(session).catalog_turn != nullptr;
+  if (catalog() == nullptr || !HeldPublications::is_holding() || has_turn) return clear();
+  // Any other may yet be.
   const auto floors = std::make_shared<Floors>();
   catalog()->change([floors](Catalog& shared) { *floors = floors_of_all(shared); });
   HeldPublications::send([this, floors] {

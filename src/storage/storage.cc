@@ -173,7 +173,6 @@ std::string Storage::open(int64_t started_ms) {
   if (why.empty()) why = read_clock_and_flushes();
   if (why.empty() && is_alone()) why = read_heat();
   if (!why.empty()) return "storage: " + options.path + ": " + why;
-  probe_syncs();
   FormatIdentity::Texts identities{
       identity_of(context_.config, kFormatWithStreams),
       identity_of(context_.config, kFormatWithDatabases), [this](uint32_t types, bool has_further) {
@@ -210,7 +209,7 @@ void Storage::probe_syncs() {
 }
 
 int64_t Storage::sync_us() const {
-  return context_.config.storage.fsync.load() == StorageFsync::kAlways ? sync_us_ : 0;
+  return context_.config.storage.fsync.load() == StorageFsync::kAlways ? sync_us_.load() : 0;
 }
 
 void Storage::log_unreachable_keys() {

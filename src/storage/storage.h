@@ -58,6 +58,8 @@ class Storage {
   [[nodiscard]] ValueStore& values() { return *values_; }
   // Starts to write and to read back.
   void start(Spill& spill);
+  // Once the settings are those of the ring. Warns if replies will wait long for the disk.
+  void probe_syncs();
   // Why the data does not belong to this node of a ring; empty if it does. REQUIRES: all is read.
   [[nodiscard]] std::string look_for_strangers() const;
   // The single node has become a ring of one, whose data this is.
@@ -197,7 +199,6 @@ class Storage {
   void follow_maxmemory();
   void shorten_log();
   void log_unreachable_keys();
-  void probe_syncs();
   [[nodiscard]] bool has_much_to_reclaim(bool is_idle);
   [[nodiscard]] bool files_dwarf_data() const;
   void compact();
@@ -224,7 +225,7 @@ class Storage {
   std::unique_ptr<Scrubber> scrubber_;
   std::unique_ptr<Snapshots> snapshots_;
   SlotHeat heat_;
-  int64_t sync_us_ = 0;
+  std::atomic<int64_t> sync_us_{0};
   Kept kept_;
   StoredLogs stored_logs_;
   std::unique_ptr<RestoreDetector> restores_;

@@ -95,7 +95,7 @@ std::vector<SharedEntry> LogRecords::restore(KeptLog* kept, RaftLog* log) {
     }
   }
   last_written_ = stored_ = log->last();
-  if (log->last() < state.last || state.survival != disk_->survival()) {
+  if (log->last() < state.last || !disk_->has_survived(state.survival)) {
     state.election.has_forgotten = state.has_lost = true;
     state.is_caught_up = false;
   }

@@ -47,6 +47,8 @@ class RaftDisk {
   // A text that is stored with the log. If it is the same after a restart, nothing is lost that
   // has() has confirmed. At `everysec`, for example, a reboot changes it.
   [[nodiscard]] virtual std::string survival() = 0;
+  // Of such a text from an earlier process, whose settings may have been others.
+  [[nodiscard]] virtual bool has_survived(const std::string& text) { return text == survival(); }
 };
 
 struct KeptState {

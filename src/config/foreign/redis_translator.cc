@@ -231,9 +231,7 @@ Translation RedisTranslator::end_source(const Config& config, const ConfigPlaces
   adds_to_save_rules_ = false;
   const bool persists_as_redis =
       !file_.empty() || names_append_only_ || (save_place_ && !places.contains("storage.mode"));
-  if (persists_as_redis && !places.contains("storage.fsync")) {
-    out.set(file_.empty() ? "as in Redis" : file_, "storage.fsync", "everysec");
-  }
+  if (persists_as_redis) out.defaults.emplace_back("storage.fsync", "everysec");
   return out;
 }
 

@@ -31,6 +31,8 @@ struct Translation {
 
   std::vector<TranslatedSetting> settings;  // A later one wins.
   std::vector<std::string> errors;          // Each begins with its place.
+  // By name, those that the other program has. Their texts are literals.
+  std::vector<std::pair<std::string_view, std::string_view>> defaults;
   std::vector<std::string> notices;
   std::vector<std::string> ignored;  // Names of what has no meaning here.
   bool lacks_seeds = false;          // Florida has them, and was not asked.

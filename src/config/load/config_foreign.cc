@@ -93,6 +93,11 @@ void ConfigTable::load_translation(const Translation& translation, ConfigLoad& l
   for (const std::string& error : translation.errors) load.errors += error + "\n";
   load.notices.insert(load.notices.end(), translation.notices.begin(), translation.notices.end());
   load.ignored.insert(load.ignored.end(), translation.ignored.begin(), translation.ignored.end());
+  for (const auto& [name, text] : translation.defaults) {
+    ConfigRow& row = *std::ranges::find(rows_, name, &ConfigRow::name);
+    row.fallback = text;
+    if (!load.places.contains(row.name)) write(row, parse(row, text, "").value);
+  }
   for (const auto& [place, name, text, words] : translation.settings) {
     const ConfigRow* const row = find(name);
     if (row == nullptr) {

@@ -269,7 +269,7 @@ void CatalogKeeper::conclude() {
   has_leases_ = exchange_.quorum().has_voters() && needs_leaders_(*view) &&
                 std::ranges::count_if(ring_.topology()->dcs(), has_owners) == 1;
   const bool keeps_lease = has_leases_ && contents_->guards_users();
-  if (!contents_->guards_users()) open_edition_ = catalog_.edition();
+  if (exchange_.has_heard() && !contents_->guards_users()) open_edition_ = catalog_.edition();
   // The first may request the turn, and the second gives it to a client.
   for (int round = 0; round < 2; ++round) {
     advance_turn(now, *view);

@@ -26,4 +26,8 @@ std::string NodeRaftDisk::survival() {
   return boot_.empty() ? process_ : files_ + " " + boot_;
 }
 
+bool NodeRaftDisk::has_survived(const std::string& text) {
+  return !files_.empty() && (text == files_ || (!boot_.empty() && text == files_ + " " + boot_));
+}
+
 }  // namespace dyno

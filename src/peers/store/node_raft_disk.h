@@ -26,6 +26,7 @@ class NodeRaftDisk final : public RaftDisk {
   }
   [[nodiscard]] uint64_t recoveries() override;
   [[nodiscard]] std::string survival() override;
+  [[nodiscard]] bool has_survived(const std::string& text) override;
 
  private:
   WriteLog& log_;

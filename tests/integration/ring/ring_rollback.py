@@ -228,6 +228,14 @@ class IntactTest(RollbackCase):
     def test_nor_at_a_node_that_always_syncs(self):
         self.restart_in_all_ways("always")
 
+    def test_a_restart_with_another_fsync_forgets_nothing(self):
+        with restored_ring("everysec") as ring:
+            lock = ring.take_lock()
+            ring.kill(ring.behind)
+            ring.options.remove("--storage-fsync=everysec")
+            ring.lose_both()
+            self.assert_trusted(ring, lock)
+
     def test_a_log_that_has_moved_to_the_data_files_is_remembered(self):
         with restored_ring() as ring:
             lock = ring.take_lock()

@@ -472,6 +472,8 @@ class Failures(unittest.TestCase):
                 self.assertIsInstance(client.call("FLUSHALL"), Error)
                 client.must("CONFIG", "SET", "min-replicas-to-write", 0)
                 self.assertEqual(client.must("FT._LIST"), [b"i"])
+                anew = client.pipeline([("MULTI",), ("FLUSHALL",), NUMBERS, ("EXEC",)])
+                self.assertEqual(anew[-1], [b"OK", b"OK"])
                 ring.pause(*ring.nodes[1:])
                 self.assertIsInstance(client.call("FLUSHALL"), Error)
                 self.assertEqual(client.must("FT._LIST"), [b"i"])

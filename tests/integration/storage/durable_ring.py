@@ -25,7 +25,8 @@ UNHELD = "--storage-await-write=no"  # The write that meets a full disk is answe
 
 class DurableRing(DiskRing):
     def __init__(self, fsync, level, more=(), **shape):
-        options = ["--storage-mode=durable", "--storage-fsync=" + fsync, *more]
+        chosen = [] if fsync == "default" else ["--storage-fsync=" + fsync]
+        options = ["--storage-mode=durable", *chosen, *more]
         options += ["--ring-read-consistency=" + level, "--ring-write-consistency=" + level]
         super().__init__(options=options, **shape)
 
@@ -214,7 +215,7 @@ def one_cannot_read_its_files():
 def all_lose_power(cycles):
     """Any two racks have what a quorum has answered: the third does not come back in time."""
     acked = {}
-    with volatile_logs(sync_ms=20), ring("always", "dc_quorum") as three:
+    with volatile_logs(sync_ms=20), ring("default", "dc_quorum") as three:
         for cycle in range(cycles):
             with Load(three.nodes, 10 * cycle, acked, writers=10) as load:
                 time.sleep(0.7)
