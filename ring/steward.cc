@@ -27,6 +27,19 @@ bool has_primaries_for(const View& view, NodeIndex node) {
   });
 }
 
+// The sum over the node's groups; 0 unless each has a leader that serves.
+uint64_t terms_of_leaders(const SharedView& view, NodeIndex node) {
+  if (view == nullptr || view->leaders == nullptr) return 0;
+  const Leaders& leaders = *view->leaders;
+  uint64_t terms = 0;
+  for (size_t i = 0; i < leaders.by_group.size(); ++i) {
+    if (!leaders.groups->all()[i].has(node)) continue;
+    if (leaders.by_group[i].node == kNoNode) return 0;
+    terms += leaders.by_group[i].term;
+  }
+  return terms;
+}
+
 }  // namespace
 
 Steward::Steward(const Topology& topology, NodeIndex self, uint32_t incarnation,
@@ -437,7 +450,7 @@ void Steward::look_at_all(Now now) {
   for (const NodeIndex node : members_.absence.missing().nodes) {
     data_.gaps.misses_node();
     if (topology_.same_dc(node, self_) && topology_.overlap(self_, node))
-      data_.gaps.misses_replica();
+      data_.gaps.misses_replica(terms_of_leaders(view_, self_));
   }
   if (consensus_.is_sound()) data_.gaps.logs_are_sound();
   data_.count_awaited(store_.clock.clock());

@@ -63,14 +63,17 @@ QuorumHistory::QuorumHistory(const Ledger& ledger, std::string key,
 
 std::vector<const Moment*> QuorumHistory::moments_of(const Op& op) const {
   std::vector<const Moment*> moments;
+  // After a majority has lost data, an earlier run may be committed too.
+  std::map<int64_t, const Moment*> committed;
   for (const Moment& moment : op.moments) {
     if (op.done && moment.order > op.ended_order) break;
-    if (ledger_.commits.contains(moment.run)) return {&moment};
+    const auto commit = ledger_.commits.find(moment.run);
+    if (commit != ledger_.commits.end()) committed.try_emplace(commit->second, &moment);
     // A pop that has waited in vain has run with no reply.
     const bool fits = op.blocks() ? !moment.is_service() : moment.reply == op.reply;
     if (op.done && fits) moments.push_back(&moment);
   }
-  return moments;
+  return committed.empty() ? moments : std::vector{committed.begin()->second};
 }
 
 void QuorumHistory::add(const Op& op) {

@@ -88,6 +88,8 @@ foreach name, args : {
   'futile_gaps': ['--lies', '--seeds', '180'],
   # A node on an old disk merged its old log after it had dropped its data.
   'old_log': ['--seeds', '1254'],
+  # A node came back from a long absence with removed members, since another had been refilling.
+  'slow_refill': ['--seeds', '1100'],
   # A gateway's only neighbour was removed, and its own stream was sent neither way.
   'lone_gateway': ['--seeds', '1309'],
   # A node pulled an expired key, merged its SET from the log later, and kept it without a deadline.

@@ -56,6 +56,7 @@ void Gaps::begin_anew() {
   if (unpulled_.empty()) {
     completes_.clear();
     has_missed_ = has_missed_replica_ = false;
+    led_in_ = 0;
   }
   for (NodeIndex node : topology_.node(self_).sharers) {
     if (topology_.same_dc(node, self_)) unpulled_.insert(node);
@@ -134,7 +135,10 @@ void Gaps::settle_fresh(bool are_unlogged) {
   }
 }
 
-void Gaps::misses_replica() {
+void Gaps::misses_replica(uint64_t terms) {
+  if (led_in_ == 0 && !has_missed_replica_) led_in_ = terms;
+  if (terms != 0 && terms == led_in_) return;
+  led_in_ = 0;
   has_missed_replica_ = true;
   settle_fresh(/*are_unlogged=*/false);
 }
@@ -216,9 +220,9 @@ DropLimits Gaps::droppable(Stamp limit, Stamp known) const {
 GapList Gaps::list() const {
   // Until a node is missed, those without an end move with every heartbeat, and nobody needs them.
   Opens all = has_missed_ ? unfilled() : Opens();
-  for (const Opens* gaps : {&fresh_, &open_}) {
-    for (const auto& [node, open] : *gaps) add(open, &all);
-  }
+  for (const auto& [node, open] : fresh_) add(open, &all);
+  for (auto& [node, open] : all) open.is_unlogged = led_in_ != 0;
+  for (const auto& [node, open] : open_) add(open, &all);
   GapList list;
   for (const auto& [node, open] : all) list.gaps.push_back(open.gap);
   for (const auto& [node, open] : all) {

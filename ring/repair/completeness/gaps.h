@@ -31,7 +31,8 @@
 //    were written there.
 // 10. A gap of rule 1 has nothing that a log has committed, if the node's members are sound again
 //    before it misses a replica: no election can have done without that one. Rule 4 then holds only
-//    for keys with writes that have gone past the logs.
+//    for keys with writes that have gone past the logs. The same goes if its groups have leaders
+//    when it misses the replica, for as long as those stay: they have all that is committed.
 #pragma once
 
 #include <functional>
@@ -61,8 +62,8 @@ class Gaps {
   void heard_complete(NodeIndex from, Stamp complete);
   void misses_node() { has_missed_ = true; }
   void filled(Stamp clock);
-  // Rule 10.
-  void misses_replica();
+  // Rule 10. `terms` is the sum of those of the leaders of its groups; 0 if one has none.
+  void misses_replica(uint64_t terms = 0);
   void logs_are_sound();
   // Rules 2 and 3. `said` replaces the peer's earlier reports. takes_over() is asked of replicas.
   void heard(NodeIndex from, const GapList& said, const std::function<bool(NodeIndex)>& takes_over);
@@ -130,6 +131,7 @@ class Gaps {
   // For rule 10: this process has opened them, and has missed no replica since.
   Opens fresh_;
   bool has_missed_replica_ = false;
+  uint64_t led_in_ = 0;  // It has missed one, but only while these terms have lasted.
 
   Opens open_;
   std::map<NodeIndex, Report> reported_;  // Towards this node, by the peer that has it.

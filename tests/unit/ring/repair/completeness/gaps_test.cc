@@ -203,6 +203,24 @@ TEST_CASE("a gap has no writes of logs that became sound before a replica was mi
     own.misses_replica();
     own.filled(200);
   }
+  SUBCASE("missed during the fill, under leaders that stay") {
+    own.misses_node();
+    own.misses_replica(/*terms=*/7);
+    CHECK(limits_at(topology, kAway, own) == DropLimits{.limit = 900, .unlogged_after = 100});
+    own.filled(200);
+    own.misses_replica(/*terms=*/7);
+    expected = {.limit = 900, .unlogged_after = 100};
+  }
+  SUBCASE("missed under leaders that do not stay") {
+    own.misses_replica(/*terms=*/7);
+    own.filled(200);
+    own.misses_replica(/*terms=*/8);
+  }
+  SUBCASE("missed before there are leaders") {
+    own.misses_replica();
+    own.misses_replica(/*terms=*/7);
+    own.filled(200);
+  }
   SUBCASE("missed after it") {
     own.filled(200);
     own.misses_replica();
