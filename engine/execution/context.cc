@@ -236,6 +236,10 @@ void Key::record(Effect effect) {
   if (effect.kind >= EffectKind::kPart) effect.type = type();
   EffectTap::recording = this;
   context_.effects->record(effect);
+  // A transaction's undo log may have read the value from the disk, and so moved the key.
+  if (effect.kind == EffectKind::kErase && word_ != nullptr && context_.keyspace.has_cold_keys())
+      [[unlikely]]
+    find();
 }
 
 void Key::record_parts(EffectKind kind, std::string_view element, std::string_view value,

@@ -142,6 +142,7 @@ void UndoLog::will_put(Key& key, Type type) {
 
 void UndoLog::will_replace(Key& key) {
   will_overwrite(key.db(), key.name(), key.context().now_ms);
+  key.find();  // Reading its value from the disk may have moved it.
 }
 
 void UndoLog::will_overwrite(int db, std::string_view name, int64_t now_ms) {
