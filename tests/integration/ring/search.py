@@ -23,11 +23,13 @@ NUMBERS = "FT.CREATE", "i", "PREFIX", 1, "k", "SCHEMA", "n", "NUMERIC", "t", "TA
 PASSING = b"TRYAGAIN", b"CLUSTERDOWN", b"LOADING", b"NOQUORUM", b"NOREPLICAS"
 
 
-def models(client, seed=1):
+def models(client, seed=1, awaits_scan=False):
     made = [Model(name, name == "j", random.Random(seed)) for name in "hj"]
     for model in made:
         model.change(client, 100)
         client.must(*model.create())
+        if awaits_scan:
+            model.check(client, 1)
         model.change(client, 100)
     return made
 

@@ -78,7 +78,8 @@ class OneNode(unittest.TestCase):
     def test_documents_of_all_kinds_come_from_the_files(self):
         with Node("everysec") as node:
             with node.client() as client:
-                made = models(client)
+                # A key that changes ahead of the scan is saved twice, and counted twice.
+                made = models(client, awaits_scan=True)
                 for model in made:
                     model.check(client, 1)
             node.shut_down()
