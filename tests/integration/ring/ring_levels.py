@@ -34,7 +34,7 @@ class DefaultsTest(unittest.TestCase):
 
 class FarRacksTest(unittest.TestCase):
     def test_a_quorum_write_takes_few_round_trips(self):
-        round_trip = 0.4
+        round_trip = 0.2  # A leader needs answers well within its lease of 450 ms.
         options = ["--ring-write-consistency=dc_quorum", "--ring-timeout=20s"]
         with Ring(options=options, route=lambda _, node: HeldLink(node.peer)) as ring:
             for link in ring.links.values():
