@@ -34,6 +34,8 @@ constexpr std::string_view kUnfinished = ".new";
 constexpr std::string_view kReplaced = ".old";
 // How long a snapshot waits for earlier writes.
 constexpr int64_t kSnapshotDrainMs = 10'000;
+// And how long for a disk that has failed: somebody may just have made room on it.
+constexpr int64_t kSnapshotRecoveryMs = 2'000;
 
 // For file systems that cannot exchange two names, such as NFS. A crash in between leaves the old
 // snapshot under a hidden name.
@@ -190,7 +192,8 @@ std::string Snapshots::run(std::string_view name, SnapshotPart* part) {
 std::string Snapshots::drain() {
   // Otherwise the copy of a node that has just been filled would count as older than any other.
   writes_.append_known();
-  const bool is_written = !writes_.is_failing() && writes_.drain(kSnapshotDrainMs);
+  bool is_written = !writes_.is_failing() && writes_.drain(kSnapshotDrainMs);
+  if (!is_written && writes_.has_failed()) is_written = writes_.drain(kSnapshotRecoveryMs);
   return is_written ? "" : "the disk does not take what was written";
 }
 

@@ -283,7 +283,6 @@ class Failures(unittest.TestCase):
             limit_files(full, 100)
             self.assert_refused(ring, asked, "failed at %s: " % address(full))
             limit_files(full, resource.RLIM_INFINITY)
-            ring.await_true("it recovers", lambda: not ring.figure(full, "storage_failing_since"))
             ring.await_normal(ring.nodes)
             self.assertEqual(ring.take(asked, "s"), [asked, full])
 

@@ -137,7 +137,12 @@ def snapshot_on_a_full_disk():
         limit_files(node, 2000)
         require(isinstance(client.call("SAVE"), resp_client.Error), "it has saved")
         limit_files(node, resource.RLIM_INFINITY)
-        node.await_true("it saves", lambda: client.call("SAVE") == b"OK", seconds=30)
+        same(client.call("SAVE"), b"OK")
+        limit_files(node, 100)
+        client.must("SET", "k", "v")
+        node.await_true("it fails", lambda: node.info()["aof_last_write_status"] == "err")
+        limit_files(node, resource.RLIM_INFINITY)
+        same(client.call("SAVE"), b"OK")
 
 
 def shutdown_on_a_full_disk():
