@@ -62,7 +62,7 @@ void StaleDataPurge::wait_for_donors(Now now) {
   if (!can_replace && now.mono_us < drops_anyway_us_) return;
   if (!can_replace && is_orphan) return lower_horizon();
   spared_ = can_replace ? SlotSet() : completeness.best_slots();
-  limits_ = data_.gaps.droppable(until_, completeness.known());
+  limits_ = data_.gaps.droppable(until_, completeness.known(), completeness.donors(peers, until_));
   limits_.unlogged_after = std::min(limits_.unlogged_after, completeness.unlogged_after());
   move(Phase::kWaiting, Phase::kDropping);
   claims_.disclaim();

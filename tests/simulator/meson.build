@@ -90,6 +90,12 @@ foreach name, args : {
   'old_log': ['--seeds', '1254'],
   # A node came back from a long absence with removed members, since another had been refilling.
   'slow_refill': ['--seeds', '1100'],
+  # A data center kept a removed member for a gap of one far node, although another had none.
+  'far_gap': ['--seeds', '1971'],
+  # A node that was cut off just after its start kept popped elements for a gap that had closed.
+  'closed_gap': ['--seeds', '1977'],
+  # Two members with dirty keys distrusted the third for the horizon of a node with other keys.
+  'foreign_horizon': ['--seeds', '2610'],
   # A gateway's only neighbour was removed, and its own stream was sent neither way.
   'lone_gateway': ['--seeds', '1309'],
   # A node pulled an expired key, merged its SET from the log later, and kept it without a deadline.

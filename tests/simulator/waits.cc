@@ -79,10 +79,10 @@ void World::end_wait(NodeIndex node, uint64_t id) {
   if (!wait->second.waiter->takes_only_local) {
     const std::string& key = ledger_.ops.at(id).keys.front();
     const auto is_alive = [](const auto& cell) { return cell.second.alive; };
-    // No pop may take an element while a transaction has locked its key.
     const Token token = token_of(key, NodeEngine::kHashSeed);
     const bool is_locked = routed_ && routed_->at(node).table().is_locked(token);
-    if (!is_locked && std::ranges::any_of(process.engine->held(key).cells, is_alive)) {
+    if (std::ranges::any_of(process.engine->held(key).cells, is_alive) &&
+        !(is_locked && exempt<"pop timed out beside an element: a transaction has locked it">())) {
       fail("request " + std::to_string(id) + " waited in vain beside an element of " + key, key);
     }
   }

@@ -24,6 +24,8 @@ void Completeness::follow() {
   std::erase_if(peers_, is_former);
   std::erase_if(donors_, is_former);
   std::erase_if(births_, is_former);
+  // Keys have moved, so any earlier horizon may concern any peer.
+  reported_ = {{self_, horizon_}};
   awaited_by_all_.clear();
   for (NodeIndex node : sharers) {
     peers_[node];
@@ -64,14 +66,15 @@ void Completeness::joins(Stamp clock) {
   if (joined_ == kAll) joined_ = std::max(clock, horizon_);
 }
 
-void Completeness::raise_horizon(Stamp horizon) {
+void Completeness::raise_horizon(NodeIndex reporter, Stamp horizon) {
+  reported_[reporter] = std::max(reported_[reporter], horizon);
   horizon_ = std::max(horizon_, horizon);
   const bool is_given_up = horizon_ > fresh_until() && !takes_part();
   if (is_given_up && !is_planted(PlantedFault::kTrustsGivenUp)) limit_sound(fresh_until());
 }
 
 void Completeness::set_horizon(Stamp horizon, Stamp known_by_all) {
-  raise_horizon(horizon);
+  raise_horizon(self_, horizon);
   own_horizon_ = std::max(own_horizon_, horizon);
   known_by_all_ = std::max(known_by_all_, known_by_all);
   std::erase_if(inherited_, [this](const auto& entry) { return entry.second <= own_horizon_; });
@@ -81,7 +84,7 @@ void Completeness::heard(NodeIndex node, Said said) {
   auto found = peers_.find(node);
   if (found == peers_.end()) return void(strangers_[node] = std::move(said));
   if (said.sources.nodes.empty()) said.sources.nodes.push_back({node, said.horizon});
-  raise_horizon(said.horizon);
+  raise_horizon(node, said.horizon);
   if (!awaited_by_all_.contains(node) || is_planted(PlantedFault::kBelievesGivenUp))
     said.sound_until = kAll;
   Peer& peer = found->second = {true, std::move(said)};
@@ -105,7 +108,7 @@ void Completeness::borrow_from(NodeIndex node) {
 }
 
 void Completeness::heard_horizon(NodeIndex node, Stamp horizon) {
-  if (peers_.contains(node)) raise_horizon(horizon);
+  if (peers_.contains(node)) raise_horizon(node, horizon);
 }
 
 void Completeness::peer_seen(NodeIndex node) {
@@ -132,12 +135,12 @@ void Completeness::filled_from(NodeIndex node, Supply supply) {
 
 Stamp Completeness::close_holes() {
   has_holes_ = false;
-  std::map<NodeIndex, Stamp> donors = donors_;
-  std::erase_if(donors, [this](const auto& donor) {
+  std::map<NodeIndex, Stamp> left = donors_;
+  std::erase_if(left, [this](const auto& donor) {
     const Peer& peer = peers_.at(donor.first);
     return !peer.has_spoken || lacks_own_data(peer);
   });
-  return best_for_all_keys<std::greater<>>(topology_, self_, donors).value_or(0);
+  return best_for_all_keys<std::greater<>>(topology_, self_, left).value_or(0);
 }
 
 std::pair<Stamp, Stamp> Completeness::inheritance() const {
@@ -188,11 +191,21 @@ void Completeness::limit_sound(Stamp sound) {
   sound_ = std::min(sound_, std::max(sound, known_));
 }
 
+Stamp Completeness::horizon_concerning(NodeIndex peer) const {
+  Stamp latest = 0;
+  for (const auto& [reporter, horizon] : reported_) {
+    if (topology_.overlap(reporter, peer)) latest = std::max(latest, horizon);
+  }
+  return latest;
+}
+
 bool Completeness::trusts(NodeIndex node) const {
   auto found = peers_.find(node);
   if (found == peers_.end() || is_planted(PlantedFault::kTrustsOldData)) return true;
   const auto& [has_spoken, said] = found->second;
-  return has_spoken && said.sound >= horizon_ && (takes_part() || said.sound_until >= horizon_);
+  if (!has_spoken) return false;
+  const Stamp sound = takes_part() ? said.sound : std::min(said.sound, said.sound_until);
+  return sound >= horizon_ || (known_ >= horizon_ && sound >= horizon_concerning(node));
 }
 
 bool Completeness::can_fill(NodeIndex node) const {
@@ -217,12 +230,12 @@ Stamp Completeness::reported_horizon() const {
   return latest;
 }
 
-bool Completeness::can_replace(std::vector<NodeIndex> nodes, Stamp limit) const {
+std::vector<NodeIndex> Completeness::donors(std::vector<NodeIndex> nodes, Stamp limit) const {
   std::erase_if(nodes, [&](NodeIndex node) {
     const Peer& peer = peers_.at(node);
     return peer.said.complete < limit || lacks_own_data(peer);
   });
-  return topology_.is_covered(self_, nodes);
+  return nodes;
 }
 
 // A silent owner may have a better copy, unless another has forgotten what this node does not know

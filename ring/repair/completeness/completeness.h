@@ -32,7 +32,8 @@
 //    stale only if it returns with less, or too late.
 // 2. On disk, the horizon is never ahead of the stamp up to which the data is complete.
 // 3. A node pulls nothing from a peer that is not known to be sound up to the largest horizon heard
-//    of, and treats that peer as one that fills its memory.
+//    of, and treats that peer as one that fills its memory. A node that itself has all writes up to
+//    there leaves out the horizons of nodes that share no keys with the peer (rule 7).
 // 4. A node is no sounder than the serving peers that it trusts.
 // 5. A node is as complete as the peers it was filled from were when it began to pull. It reports
 //    their horizon: they may all have restarted, and forgotten it, when a node with old data
@@ -184,8 +185,11 @@ class Completeness {
   [[nodiscard]] Stamp stale_until() const;
   // Rules 6 and 10: this node alone may have later writes that have gone past the logs.
   [[nodiscard]] Stamp unlogged_after() const;
-  // Rule 8: those of the peers that are complete up to the stamp have all keys of this node.
-  [[nodiscard]] bool can_replace(std::vector<NodeIndex> nodes, Stamp limit) const;
+  // Rule 8: those of the peers that are complete up to the stamp; they have all keys of this node.
+  [[nodiscard]] std::vector<NodeIndex> donors(std::vector<NodeIndex> nodes, Stamp limit) const;
+  [[nodiscard]] bool can_replace(std::vector<NodeIndex> nodes, Stamp limit) const {
+    return topology_.is_covered(self_, donors(std::move(nodes), limit));
+  }
   // Rules 9 and 11: the slots with keys of which no other owner has a better copy.
   [[nodiscard]] SlotSet best_slots() const;
   // Rule 12: called before dropped().
@@ -215,7 +219,9 @@ class Completeness {
   void borrow_from(NodeIndex node);
   void admit_gap(Stamp from);
   void limit_sound(Stamp sound);
-  void raise_horizon(Stamp horizon);
+  void raise_horizon(NodeIndex reporter, Stamp horizon);
+  // The largest that a node has reported which shares keys with the peer.
+  [[nodiscard]] Stamp horizon_concerning(NodeIndex peer) const;
   [[nodiscard]] bool takes_part() const { return published_ != 0 && published_ >= horizon_; }
 
   const Topology& topology_;
@@ -225,6 +231,7 @@ class Completeness {
   std::map<NodeIndex, Stamp> donors_;     // How complete each was when it filled this node.
   std::map<NodeIndex, Stamp> inherited_;  // The horizons of rule 5, by the node that reached them.
   std::map<NodeIndex, Stamp> births_;     // Of the data that was pulled, by peer.
+  std::map<NodeIndex, Stamp> reported_;   // The largest horizon of each node, this one included.
   std::set<NodeIndex> awaited_by_all_;    // Peers that share keys with all others.
   Stamp born_;
   Stamp complete_ = 0;

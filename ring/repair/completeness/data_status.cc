@@ -51,6 +51,7 @@ void DataStatus::note_holes() {
 void DataStatus::peer_seen(const PeerSeen& seen, Stamp clock) {
   frontier.peer_seen(seen.node, seen.incarnation, seen.lanes, clock);
   completeness.peer_seen(seen.node);
+  gaps.peer_seen(seen.node);
 }
 
 void DataStatus::mark(const MarkSeen& mark, Stamp clock) {

@@ -5,6 +5,7 @@
 #include <limits>
 #include <optional>
 #include <utility>
+#include <vector>
 
 #include "protocol/contains.h"
 #include "ring/core/planted_fault.h"
@@ -68,6 +69,7 @@ void Gaps::follow() {
   const auto is_of_former = [&](const auto& entry) { return is_former(entry.first); };
   std::erase_if(unpulled_, is_former);
   std::erase_if(unheard_, is_former);
+  std::erase_if(whole_, is_former);
   std::erase_if(completes_, is_of_former);
   std::erase_if(fresh_, is_of_former);
   std::erase_if(open_, is_of_former);
@@ -117,7 +119,8 @@ Gaps::Opens Gaps::unfilled() const {
 }
 
 void Gaps::filled(Stamp clock) {
-  if (reported_.empty()) kept_ = {.limit = kNothing};
+  kept_ = reported_.empty() ? DropLimits{.limit = kNothing} : kept();
+  stale_at_.reset();
   for (const auto& [node, open] : unfilled()) add(open, has_missed_replica_ ? &open_ : &fresh_);
   unpulled_.clear();
   for (Opens* gaps : {&fresh_, &open_}) {
@@ -168,26 +171,46 @@ void Gaps::heard(NodeIndex from, const GapList& said,
   }
 }
 
+void Gaps::given_up(NodeIndex node) {
+  peer_seen(node);
+  unheard_.erase(node);
+  reported_.erase(node);
+}
+
+void Gaps::peer_seen(NodeIndex node) {
+  if (reported_.contains(node)) kept_ = kept();
+  whole_.erase(node);
+}
+
+bool Gaps::has_gap_beside(const GapList& said, NodeIndex node) const {
+  return std::ranges::any_of(said.gaps, [&](const Gap& gap) {
+    // The peer's list of nodes may be longer.
+    return !is_remark(gap) &&
+           (gap.node >= topology_.nodes().size() || topology_.same_dc(gap.node, node));
+  });
+}
+
 DropLimits Gaps::limits_of(const Open& open, const GapList& said) const {
   const Stamp from = std::max<Stamp>(open.gap.from, 1);
   if (open.is_unlogged) return {.limit = kNothing, .unlogged_after = from};
   Parting parting{.after = from, .known = {}};
   for (const NodeIndex node : topology_.node(self_).sharers) {
-    // The peer's list of nodes may be longer.
-    const auto is_beside = [&](const Gap& gap) {
-      return !is_remark(gap) &&
-             (gap.node >= topology_.nodes().size() || topology_.same_dc(gap.node, node));
-    };
-    if (!open.is_narrow || std::ranges::any_of(said.gaps, is_beside)) continue;
+    if (!open.is_narrow || has_gap_beside(said, node)) continue;
     parting.known.set(topology_.node(node).rack_number);
   }
   return {.limit = kNothing, .parting = parting};
 }
 
 void Gaps::called(NodeIndex from, const GapList& said) {
+  bool is_whole = is_replica(from) && !has_gap_beside(said, from);
   for (const Gap& gap : said.gaps) {
-    if (gap.node == self_) reported_[from] = {gap, limits_of(read(gap, said), said)};
+    if (gap.node != self_) continue;
+    const Open open = read(gap, said);
+    reported_[from] = {gap, limits_of(open, said)};
+    is_whole &= open.is_narrow;
   }
+  whole_.erase(from);
+  if (is_whole && !topology_.same_dc(from, self_)) whole_.insert(from);
 }
 
 void Gaps::pulled(NodeIndex node) {
@@ -202,7 +225,20 @@ void Gaps::serves(Stamp known) {
       reported_, [&](const auto& each) { return applies(each.second.gap, known); });
 }
 
-DropLimits Gaps::droppable(Stamp limit, Stamp known) const {
+decltype(Parting::known) Gaps::whole_racks(std::span<const NodeIndex> donors) const {
+  std::map<uint16_t, std::vector<NodeIndex>> by_dc;
+  for (const NodeIndex node : donors) {
+    if (whole_.contains(node)) by_dc[topology_.node(node).dc_index].push_back(node);
+  }
+  std::erase_if(by_dc, [this](const auto& dc) { return !topology_.is_covered(self_, dc.second); });
+  decltype(Parting::known) racks;
+  for (const NodeIndex node : topology_.node(self_).sharers) {
+    if (by_dc.contains(topology_.node(node).dc_index)) racks.set(topology_.node(node).rack_number);
+  }
+  return racks;
+}
+
+DropLimits Gaps::droppable(Stamp limit, Stamp known, std::span<const NodeIndex> donors) const {
   if (is_planted(PlantedFault::kIgnoresGaps)) return {.limit = limit};
   DropLimits limits = kept_;
   limits.limit = std::min(limits.limit, limit);
@@ -210,6 +246,10 @@ DropLimits Gaps::droppable(Stamp limit, Stamp known) const {
     if (!applies(report.gap, known)) continue;
     limits.unlogged_after = std::min(limits.unlogged_after, report.limits.unlogged_after);
     limits.parting.add(report.limits.parting);
+  }
+  if (const auto whole = whole_racks(donors); whole.any()) {
+    if (limits.limit < limit) limits.parting.add({std::exchange(limits.limit, limit), {}});
+    limits.parting.known |= whole;
   }
   if (limits.parting.known.none()) {
     limits.limit = std::min(limits.limit, std::exchange(limits.parting, {}).after);
@@ -237,10 +277,10 @@ GapList Gaps::list() const {
 GapList Gaps::to_store() const {
   GapList stored = list();
   if (is_needed_) stored.gaps.push_back({.node = self_});
-  if (kept_.limit != kNothing) stored.gaps.push_back({.node = self_, .from = kept_.limit});
-  if (kept_.unlogged_after != kNothing)
-    stored.gaps.push_back({remark_on(self_), kept_.unlogged_after});
-  const auto& [after, known] = kept_.parting;
+  const auto [limit, unlogged_after, parting] = kept();
+  if (limit != kNothing) stored.gaps.push_back({.node = self_, .from = limit});
+  if (unlogged_after != kNothing) stored.gaps.push_back({remark_on(self_), unlogged_after});
+  const auto& [after, known] = parting;
   for (size_t rack = 1; after != kNothing && rack < known.size(); ++rack) {
     if (known[rack]) stored.gaps.push_back({remark_on(self_), after, rack});
   }

@@ -26,6 +26,7 @@
 //    center, that has not filled it: from where the others were complete.
 // 8. A node stays stale when the peer that made it so is gone, and may drop again after a restart.
 //    So it stores from where it has to keep its data, until it is filled and no peer reports a gap.
+//    Only the process that has reported a gap can take it back: the report may have been an old one.
 // 9. A gap of rule 1, or one of rule 6 towards another data center, has only writes of data centers
 //    towards which its node has gaps: the others have their own. So rule 4 holds only for keys that
 //    were written there.
@@ -33,11 +34,17 @@
 //    before it misses a replica: no election can have done without that one. Rule 4 then holds only
 //    for keys with writes that have gone past the logs. The same goes if its groups have leaders
 //    when it misses the replica, for as long as those stay: they have all that is committed.
+// 11. Peers of another data center that are complete, and have neither a gap towards their own nor
+//    one of rule 7, have what was written there. If they have all keys of the stale node, rule 4
+//    does not hold for those writes, whatever other peers have reported.
 #pragma once
 
+#include <algorithm>
 #include <functional>
 #include <map>
+#include <optional>
 #include <set>
+#include <span>
 #include <string>
 
 #include "engine/replica/delta/stamp.h"
@@ -71,7 +78,9 @@ class Gaps {
   void called(NodeIndex from, const GapList& said);
   void pulled(NodeIndex node);
   // What it has reported no longer counts.
-  void given_up(NodeIndex node) { heard(node, {}, nullptr); }
+  void given_up(NodeIndex node);
+  // A new process has its place.
+  void peer_seen(NodeIndex node);
   // Rule 6. Only the first `known` counts, until the next pull. `is_narrow`: rule 9 holds.
   void parted(NodeIndex node, Stamp known, bool is_narrow = false);
   // Rule 7.
@@ -80,10 +89,12 @@ class Gaps {
   void serves(Stamp known);
 
   // Rule 8.
-  void note_stale(Stamp known) { kept_ = droppable(kNothing, known); }
+  void note_stale(Stamp known) { stale_at_ = std::min(stale_at_.value_or(known), known); }
 
   // Rule 4: up to where a node whose data is complete up to `known` drops it, instead of `limit`.
-  [[nodiscard]] DropLimits droppable(Stamp limit, Stamp known) const;
+  // `donors` serve, and are complete up to the limit.
+  [[nodiscard]] DropLimits droppable(Stamp limit, Stamp known,
+                                     std::span<const NodeIndex> donors = {}) const;
   [[nodiscard]] bool has_gap_towards(NodeIndex node) const {
     return open_.contains(node) || fresh_.contains(node);
   }
@@ -112,6 +123,12 @@ class Gaps {
   [[nodiscard]] static Open read(const Gap& gap, const GapList& list);
   static void add(const Open& open, Opens* gaps);
   [[nodiscard]] DropLimits limits_of(const Open& open, const GapList& said) const;
+  [[nodiscard]] bool has_gap_beside(const GapList& said, NodeIndex node) const;
+  [[nodiscard]] decltype(Parting::known) whole_racks(std::span<const NodeIndex> donors) const;
+  // Rule 8, with the reports that have not been taken back.
+  [[nodiscard]] DropLimits kept() const {
+    return stale_at_ ? droppable(kNothing, *stale_at_) : kept_;
+  }
   void restore_kept(const GapList& stored);
   void settle_fresh(bool are_unlogged);
   [[nodiscard]] bool is_replica(NodeIndex node) const;
@@ -138,7 +155,10 @@ class Gaps {
   // For rule 5.
   std::set<NodeIndex> unheard_;
   bool is_needed_ = false;
-  DropLimits kept_{.limit = kNothing};  // For rule 8.
+  // For rule 8.
+  DropLimits kept_{.limit = kNothing};
+  std::optional<Stamp> stale_at_;  // Up to where its data was complete; until it is filled.
+  std::set<NodeIndex> whole_;      // The peers of rule 11.
 };
 
 }  // namespace dyno

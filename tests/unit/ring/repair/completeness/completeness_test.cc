@@ -64,6 +64,23 @@ TEST_CASE("a stale node keeps the slots of which no other owner has a better cop
   CHECK(own.best_slots().empty());
 }
 
+TEST_CASE("a restarted peer is trusted in spite of the horizon of a node that has other keys") {
+  const Topology topology = uneven_racks();
+  Completeness own(topology, 0);
+  bool trusts = false;
+  SUBCASE("by a node that has all writes up to there") {
+    own.begin(900);
+    trusts = true;
+  }
+  SUBCASE("not by one that would become stale through it") {}
+  own.heard(2, {true, 900, 900, 800});
+  own.heard(1, {true, 500, 500, 100});
+  CHECK(own.trusts(1) == trusts);
+  CHECK(own.stale_until() == 0);
+  own.heard(3, {true, 900, 900, 600});
+  CHECK_FALSE(own.trusts(1));
+}
+
 TEST_CASE_FIXTURE(Example, "data with holes keeps its horizon to itself, but goes by it") {
   Completeness own(topology, 0);
   own.note_holes();

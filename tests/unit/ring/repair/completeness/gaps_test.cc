@@ -6,6 +6,8 @@
 
 #include <doctest/doctest.h>
 
+#include <vector>
+
 #include "tests/support/finds.h"
 
 namespace dyno::gaps_test {
@@ -238,7 +240,14 @@ TEST_CASE("a stale node keeps what a peer has lacked, when that peer has forgott
   own.begin(/*is_complete=*/true, {});
   own.called(kDonor, {{{kAway, 100, Gap::kEndless}}});
   own.note_stale(150);
-  own.heard(kDonor, {}, nobody);
+  SUBCASE("forgotten") {
+    own.peer_seen(kDonor);
+    own.heard(kDonor, {}, nobody);
+  }
+  SUBCASE("gone") {
+    own.given_up(kDonor);
+  }
+  SUBCASE("it still reports the gap") {}
   own.note_stale(150);
   CHECK(own.droppable(900, 150).least() == 100);
   Gaps next(topology, kAway);
@@ -246,6 +255,46 @@ TEST_CASE("a stale node keeps what a peer has lacked, when that peer has forgott
   CHECK(next.droppable(900, 150).least() == 100);
   next.filled(800);
   CHECK(next.droppable(900, 800).least() == 900);
+}
+
+TEST_CASE("a stale node keeps nothing for a report that its sender has taken back") {
+  const Topology topology = four_racks();
+  Gaps own(topology, kAway);
+  own.begin(/*is_complete=*/true, {});
+  own.called(kDonor, {{{kAway, 100, 200}}});
+  own.note_stale(150);
+  own.heard(kDonor, {}, nobody);
+  CHECK(own.droppable(900, 150) == DropLimits{.limit = 900});
+  CHECK(own.to_store().gaps.empty());
+}
+
+TEST_CASE("a stale node keeps no writes of another data center in which one donor has them all") {
+  constexpr NodeIndex kFar = 3;
+  const Topology topology = four_racks();
+  Gaps lacking(topology, kEmptied);
+  lacking.parted(kFar, 100, /*is_narrow=*/true);
+  lacking.parted(kAway, 100);
+  Gaps donor(topology, kDonor);
+  donor.parted(kFar, 100, /*is_narrow=*/true);
+  std::vector<NodeIndex> donors = {kEmptied, kDonor};
+  DropLimits expected{.limit = 100};
+  SUBCASE("it has") {
+    expected = {.limit = 900, .parting = {.after = 100, .known = {}}};
+    for (const NodeIndex node : {kEmptied, kDonor, kAway})
+      expected.parting.known.set(topology.node(node).rack_number);
+  }
+  SUBCASE("it does not serve") {
+    donors = {kEmptied};
+  }
+  SUBCASE("it has had holes") {
+    donor.left_holes(kFar, 100);
+  }
+  Gaps own(topology, kFar);
+  own.called(kEmptied, lacking.list());
+  own.note_stale(150);
+  own.given_up(kEmptied);
+  own.called(kDonor, donor.list());
+  CHECK(own.droppable(900, 150, donors) == expected);
 }
 
 }  // namespace
