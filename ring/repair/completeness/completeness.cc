@@ -84,7 +84,7 @@ void Completeness::heard(NodeIndex node, Said said) {
   auto found = peers_.find(node);
   if (found == peers_.end()) return void(strangers_[node] = std::move(said));
   if (said.sources.nodes.empty()) said.sources.nodes.push_back({node, said.horizon});
-  raise_horizon(node, said.horizon);
+  heard_horizon(node, said.horizon, said.sources);
   if (!awaited_by_all_.contains(node) || is_planted(PlantedFault::kBelievesGivenUp))
     said.sound_until = kAll;
   Peer& peer = found->second = {true, std::move(said)};
@@ -107,8 +107,13 @@ void Completeness::borrow_from(NodeIndex node) {
   borrowed_ = std::min(borrowed_, said.sound_until);
 }
 
-void Completeness::heard_horizon(NodeIndex node, Stamp horizon) {
-  if (peers_.contains(node)) raise_horizon(node, horizon);
+void Completeness::heard_horizon(NodeIndex node, Stamp horizon, const Horizons& sources) {
+  if (!peers_.contains(node)) return;
+  raise_horizon(node, horizon);
+  for (const auto& [source, inherited] : sources.nodes) {
+    // The peer's list may be longer.
+    raise_horizon(source < topology_.nodes().size() ? source : self_, std::min(inherited, horizon));
+  }
 }
 
 void Completeness::peer_seen(NodeIndex node) {

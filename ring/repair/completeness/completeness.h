@@ -136,8 +136,8 @@ class Completeness {
     Stamp sound_until = kAll;
   };
   void heard(NodeIndex node, Said said);
-  // Only the horizon, from a heartbeat of the peer.
-  void heard_horizon(NodeIndex node, Stamp horizon);
+  // Only the horizon and its sources, from a heartbeat of the peer.
+  void heard_horizon(NodeIndex node, Stamp horizon, const Horizons& sources = {});
   void peer_seen(NodeIndex node);
   // This node was filled from the peer, which had `supply` throughout the pull.
   void filled_from(NodeIndex node, Supply supply);
@@ -220,7 +220,7 @@ class Completeness {
   void admit_gap(Stamp from);
   void limit_sound(Stamp sound);
   void raise_horizon(NodeIndex reporter, Stamp horizon);
-  // The largest that a node has reported which shares keys with the peer.
+  // The largest of a node which shares keys with the peer.
   [[nodiscard]] Stamp horizon_concerning(NodeIndex peer) const;
   [[nodiscard]] bool takes_part() const { return published_ != 0 && published_ >= horizon_; }
 

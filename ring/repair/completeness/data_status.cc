@@ -82,7 +82,7 @@ void DataStatus::called(Now now, NodeIndex from, const FullHeartbeat& heartbeat,
   if (serves && heartbeat.head.complete != 0) bootstrap.called(now, from);
   if (is_future_horizon(now, heartbeat.head.horizon, clock)) return;
   gaps.called(from, heartbeat.gaps);
-  completeness.heard_horizon(from, heartbeat.head.horizon);
+  completeness.heard_horizon(from, heartbeat.head.horizon, heartbeat.horizons);
 }
 
 void DataStatus::count_awaited(Stamp clock) {

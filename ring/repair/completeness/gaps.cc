@@ -65,6 +65,7 @@ void Gaps::begin_anew() {
 }
 
 void Gaps::follow() {
+  kept_ = kept();
   const auto is_former = [this](NodeIndex node) { return !is_replica(node); };
   const auto is_of_former = [&](const auto& entry) { return is_former(entry.first); };
   std::erase_if(unpulled_, is_former);
@@ -230,7 +231,16 @@ decltype(Parting::known) Gaps::whole_racks(std::span<const NodeIndex> donors) co
   for (const NodeIndex node : donors) {
     if (whole_.contains(node)) by_dc[topology_.node(node).dc_index].push_back(node);
   }
-  std::erase_if(by_dc, [this](const auto& dc) { return !topology_.is_covered(self_, dc.second); });
+  std::erase_if(by_dc, [this](const auto& dc) {
+    const NodeIndex donor = dc.second.front();
+    // The donors may have been filled from there.
+    const auto is_lacking_third = [&](const auto& each) {
+      return !topology_.same_dc(each.first, self_) && !topology_.same_dc(each.first, donor) &&
+             !each.second.limits.parting.known[topology_.node(donor).rack_number];
+    };
+    return !topology_.is_covered(self_, dc.second) ||
+           std::ranges::any_of(reported_, is_lacking_third);
+  });
   decltype(Parting::known) racks;
   for (const NodeIndex node : topology_.node(self_).sharers) {
     if (by_dc.contains(topology_.node(node).dc_index)) racks.set(topology_.node(node).rack_number);

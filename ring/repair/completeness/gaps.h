@@ -36,7 +36,7 @@
 //    when it misses the replica, for as long as those stay: they have all that is committed.
 // 11. Peers of another data center that are complete, and have neither a gap towards their own nor
 //    one of rule 7, have what was written there. If they have all keys of the stale node, rule 4
-//    does not hold for those writes, whatever other peers have reported.
+//    does not hold for those writes, unless a third data center reports that it lacks them.
 #pragma once
 
 #include <algorithm>

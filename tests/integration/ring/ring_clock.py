@@ -72,6 +72,24 @@ class ClockTest(unittest.TestCase):
                 for client in clients:
                     self.assertEqual(client.must("MGET", "key", "session"), [b"later", b"text"])
 
+    def test_racks_agree_on_a_key_while_the_leaders_clock_is_set_beyond_its_deadline(self):
+        with self.ring(base=[]) as ring:
+            leader, follower, _ = ring.nodes
+            ring.await_leader(leader, "key")
+            clients = [self.enterContext(ring.client(node)) for node in (leader, follower)]
+            clients[0].must("SET", "key", "v", "EX", 600)
+
+            def read_until(what, is_done):
+                def read():
+                    self.assertEqual([each.must("GET", "key") for each in clients], [b"v", b"v"])
+                    return is_done()
+
+                ring.await_true(what, read)
+
+            read_until("it has a lease", lambda: ring.figure(follower, "ring_read_leases"))
+            self.set_clock(leader, HOUR)
+            read_until("it has noticed", lambda: "clock was set" in ring.log(leader))
+
     def test_a_clock_that_stands_still_does_no_harm(self):
         with self.ring() as ring:
             frozen = ring.nodes[-1]  # Its client writes last.

@@ -197,7 +197,9 @@ class CatalogTest(unittest.TestCase):
             # Too many scripts: the older ones go on all nodes.
             texts = ["return %d --%s" % (i, "x" * (6 << 20)) for i in range(7)]
             names = [client.must("SCRIPT", "LOAD", text) for text in texts]
-            everywhere([0, 1], "SCRIPT", "EXISTS", names[0], names[-1])
+            # A node that is too busy for heartbeats meanwhile is not waited for.
+            words = "SCRIPT", "EXISTS", names[0], names[-1]
+            ring.await_true("all have them", lambda: all(c.call(*words) == [0, 1] for c in others))
 
     def test_a_node_of_the_other_scope_is_named_and_its_libraries_join_the_ring(self):
         durable = ["--storage-mode=durable", PATIENT]

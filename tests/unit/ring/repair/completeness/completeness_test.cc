@@ -81,6 +81,15 @@ TEST_CASE("a restarted peer is trusted in spite of the horizon of a node that ha
   CHECK_FALSE(own.trusts(1));
 }
 
+TEST_CASE("a horizon that such a node has inherited counts as that of its source") {
+  const Topology topology = uneven_racks();
+  Completeness own(topology, 0);
+  own.begin(900);
+  own.heard(1, {true, 500, 500, 100});
+  own.heard_horizon(2, 800, {{{2, 0}, {5, 800}}});
+  CHECK_FALSE(own.trusts(1));
+}
+
 TEST_CASE_FIXTURE(Example, "data with holes keeps its horizon to itself, but goes by it") {
   Completeness own(topology, 0);
   own.note_holes();

@@ -297,5 +297,34 @@ TEST_CASE("a stale node keeps no writes of another data center in which one dono
   CHECK(own.droppable(900, 150, donors) == expected);
 }
 
+TEST_CASE("a donor does not stand for its data center while a third one lacks what that wrote") {
+  Topology topology;
+  REQUIRE(
+      Topology::make({{"a", "r", {0}, "h", 1}, {"b", "r", {0}, "h", 2}, {"c", "r", {0}, "h", 3}},
+                     &topology)
+          .empty());
+  Gaps third(topology, kEmptied);
+  third.parted(kAway, 100, /*is_narrow=*/true);
+  third.parted(kDonor, 100, /*is_narrow=*/true);
+  Gaps own(topology, kAway);
+  own.called(kEmptied, third.list());
+  own.called(kDonor, {});
+  const std::vector<NodeIndex> donors = {kEmptied, kDonor};
+  CHECK_FALSE(own.droppable(900, 150, donors).parting.known[topology.node(kDonor).rack_number]);
+}
+
+TEST_CASE("a stale node keeps what a peer has lacked that is no replica any more") {
+  Topology topology = four_racks();
+  Gaps own(topology, kEmptied);
+  own.called(/*from=*/3, {{{kEmptied, 100, Gap::kEndless}}});
+  own.note_stale(150);
+  Topology smaller;
+  REQUIRE(
+      Topology::make({{"dc1", "r1", {0}, "h", 1}, {"dc1", "r2", {0}, "h", 2}}, &smaller).empty());
+  topology = smaller;
+  own.follow();
+  CHECK(own.droppable(900, 150).least() == 100);
+}
+
 }  // namespace
 }  // namespace dyno::gaps_test
