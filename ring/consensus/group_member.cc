@@ -502,11 +502,7 @@ void GroupMember::advance(Now now, const Facts& facts, std::vector<SharedEntry>*
   note_cleaned();
   // The answer to the leader asks whether the disk has it.
   if (cleaned_term_ != was_cleaned) save(now);
-  if (!catch_up_.is_caught_up()) {
-    const bool has_log =
-        !election_.kept().has_forgotten && !applier_.has_rejected() && !facts.awaits_former;
-    catch_up_.advance(now, {election_.leads(), has_log && facts.is_filled, facts.former});
-  }
+  catch_up(now, facts);
   resolve(now);
   keep_read_lease(now, facts);
   followers_ ? lead(now, facts) : answer_leader(now);
@@ -516,6 +512,19 @@ void GroupMember::advance(Now now, const Facts& facts, std::vector<SharedEntry>*
   unsettled_.settle(std::min(settled_by_all(), applier_.applied()));
   DYNO_CHECK(log_.base() <= applier_.applied() && applier_.applied() <= commit_);
   DYNO_CHECK(followers_.has_value() == election_.leads());
+}
+
+// The fill of the node comes first, since it brings the same keys. But it may wait for an intent in
+// another group, whose outcome this group's leader can tell only once this member is its witness.
+void GroupMember::catch_up(Now now, const Facts& facts) {
+  constexpr int64_t kFillUs = 5000 * kMicrosPerMs;
+  filling_since_us_ = facts.is_filled ? kNever : std::min(filling_since_us_, now.mono_us);
+  if (catch_up_.is_caught_up()) return;
+  const bool has_log =
+      !election_.kept().has_forgotten && !applier_.has_rejected() && !facts.awaits_former;
+  const bool has_waited = !election_.leads() && now.mono_us - kFillUs > filling_since_us_;
+  catch_up_.advance(now,
+                    {election_.leads(), has_log && (facts.is_filled || has_waited), facts.former});
 }
 
 // A before-image may have writes of a rejected entry, so intents come first. Only a

@@ -174,6 +174,7 @@ class GroupMember {
   // Appends the writes of its rejected entries to the log again.
   void propose_suffix();
   void note_cleaned();
+  void catch_up(Now now, const Facts& facts);
   void resolve(Now now);
   // No transaction is open in its log, or on its way there. REQUIRES: it leads.
   [[nodiscard]] bool has_no_transactions() const;
@@ -230,6 +231,7 @@ class GroupMember {
   uint64_t term_with_keys_ = 0;  // The last in which it, or one of its voters, has lost none.
   std::optional<Handover> handover_;
   int64_t handed_over_us_ = INT64_MIN;  // When the last one has ended, or failed.
+  int64_t filling_since_us_ = kNever;   // Since when the node has not been filled.
   std::vector<uint64_t> settled_;       // See Append.
   NodeIndex leader_ = kNoNode;          // The last from which it has got those.
   LinkId leader_link_ = 0;

@@ -96,6 +96,8 @@ foreach name, args : {
   'closed_gap': ['--seeds', '1977'],
   # Two members with dirty keys distrusted the third for the horizon of a node with other keys.
   'foreign_horizon': ['--seeds', '2610'],
+  # A fill waited for an intent, whose decider waited for the filling node as its witness.
+  'held_fill': ['--seeds', '595'],
   # A gateway's only neighbour was removed, and its own stream was sent neither way.
   'lone_gateway': ['--seeds', '1309'],
   # A node pulled an expired key, merged its SET from the log later, and kept it without a deadline.

@@ -36,7 +36,7 @@ class KeyCatchUp {
  public:
   struct Facts {
     bool leads = false;
-    bool may_pull = false;  // It has a leader's log, and the node is filled.
+    bool may_pull = false;  // It has a leader's log, and does not wait for the node's fill.
     // This node's own status in the former groups.
     std::map<GroupId, LogStatus> former = {};
   };
