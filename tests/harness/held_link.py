@@ -101,7 +101,7 @@ class HeldLink:
             for each in ready:
                 if each is self._listener:
                     self._accept()
-                elif each.fileno() >= 0:
+                elif each.fileno() >= 0 and not self._held[readable[each].forth]:
                     self._read(readable[each])
             for flow in list(self._flows):
                 self._pass_on(flow)

@@ -266,8 +266,12 @@ class Failures(unittest.TestCase):
     def test_a_node_that_is_down_or_keeps_nothing(self):
         with SavedRing() as ring:
             asked, away = ring.rack(0)
+            key = ring.keys_of(away, 1)[0]
+            ring.await_ready()
             ring.kill(away)
-            ring.await_nodes_up(asked, 5)
+            for node in asked, *ring.rack(1):
+                ring.await_nodes_up(node, 5)
+            ring.await_leader(ring.rack(1)[1], key)
             self.assert_refused(ring, asked, "CLUSTERDOWN .* %s is DOWN" % address(away))
             self.assertEqual(ring.take(ring.rack(1)[0], "other"), ring.rack(1))
             shutil.rmtree(ring.path(away))

@@ -364,7 +364,7 @@ class ThreeRacks(unittest.TestCase):
             self.assertEqual(client.must("EVAL", script, 1, "k1"), [1, b"k2", [b"n", b"1"]])
         self.assertIn(b"documents cannot be dropped", run(client, ("FT.DROPINDEX", "i", "DD"))[0])
         self.assertEqual(run(client, ("FLUSHALL",)), [b"OK"])
-        await_true("they are dropped", lambda: client.must("FT._LIST") == [])
+        await_true("they are dropped", lambda: not any(c.must("FT._LIST") for c in self.clients))
 
     def test_a_transaction_keeps_to_key_patterns(self):
         self.clients[0].must(*NUMBERS)

@@ -86,8 +86,9 @@ class OneNode(unittest.TestCase):
             node.start()
             with node.client() as client:
                 for model in made:
-                    model.check(client, 40)
+                    # A search would restore some itself, perhaps after the count is logged.
                     self.assertEqual(restored(node, model.name), (len(model.docs), 0))
+                    model.check(client, 40)
                 client.must("FT.DROPINDEX", "h")
                 await_true("one file is left", lambda: len(files(node)) == 1)
                 client.must("FLUSHALL")
@@ -98,6 +99,7 @@ class OneNode(unittest.TestCase):
         with Node("everysec") as node:
             with node.client() as client:
                 client.must(*NUMBERS, *GRAPH)
+                total(client)  # A key that is written ahead of the scan is saved twice.
                 write_vectors(client, draw, range(3000))
                 await_saved(node, client, "first")
                 await_linked(client)
@@ -155,6 +157,7 @@ class OneNode(unittest.TestCase):
         with Node("everysec") as node:
             with node.client() as client:
                 client.must(*NUMBERS, *GRAPH)
+                total(client)  # A key that is written ahead of the scan is saved twice.
                 write_vectors(client, random.Random(2), range(100))
                 await_linked(client)
             node.shut_down()
