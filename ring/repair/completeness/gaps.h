@@ -26,7 +26,7 @@
 //    center, that has not filled it: from where the others were complete.
 // 8. A node stays stale when the peer that made it so is gone, and may drop again after a restart.
 //    So it stores from where it has to keep its data, until it is filled and no peer reports a gap.
-//    Only the process that has reported a gap can take it back: the report may have been an old one.
+//    Only the process that has reported a gap can take it back, as when the report was an old one.
 // 9. A gap of rule 1, or one of rule 6 towards another data center, has only writes of data centers
 //    towards which its node has gaps: the others have their own. So rule 4 holds only for keys that
 //    were written there.

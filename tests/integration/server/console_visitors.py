@@ -114,7 +114,10 @@ class VisitorTest(unittest.TestCase):
         self.addCleanup(self.page.open, "about:blank")
 
     def tearDown(self):
-        self.assertEqual(self.page.complaints, [])
+        complaints, self.page.complaints = self.page.complaints, []
+        # Chromium wants an icon for the JSON behind the footer's link, at times while the console's
+        # policy still holds.
+        self.assertEqual([each for each in complaints if "/favicon.ico" not in str(each)], [])
 
     def names(self):
         return [name for name in ("open:1", "closed:1") if name in self.page.texts("main")[0]]

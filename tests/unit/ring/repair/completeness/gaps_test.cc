@@ -277,17 +277,17 @@ TEST_CASE("a stale node keeps no writes of another data center in which one dono
   Gaps donor(topology, kDonor);
   donor.parted(kFar, 100, /*is_narrow=*/true);
   std::vector<NodeIndex> donors = {kEmptied, kDonor};
-  DropLimits expected{.limit = 100};
-  SUBCASE("it has") {
-    expected = {.limit = 900, .parting = {.after = 100, .known = {}}};
-    for (const NodeIndex node : {kEmptied, kDonor, kAway})
-      expected.parting.known.set(topology.node(node).rack_number);
-  }
+  DropLimits expected{.limit = 900, .parting = {.after = 100, .known = {}}};
+  for (const NodeIndex node : {kEmptied, kDonor, kAway})
+    expected.parting.known.set(topology.node(node).rack_number);
+  SUBCASE("it has") {}
   SUBCASE("it does not serve") {
     donors = {kEmptied};
+    expected.limit = 100;
   }
   SUBCASE("it has had holes") {
     donor.left_holes(kFar, 100);
+    expected = {.limit = 100};
   }
   Gaps own(topology, kFar);
   own.called(kEmptied, lacking.list());
