@@ -71,14 +71,6 @@ std::string saved_again(std::string_view object) {
   return saved;
 }
 
-// That of a sanitizer gives exactly what it is asked for.
-bool allocator_rounds() {
-  void* const object = memory::allocate(1001);
-  const bool rounds = memory::usable_bytes(object) != 1001;
-  memory::release(object);
-  return rounds;
-}
-
 TEST_CASE("cells are an ordered map, and give their memory back") {
   for (uint32_t seed = 1; seed <= 10; ++seed) {
     CAPTURE(seed);
@@ -105,7 +97,8 @@ TEST_CASE("cells are an ordered map, and give their memory back") {
     }
     const auto taken = static_cast<size_t>(memory::thread_used_bytes() - used);
     const size_t told = cells.memory_bytes() - sizeof(Cells);
-    CHECK((allocator_rounds() ? taken == told : taken <= told));
+    // A sanitizer's build has no spans, and counts other sizes.
+    CHECK((memory::span_bytes() != 0 ? taken == told : taken <= told));
     Cells copy(cells);
     CHECK(elements_in(copy, {}) == Elements(model.begin(), model.end()));
     size_t turns = 1;
